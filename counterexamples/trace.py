@@ -19,6 +19,8 @@ from everyway.language.action import Kind
 from everyway.language.protocol import Tone
 from everyway.support.deprecation import Call, accept_old_keywords, deprecated, warn, with_old_arguments
 
+from .requests import RequestLog
+
 __all__ = [
     "Cause",
     "Change",
@@ -276,6 +278,8 @@ class Trace:
     """The names of the fields and variables that the property read."""
     lead: str = field(default="", kw_only=True)
     """If ``sentence`` only lists values: the words that make it a sentence, e.g. "Agreement is violated"."""
+    requests: RequestLog | None = field(default=None, kw_only=True)
+    """For a run against real servers: what each step read and wrote there."""
 
     @builtins.property
     def notes(self) -> tuple[str, ...]:

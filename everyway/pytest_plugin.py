@@ -54,7 +54,8 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
         crash = getattr(report.longrepr, "reprcrash", None)
         if crash is not None:
             # The short summary has one line, so leave out the exception's class.
-            crash.message = str(error)
+            is_listing = isinstance(error, CounterexampleFound) and error.trace and error.trace.requests
+            crash.message = str(error).partition("\n")[0] if is_listing else str(error)
     if isinstance(error, CounterexampleFound) and error.trace is not None:
         _attach_counterexample(
             item, report, error.trace, error.explain() if error.explain is not None else None
@@ -66,7 +67,8 @@ def _attach_counterexample(
 ) -> None:
     from everyway.counterexamples.svg import to_svg
 
-    report.sections.append(("counterexample", _render_trace(item.config, trace, explanation)))
+    if trace.requests is None:  # the message of a live test lists its schedule
+        report.sections.append(("counterexample", _render_trace(item.config, trace, explanation)))
     svg = to_svg(trace, theme="light")
     try:
         path = _folder(item) / f"{_file_name(item.nodeid)}.svg"

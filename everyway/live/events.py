@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import json
 
 from attrs import astuple, define, frozen
@@ -22,6 +23,12 @@ class CallSite:
 
     def __str__(self) -> str:
         return f"{self.line} via {self.library_line}" if self.library_line else self.line
+
+    @property
+    def caller(self) -> str:
+        """The line that called the function of ``line``, or ""."""
+        places = [frame.partition(" in ")[0] for frame in self.stack]
+        return next((outer for outer, inner in itertools.pairwise(places) if inner == self.line), "")
 
     def encode(self) -> str:
         """Return it as one line of text."""

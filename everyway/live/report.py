@@ -3,28 +3,36 @@
 from __future__ import annotations
 
 import json
+from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from attrs import field, frozen
+from attrs import asdict, field, frozen
 
 from everyway.explorer import Outcome
 from everyway.language import UsageError
-from everyway.support.naming import counted, enumerated
+from everyway.support.naming import counted, enumerated, truncate
 from everyway.support.printable import printable_lines
 
-from .counterexample import describe_failure, format_listing, make_trace
+from .counterexample import describe_failure, make_trace
 from .events import LiveEvent, ScheduleFailure
+from .explanation import Conflict, find_conflicts
+from .explanation.request_log import make_request_log
+from .listing import format_conflict, format_schedule, wrap
 from .run import unpack
 from .scenario import Scenario
 from .search.schedule import Move
 from .shim import SECOND
 
 if TYPE_CHECKING:
+    from everyway.counterexamples.requests import RequestLog
     from everyway.counterexamples.trace import Trace
 
 SCHEMA = "everyway-live/1"
 SCHEDULE_HEADER = "# everyway-schedule/1"
+MAX_MESSAGE_LINES = 3
+"""How many further lines of a failed assertion stand above the conflict. The others follow the schedule."""
+MAX_TRACEBACK_LINE_CHARACTERS = 200
 
 
 @frozen
@@ -81,10 +89,19 @@ class LiveReport:
                 values.append(value)
         return values
 
+    @cached_property
+    def conflicts(self) -> tuple[Conflict, ...]:
+        """The requests of the counterexample that interfere with each other, the most relevant conflict first."""
+        return find_conflicts(self.steps, self.failure, self._check_requests) if self.failure else ()
+
+    @cached_property
+    def _log(self) -> RequestLog:
+        return make_request_log(self.steps, self.conflicts, self._check_requests)
+
     @property
     def trace(self) -> Trace | None:
         """The counterexample, for diagrams."""
-        return make_trace(self.scenario, self.steps, self.failure) if self.failure else None
+        return make_trace(self.scenario, self.steps, self.failure, self._log) if self.failure else None
 
     @property
     def schedule(self) -> list[str]:
@@ -147,11 +164,18 @@ class LiveReport:
         )
 
     def _failure_lines(self, failure: ScheduleFailure, stopped: str) -> list[str]:
-        lines = [describe_failure(failure)]
-        lines += failure.message.splitlines()[1:] if failure.exception == "AssertionError" else []
-        lines += ["", *format_listing(self.steps), ""]
+        details = failure.message.splitlines()[1:] if failure.exception == "AssertionError" else []
+        details = [line for line in details if line.strip() not in ("", "Use -v to get more diff")]
+        lines = [describe_failure(failure), *details[:MAX_MESSAGE_LINES], ""]
+        if conflict := format_conflict(self._log):
+            lines += [*conflict, ""]
+        lines += [*format_schedule(self._log), ""]
+        if len(details) > MAX_MESSAGE_LINES:
+            lines += ["The whole assertion:", *failure.message.splitlines(), ""]
         if failure.traceback and failure.exception != "AssertionError":
-            lines += [failure.traceback, ""]
+            for line in failure.traceback.splitlines():
+                lines += wrap(truncate(line, MAX_TRACEBACK_LINE_CHARACTERS), indent="      ")
+            lines.append("")
         if failure.kind == "exception" and failure.exception:
             lines.append("If an actor may end like this, list the exception in raises=.")
         elif failure.kind == "stuck":
@@ -191,9 +215,11 @@ class LiveReport:
                         name: getattr(step, name) or None
                         for name in ("source", "server", "request", "answer")
                     },
+                    "stack": list(step.call_site.stack),
                 }
                 for step in self.steps
             ],
+            "conflicts": [asdict(one, value_serializer=_as_plain) for one in self.conflicts],
             "schedule": self.schedule,
             "trace": trace_as_json(trace) if trace else None,
         }
@@ -214,9 +240,9 @@ class LiveReport:
         elif path.suffix == ".schedule":
             text = "\n".join([SCHEDULE_HEADER, *self.schedule])
         elif path.suffix == ".html":
-            from everyway.reports.trace_page import trace_page
+            from everyway.counterexamples.page.requests import requests_page
 
-            text = trace_page(trace)
+            text = requests_page(trace, self._log)
         else:
             from everyway.counterexamples.render import save
 
@@ -224,6 +250,10 @@ class LiveReport:
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(f"{text}\n", encoding="utf-8")
         return path
+
+
+def _as_plain(_instance: Any, _field: Any, value: Any) -> Any:
+    return list(value) if isinstance(value, tuple) else str(value) if isinstance(value, str) else value
 
 
 def read_schedule(path: Path) -> list[str]:

@@ -162,4 +162,7 @@ def test_every_link_has_a_target() -> None:
 def test_the_committed_pictures_are_up_to_date(tmp_path: Path) -> None:
     generator().draw_pictures(tmp_path)
     committed = {path.name: path.read_text() for path in (ROOT / "docs" / "pictures").iterdir()}
+    del committed[
+        "live-lost-update.svg"
+    ]  # it needs servers, so tests/live/test_live_applications.py checks it
     assert {path.name: path.read_text() for path in tmp_path.iterdir()} == committed

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import itertools
 import os
 import re
@@ -14,6 +15,8 @@ from functools import cache
 from types import FrameType
 from typing import Any
 
+from attrs import evolve
+
 from everyway.inspection.ownership import Owner, owner_of_file
 
 from ..events import CallSite
@@ -24,8 +27,8 @@ _CLIENTS = re.compile(
     r"|urllib3|httpx|httpcore|aiohttp|anyio|asgiref|async_timeout)\b"
 )
 """Drivers, ORMs and what they run on. Their lines say nothing about why a request was sent."""
-_latest_line: ContextVar[str] = ContextVar("latest_line", default="")
-"""A task or greenlet that a library starts has no frame of the user's, but it inherits this variable."""
+_latest_site: ContextVar[CallSite | None] = ContextVar("latest_site", default=None)
+"""A task or thread that a driver starts has only the driver's frames, but it inherits this variable."""
 
 
 @cache
@@ -55,24 +58,25 @@ def innermost_user_line(frames: Iterable[tuple[FrameType, int]]) -> str:
 
 def current_call_site() -> CallSite:
     """Return the code that is running in this thread or task."""
-    frames = [
-        one
-        for one in itertools.takewhile(_is_inside_task, _walk_stack())
-        if not (path := one[0].f_code.co_filename).startswith("<")
-        and owner_of_file(path) is not Owner.RUNTIME
-    ]
+    frames = [one for one in itertools.takewhile(_is_inside_task, _walk_stack()) if _is_application(one[0])]
     callers = [one for one in frames if not _is_client(one[0])]
-    own = innermost_user_line(callers)
-    caller = _place(*callers[0]) if callers else ""
-    line = own or caller or _latest_line.get() or (_place(*frames[-1]) if frames else "")
-    stack = [
+    stack = tuple(
         f"{_place(frame, number)} in {frame.f_code.co_name}"
         for is_client, group in itertools.groupby(reversed(frames), lambda one: _is_client(one[0]))
         for frame, number in itertools.islice(group, 1 if is_client else None)
-    ]
-    if not callers and _latest_line.get():
-        stack.insert(0, f"{line}, which started the task")
-    return CallSite(line, caller if caller != line else "", tuple(stack))
+    )
+    if callers:
+        innermost = _place(*callers[0])
+        line = innermost_user_line(callers) or innermost
+        return CallSite(line, innermost if innermost != line else "", stack)
+    if inherited := _latest_site.get():
+        return evolve(inherited, stack=(*(inherited.stack or [inherited.line]), *stack))
+    return CallSite(_place(*frames[-1]) if frames else "", stack=stack)
+
+
+def _is_application(frame: FrameType) -> bool:
+    path = frame.f_code.co_filename
+    return not path.startswith("<") and owner_of_file(path) is not Owner.RUNTIME
 
 
 def _is_client(frame: FrameType) -> bool:
@@ -95,14 +99,22 @@ def _is_inside_task(entry: tuple[FrameType, int]) -> bool:
 
 
 def start_tracing() -> None:
-    """Note each line of the user's code that runs from now on."""
+    """Note from now on each line that runs in the user's code, or in a coroutine of a library that is no client."""
+
+    def trace_function(frame: FrameType, event: str, argument: Any) -> Any:
+        if event == "line":
+            _latest_site.set(CallSite(_place(frame, frame.f_lineno)))
+        return trace_function
+
+    def trace_coroutine(frame: FrameType, event: str, argument: Any) -> Any:
+        if event == "line":
+            _latest_site.set(current_call_site())
+        return trace_coroutine
 
     def trace(frame: FrameType, event: str, argument: Any) -> Any:
-        if not is_user_code(frame.f_code.co_filename):
-            return None
-        if event == "line":
-            _latest_line.set(innermost_user_line([(frame, frame.f_lineno)]))
-        return trace
+        if frame.f_code.co_flags & (inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR):
+            return trace_coroutine if _is_application(frame) and not _is_client(frame) else None
+        return trace_function if is_user_code(frame.f_code.co_filename) else None
 
     threading.settrace(trace)
     sys.settrace(trace)

@@ -1,0 +1,1 @@
+"""A clinic on SQLAlchemy, with a bug in each service."""

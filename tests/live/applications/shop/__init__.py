@@ -1,0 +1,1 @@
+"""A shop on the Django ORM, with a bug in each view."""

@@ -1,0 +1,88 @@
+"""The parsing and shortening of SQL for counterexamples."""
+
+import random
+
+import pytest
+
+from everyway.live.explanation.conditions import equal, satisfies
+from everyway.live.explanation.shortening import shorten_statement
+from everyway.live.explanation.statements import table_uses
+
+
+@pytest.mark.parametrize(
+    ("statement", "short"),
+    [
+        ('SELECT "t"."a", "t"."b" FROM "t" WHERE "t"."a" = 1::INTEGER', "SELECT a, b FROM t WHERE a = 1"),
+        (
+            "SELECT a, b, c, d, e, max(f) FROM t FOR NO KEY UPDATE",
+            "SELECT d, max(f), … FROM t FOR NO KEY UPDATE",
+        ),
+        ("SELECT t.a AS t_a, u.b FROM t JOIN u ON t.a = u.a", "SELECT t.a, u.b FROM t JOIN u ON t.a = u.a"),
+        (
+            "UPDATE t SET a = 1, b = 2, c = 3, d = d - 1, e = 5 WHERE a > -1.5",
+            "UPDATE t SET d = d - 1, … WHERE a > -1.5",
+        ),
+        (
+            "INSERT INTO t (a, b, c, d, e) VALUES (1, 2, 3, f(4, 5), 'x,y') ON CONFLICT (e) DO NOTHING",
+            "INSERT INTO t (a, b, d, …) VALUES (1, 2, f(4, 5), …) ON CONFLICT (e) DO NOTHING",
+        ),
+        ("INSERT INTO t VALUES (1), (2), (3), (4)", "INSERT INTO t VALUES (1), (2), (3), …"),
+        ("SELECT DISTINCT a, b, c, d, e FROM t", "SELECT DISTINCT a, d, … FROM t"),
+        ("CREATE TABLE t (a int, b int, c int, e int, f int)", None),
+        (
+            f"SELECT 1 FROM t WHERE a IN (1, 2, 3, 4, 5, 6) AND b = '{'x' * 200}' OR c IS DISTINCT FROM d",
+            None,
+        ),
+        (f"SELECT EXISTS (SELECT 1 FROM t WHERE b = '{'x' * 200}')", None),
+    ],
+)
+def test_lists_of_columns_are_shortened_and_conditions_are_not(statement, short):
+    assert shorten_statement(statement, ["d"]) == (short or statement)
+
+
+@pytest.mark.parametrize(
+    ("condition", "answer"),
+    [
+        ("(t.a = 1 AND b IN ('x', 'y')) AND NOT c AND d IS NULL", True),
+        ("a >= 2", False),
+        ("a <> 1", False),
+        ("d IS NOT NULL", False),
+        ("a = 2 OR b = 'x'", None),
+        ("a BETWEEN 0 AND 2", None),
+        ("a = 2 - 1", None),
+        ("lower(b) = 'z'", None),
+        ("e = 1", None),
+    ],
+)
+def test_conditions_are_true_false_or_unknown(condition, answer):
+    [use] = table_uses(f"SELECT * FROM public.tag t WHERE {condition} ORDER BY a")
+    assert use.table == "tag"
+    assert satisfies({"a": "1", "b": "'x'", "c": "false", "d": "NULL"}, use.conditions) is answer
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "answer"),
+    [
+        ("4.00", "'4'", True),
+        ("'2040-01-01 00:00:00+00'", "'2040-01-01T00:00:00+00:00'", True),
+        ("""'{"a":1}'""", """'{"a": 1}'""", True),
+        ("NULL", "0", False),
+        ("'long…'", "'long…'", None),
+        ("'<5 bytes>'", "'<5 bytes>'", None),
+        ("now()", "now()", None),
+    ],
+)
+def test_values_are_compared_in_any_notation(first, second, answer):
+    assert equal(first, second) is answer
+
+
+def test_any_text_is_accepted():
+    """The server rejects a malformed statement, but the counterexample must still be shown."""
+    words = "SELECT INSERT INTO UPDATE DELETE FROM SET VALUES WHERE WITH AS AND NOT IN JOIN"
+    words += " ( ( ) ) [ ] , , . = * t a 1 'x' ' \""
+    generator = random.Random(0)
+    for _ in range(1500):
+        text = " ".join(generator.choices(words.split(), k=generator.randrange(12)))
+        text = f"{generator.choice(['', 'SELECT', 'INSERT INTO t', 'UPDATE t SET', 'DELETE FROM'])} {text}"
+        assert {use.verb for use in table_uses(text)} <= {"SELECT", "INSERT", "UPSERT", "UPDATE", "DELETE"}
+        assert len(shorten_statement(text, [])) <= len(text) + 3
