@@ -18,7 +18,7 @@ import psutil
 import pytest
 from live_support import ACCOUNTS, balance, connect_redis, deposit, outcomes, sql
 
-from everyway.live import UnsupportedError
+from everyway.live import UnsupportedError, procfs
 
 
 def test_time_based_uuids_repeat_and_differ_between_actors(live):
@@ -195,3 +195,12 @@ def test_celerys_default_worker_runs_a_task_once(live):
         "client": lambda: mail.delay().id,
     }
     assert outcomes(live, actors, lambda run: run.records, forever=["worker"], run_for="6s") == [["mail"]]
+
+
+@pytest.mark.parametrize(
+    ("call", "is_asleep"), [(b"running\n", False), (b"61 0xffffffff", True), (b"", True)]
+)
+def test_a_thread_that_is_preempted_in_the_state_of_sleep_is_not_idle(monkeypatch, call, is_asleep):
+    files = {"stat": b"7 (sh) S 1 1", "syscall": call, "schedstat": b"1 2 3"}
+    monkeypatch.setattr(procfs, "read", lambda path: files[os.path.basename(path)])
+    assert (procfs.activity(7, 7) is not None) == is_asleep
