@@ -27,6 +27,7 @@ from everyway.claims.references import REFERENCES
 from everyway.claims.statement import describe_model, statement
 from everyway.explorer.check import as_system
 from everyway.explorer.frontier.climb import stop_after
+from everyway.explorer.frontier.work import DEFAULT_WORK
 from everyway.language import Model, Network, Protocol, Timeouts
 from everyway.models.catalogue import PLACES, SUMMARIES, model
 from everyway.reports.frontier_wording import describe_standing
@@ -37,8 +38,6 @@ HERE = Path(__file__).resolve().parent
 LIBRARY = HERE / "library.md"
 PROTOCOL_CHECKS, PROTOCOL_STATES = 30, 400_000
 """The automatic search of a protocol stops after this many checks, or this many states in total."""
-VARIANT_CHECKS, VARIANT_STATES = 160, 2_000_000
-"""The same limits for a wrong variant, whose search also stops at the first bug."""
 MISSED = "not found | | "
 MAX_STATES = 2_000_000
 """The state limit for one row of the state counts."""
@@ -190,7 +189,7 @@ def frontiers_section() -> str:
             "",
             f"The same search finds the bug in {len(found)} of the {len(found) + len(missed)} variants that are "
             "marked as wrong. It stops at the first",
-            f"bug, or after {VARIANT_CHECKS} checks or {VARIANT_STATES:,} states.",
+            "bug, and has the default work budget.",
             "",
             "| model | variant | promise | broken by | steps |",
             "|---|---|---|---|--:|",
@@ -230,8 +229,9 @@ def wrong_variants() -> list[tuple[str, str]]:
 
 def bug_of(name: str, variant: str) -> str:
     """Return a wrong variant's table cells: the violated promise, the faults needed, and the number of steps."""
-    stop = stop_after(VARIANT_CHECKS, VARIANT_STATES, stop_at_first_bug=True)
-    found = climb(model(name).variants()[variant], workers=1, within=math.inf, on_progress=stop)
+    kind, stop = model(name).variants()[variant], stop_after(10**9, 10**12, stop_at_first_bug=True)
+    found = climb(kind, workers=1, within=math.inf, max_work=DEFAULT_WORK, on_progress=stop)
+    print(f"work {found.work:.1f}", end=" ", file=sys.stderr)
     if not found.mistakes:
         return MISSED
     first = found.mistakes[0]

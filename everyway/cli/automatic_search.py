@@ -16,9 +16,10 @@ from everyway.explorer import Limits, Outcome
 from everyway.explorer.control.deadline import overtime, try_until
 from everyway.explorer.control.limits import DEFAULT_MAX_STATES
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.frontier.axes import axes_of
 from everyway.explorer.frontier.work import DEFAULT_WORK
 from everyway.invariants.property import PropertyKind
-from everyway.language import FAULT_KINDS, Protocol, UsageError
+from everyway.language import FAULT_KINDS, Model, Protocol, UsageError
 from everyway.support.printable import printable
 from everyway.support.quantity import parse_duration
 
@@ -92,7 +93,7 @@ class ClimbOptions:
 
 _NEUTRAL_OPTIONS = {
     *("model", "variant", "property", "strict", "within", "max_work", "climb", "on", "checkpoint"),
-    *("page", "diagram", "graph", "theme", "json", "brief", "ascii", "quiet", "debug"),
+    *("page", "diagram", "graph", "theme", "json", "brief", "ascii", "quiet", "verbose", "debug"),
 }
 """The options that set no bound. Any other one selects a single check, unless the automatic search is requested."""
 _COMPATIBLE_OPTIONS = {
@@ -108,8 +109,7 @@ def wants_automatic_search(context: typer.Context, subject: Any, *, is_asked: bo
 
     Raises ``UsageError`` if it requests one together with an option that only a single check has.
     """
-    sources = {name: context.get_parameter_source(name) for name in context.params}
-    given = {name for name, source in sources.items() if source is not None and source.name == "COMMANDLINE"}
+    given = _given_options(context)
     if is_asked:
         if others := sorted(given - _COMPATIBLE_OPTIONS):
             option = others[0].replace("_", "-")
@@ -117,7 +117,22 @@ def wants_automatic_search(context: typer.Context, subject: Any, *, is_asked: bo
                 f"--{option} is for a single check; leave it out, or leave out --climb, --within, --max-work and --on."
             )
         return True
+    if {"verbose", "json"} <= given:  # programs rely on this, which selected a single check up to release 0.3
+        return False
     return not (given - _NEUTRAL_OPTIONS or context.args) and isinstance(subject, Protocol)
+
+
+def untried_parameters(context: typer.Context, subject: Any) -> str:
+    """Return a hint if a command line without bounds has checked a model only with its default parameters."""
+    has_parameters = isinstance(subject, Model) and any(axis.kind != "narrows" for axis in axes_of(subject))
+    if _given_options(context) - _NEUTRAL_OPTIONS or context.args or not has_parameters:
+        return ""
+    return "larger parameters were not tried: --climb raises them"
+
+
+def _given_options(context: typer.Context) -> set[str]:
+    sources = {name: context.get_parameter_source(name) for name in context.params}
+    return {name for name, source in sources.items() if source is not None and source.name == "COMMANDLINE"}
 
 
 def parse_workers(on: str) -> str | int | None:
@@ -270,7 +285,11 @@ def _single_check(subject: Any, options: dict[str, Any], limits: Limits) -> Repo
 
 def _witnesses(subject: Any, options: dict[str, Any], found: Frontier, limits: Limits) -> Report | None:
     """Return a check of the ``possible`` promises in the default configuration; None if there are none."""
-    possible = [one for one in found.check.properties if one.kind is PropertyKind.POSSIBLE]
+    possible = [
+        one.property
+        for one in found.standings
+        if one.property.kind is PropertyKind.POSSIBLE and not one.needs
+    ]
     only_possible = {**options, "properties": possible, "deadlock": False, "stop_when_decided": True}
     return _single_check(subject, only_possible, limits) if possible else None
 

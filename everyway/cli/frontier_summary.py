@@ -14,9 +14,11 @@ from everyway.explorer import Outcome
 from everyway.explorer.frontier.frontier import Break, Frontier, Standing
 from everyway.reports.frontier_brief_json import frontier_in_brief
 from everyway.reports.frontier_json import as_json
+from everyway.reports.frontier_table import cell, columns, heading, legend, rows
 from everyway.reports.frontier_wording import (
     LineKind,
     commands,
+    deciding_commands,
     describe_outcome,
     describe_setting,
     describe_standing,
@@ -24,14 +26,15 @@ from everyway.reports.frontier_wording import (
     impossible_faults,
     strength_lines,
     timing_lines,
+    title_of,
+    untried_faults,
     visited_lines,
 )
-from everyway.reports.wording import subject
 from everyway.support.printable import printable
 
 from .options import ReportOptions
 from .summary import ASCII_MARKS, MARKS, STYLES, print_picture_hint, print_section
-from .terminal import console, print_json, say, supports_unicode
+from .terminal import TO_ASCII, console, print_json, say, supports_unicode
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -80,7 +83,7 @@ def print_frontier(
     print_heading(frontier, out, ascii_only)
     sections = {
         "visited": visited_lines(frontier),
-        **extent_sections(frontier),
+        **extent_sections(frontier, is_beside_table=bool(rows(frontier)) and not options.verbose),
         "strength": strength_lines(strength),
         "more": commands(frontier, words),
     }
@@ -89,36 +92,77 @@ def print_frontier(
     if not options.quiet:
         _print_counterexamples(frontier, out, ascii_only)
     out.print()
-    print_standings(frontier, out, ascii_only)
+    print_standings(frontier, out, ascii_only, is_verbose=options.verbose)
     out.print()
     print_section(out, "timing", timing_lines(timing), ascii_only=ascii_only)
-    print_section(out, "faults", impossible_faults(frontier), ascii_only=ascii_only)
+    print_section(
+        out, "faults", [*impossible_faults(frontier), *untried_faults(frontier)], ascii_only=ascii_only
+    )
     print_section(out, "assumes", frontier.assumptions, "yellow", ascii_only=ascii_only)
     print_section(out, "notice", frontier.notices, "yellow", ascii_only=ascii_only)
+    print_section(out, "try", deciding_commands(frontier, words), ascii_only=ascii_only)
     style = "bold" if frontier.outcome is Outcome.HOLDS else STYLES[frontier.outcome]
     print_section(out, "verdict", [describe_outcome(frontier)], style, ascii_only=ascii_only)
 
 
 def print_heading(frontier: Frontier, out: Console, ascii_only: bool) -> None:
     """Print the model and its environment, then an empty line."""
-    say(out, subject(frontier.check.system), "bold", ascii_only=ascii_only)
+    say(out, title_of(frontier), "bold", ascii_only=ascii_only)
     if setting := describe_setting(frontier):
         say(out, setting, "dim", ascii_only=ascii_only)
     out.print()
 
 
-def print_standings(frontier: Frontier, out: Console, ascii_only: bool) -> None:
-    """Print the table of promises. Those with identical results share an entry."""
+def print_standings(frontier: Frontier, out: Console, ascii_only: bool, *, is_verbose: bool = False) -> None:
+    """Print the table, then what else is known of each promise. Those with identical results share an entry."""
     if not frontier.standings:
         say(out, "The model has no promises, so nothing was checked.", "yellow")
+    has_table = bool(rows(frontier) and columns(frontier))
+    if has_table:
+        _print_table(frontier, out, ascii_only)
     groups: dict[tuple[tuple[str, str], tuple[tuple[str, LineKind], ...]], list[str]] = {}
     for standing in frontier.standings:
-        key = _mark(standing, ascii_only), tuple(describe_standing(frontier, standing))
-        groups.setdefault(key, []).append(standing.property.name)
+        if lines := tuple(
+            describe_standing(frontier, standing, is_beside_table=has_table and not is_verbose)
+        ):
+            groups.setdefault((_mark(standing, ascii_only), lines), []).append(standing.property.name)
     for ((mark, style), lines), names in groups.items():
         say(out, ", ".join(names), "bold", lead=f" {mark}", lead_style=style, column=3, ascii_only=ascii_only)
         for line, kind in lines:
             say(out, line, _LINE_STYLES[kind], column=5, ascii_only=ascii_only)
+
+
+def _print_table(frontier: Frontier, out: Console, ascii_only: bool) -> None:
+    """Print the promises against the kinds of faults. A name that does not fit gets a line of its own."""
+    from rich.text import Text
+
+    kinds, standings = columns(frontier), rows(frontier)
+    widths = {kind: 2 + max(3, *map(len, heading(kind))) for kind in kinds}
+    longest = max(len(printable(one.property.name)) for one in standings)
+    indent = max(3, min(3 + longest, out.width - sum(widths.values())))
+    for line in zip(*map(heading, kinds), strict=True):
+        if any(line):
+            out.print(Text(" " * indent + "".join(map(str.rjust, line, widths.values())), style="dim"))
+    for standing in standings:
+        (mark, style), name = _mark(standing, ascii_only), printable(standing.property.name)
+        if ascii_only:
+            name = name.translate(TO_ASCII).encode("ascii", "replace").decode()
+        text = Text.assemble((f" {mark}".ljust(3), style), (name, "bold"))
+        if len(text) > indent:
+            out.print(text)
+            text = Text()
+        text.pad_right(indent - len(text))
+        for kind, width in widths.items():
+            one = cell(standing, kind)
+            text.append(_in_ascii(one.text, ascii_only).rjust(width), _LINE_STYLES[one.kind])
+        out.print(text)
+    words = legend([cell(standing, kind) for standing in standings for kind in kinds])
+    say(out, _in_ascii(words, ascii_only), "dim", column=3, ascii_only=ascii_only)
+    out.print()
+
+
+def _in_ascii(text: str, ascii_only: bool) -> str:
+    return text.replace(MARKS[Outcome.VIOLATED], ASCII_MARKS[Outcome.VIOLATED]) if ascii_only else text
 
 
 def _mark(standing: Standing, ascii_only: bool) -> tuple[str, str]:
@@ -129,13 +173,13 @@ def _mark(standing: Standing, ascii_only: bool) -> tuple[str, str]:
 
 
 def _print_counterexamples(frontier: Frontier, out: Console, ascii_only: bool) -> None:
-    """Draw the smallest bug; without one, each known limit, the main one last. Equal runs are drawn once."""
+    """Draw the smallest bug; without one, each known limit, fewest faults first. Equal runs are drawn once."""
     distinct: dict[Any, Break] = {}
     for one in frontier.mistakes or frontier.known_limits:
         if trace_of(one) is not None:
             distinct.setdefault(one.verdict.path, one)
     shown = list(distinct.values())[: 1 if frontier.mistakes else None]
-    for one in reversed(shown):
+    for one in shown:
         title = "" if one.is_mistake else "known limit, outside the protocol's assumptions"
         print_trace(one, out, ascii_only, title)
     if shown:

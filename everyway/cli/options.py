@@ -292,7 +292,12 @@ class ReportOptions(FormatOptions):
     quiet: QuietOption = False
     verbose: Annotated[
         bool,
-        typer.Option("--verbose", "-v", help="Print how often each step was taken.", rich_help_panel=_OUTPUT),
+        typer.Option(
+            "--verbose",
+            "-v",
+            help="Print how often each step was taken; without bounds, the combinations of faults.",
+            rich_help_panel=_OUTPUT,
+        ),
     ] = False
 
     def __attrs_post_init__(self) -> None:

@@ -22,6 +22,7 @@ from .brief_json import (
 from .frontier_json import exit_code
 from .frontier_wording import (
     commands,
+    deciding_commands,
     describe_outcome,
     describe_standing,
     extent_sections,
@@ -65,12 +66,15 @@ def frontier_in_brief(frontier: Frontier, model: Sequence[str], strength: Streng
             ],
             "mistakes_noticed": noticed,
             "cannot_occur": first_lines(impossible_faults(frontier), 3 * MAX_WIDTH),
+            "faults_not_tried": list(frontier.not_tried),
             "covered": brief_text(" ".join(extent.get("covered", ())), 2 * MAX_WIDTH),
             "not_covered": brief_text(
                 " ".join(extent.get("next", ())).removeprefix("not covered: "), 2 * MAX_WIDTH
             ),
             "notices": first_lines(frontier.notices, 3 * MAX_WIDTH),
-            "next": [f"{command} --brief" for command in commands(frontier, model)],
+            "next": [
+                f"{one} --brief" for one in (*deciding_commands(frontier, model), *commands(frontier, model))
+            ],
         }
     )
 

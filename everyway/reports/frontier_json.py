@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 from attrs import asdict
@@ -9,10 +10,14 @@ from attrs import asdict
 from everyway.api.frontier import trace_of
 from everyway.explorer.frontier.frontier import Break, Combination, Frontier, Standing
 from everyway.explorer.mutation.strength import MutantResult, Strength
+from everyway.invariants.property import PropertyKind
+from everyway.language import Budget
 
 from .check_json import as_json as report_as_json
 from .check_json import trace_as_json
 from .exit_codes import exit_code_of
+from .frontier_table import Cell, cell, columns
+from .frontier_wording import LineKind
 
 if TYPE_CHECKING:
     from everyway.api.compare import Comparison
@@ -54,7 +59,7 @@ def as_json(frontier: Frontier) -> dict[str, Any]:
         "known_limits": [
             {"property": one.verdict.property.name, **_break(one)} for one in frontier.known_limits
         ],
-        "promises": [_standing(standing) for standing in frontier.standings],
+        "promises": [_standing(standing, columns(frontier)) for standing in frontier.standings],
         "grown": dict(frontier.grown),
         "checks": frontier.checks,
         "states": frontier.states,
@@ -63,6 +68,7 @@ def as_json(frontier: Frontier) -> dict[str, Any]:
         "assumptions": list(frontier.assumptions),
         "overall_findings": [asdict(finding) for finding in frontier.findings],
         "cannot_occur": dict(frontier.impossible),
+        "not_tried": list(frontier.not_tried),
         "covered": [_combination(one) for one in frontier.covered],
         "not_covered": [_combination(one) for one in frontier.not_covered],
     }
@@ -95,7 +101,8 @@ def comparison_as_json(comparison: Comparison) -> dict[str, Any]:
     }
 
 
-def _standing(standing: Standing) -> dict[str, Any]:
+def _standing(standing: Standing, table_kinds: Sequence[str]) -> dict[str, Any]:
+    is_possible = standing.property.kind is PropertyKind.POSSIBLE
     number, kinds = standing.any_of
     return {
         "property": standing.property.name,
@@ -106,7 +113,19 @@ def _standing(standing: Standing) -> dict[str, Any]:
         "broken_by": [_break(one) for one in standing.breaks],
         "survives": [_combination(one) for one in standing.survived],
         "survives_any": {"number": number, "of": list(kinds)},
+        "survives_unlimited": [list(together) for together in standing.budgets.unlimited()],
+        "by_fault": {kind: _cell(cell(standing, kind)) for kind in table_kinds if not is_possible},
+        "needs_faults": None if standing.needs is None else _limits(standing.needs),
     }
+
+
+def _cell(found: Cell) -> dict[str, Any]:
+    is_broken = found.kind in (LineKind.BUG, LineKind.KNOWN_LIMIT)
+    return {"broken_by" if is_broken else "survives": Budget(found.number).limit}
+
+
+def _limits(combination: Combination) -> dict[str, int | str]:
+    return {kind: Budget(count).limit for kind, count in combination.faults.items()}
 
 
 def _break(found: Break) -> dict[str, Any]:

@@ -14,11 +14,13 @@ from everyway.counterexamples.document import document
 from everyway.counterexamples.svg import to_svg
 from everyway.explorer import Outcome
 from everyway.explorer.control.deadline import try_until
-from everyway.explorer.frontier.budgets import Counts, is_within
+from everyway.explorer.frontier.axes import ANY
+from everyway.explorer.frontier.budgets import only
 from everyway.explorer.frontier.frontier import Break, Combination, Frontier, Standing, plural
 from everyway.invariants.property import PropertyKind
 from everyway.support.naming import counted, enumerated
 
+from .frontier_table import violations_under
 from .frontier_wording import (
     LineKind,
     cause,
@@ -28,11 +30,13 @@ from .frontier_wording import (
     extent_sections,
     impossible_faults,
     survived,
+    title_of,
+    untried_faults,
 )
-from .wording import subject
 
 MAX_FAULTS = 3
-"""The number of columns of the table: up to this many faults of each kind."""
+"""The table has a column for each number of faults up to this one, and one for any number."""
+_COUNTS = (*range(1, MAX_FAULTS + 1), ANY)
 _CELLS = {
     "holds": ("✓", "survives"),
     "broken": ("✗", "is broken by"),
@@ -50,7 +54,7 @@ table { border-collapse: separate; border-spacing: 3px; margin: .6rem 0 -.2rem -
 th { white-space: nowrap; font-weight: normal; font-size: .85rem; text-align: left; padding-right: .6rem }
 th { color: var(--soft) }
 td, th[scope=col] { text-align: center; padding: 0 }
-td { width: 1.7rem; height: 1.5rem; border-radius: 4px; border: 1px solid var(--line) }
+td { width: 1.9rem; height: 1.5rem; border-radius: 4px; border: 1px solid var(--line) }
 tr:first-child td { border: 0; width: auto }
 td.holds { color: var(--success); border-color: currentColor }
 .limit { color: light-dark(#8a3ab0, #d9a3f5); font-weight: bold } td.limit { border-color: currentColor }
@@ -86,8 +90,7 @@ def frontier_page(frontier: Frontier, *, command: str = "", runs: Runs | None = 
         runs: the result of ``draw_runs``; by default all runs are drawn.
     """
     runs = draw_runs(frontier) if runs is None else runs
-    system = frontier.check.system
-    title = f"What {subject(system)} survives"
+    title = f"What {title_of(frontier)} survives"
     visited = f"{counted(frontier.checks, 'check')}, {counted(frontier.states, 'state')}"
     facts = [describe_setting(frontier), visited, "" if frontier.is_done else "a longer search covers more"]
     verdict = describe_outcome(frontier)
@@ -113,7 +116,7 @@ def _caveats(frontier: Frontier) -> Iterator[str]:
     """Yield what the verdicts assume, and what never happened."""
     sections = {
         "Assumes": frontier.assumptions,
-        "Faults": impossible_faults(frontier),
+        "Faults": [*impossible_faults(frontier), *untried_faults(frontier)],
         "Notice": frontier.notices,
     }
     if frontier.fails_on_notices:
@@ -135,9 +138,7 @@ def _group(frontier: Frontier) -> list[list[Standing]]:
     """Return the promises in groups with identical results."""
     found: dict[Any, list[Standing]] = {}
     for standing in frontier.standings:
-        cells = [
-            cell_state(standing, kind, count + 1) for kind in frontier.kinds for count in range(MAX_FAULTS)
-        ]
+        cells = [cell_state(standing, kind, count) for kind in frontier.kinds for count in _COUNTS]
         lines = (*describe_standing(frontier, standing), *cells)
         found.setdefault((standing.property.kind is PropertyKind.POSSIBLE, lines), []).append(standing)
     return list(found.values())
@@ -152,7 +153,7 @@ def _article(frontier: Frontier, standings: Sequence[Standing], runs: Runs) -> I
         if standing.property.promise:
             yield f'<p class="soft">{escaped(standing.property.promise)}</p>'
     if frontier.kinds and first.property.kind is not PropertyKind.POSSIBLE:
-        numbers = "".join(f'<th scope="col">{count}</th>' for count in range(1, MAX_FAULTS + 1))
+        numbers = "".join(f'<th scope="col">{"any" if count == ANY else count}</th>' for count in _COUNTS)
         yield f'<table><caption class="unseen">{escaped(enumerated(names))}, by the number of faults</caption>'
         yield f"<tr><td></td>{numbers}</tr>"
         yield from (_row(frontier, first, kind) for kind in frontier.kinds)
@@ -174,41 +175,29 @@ def _row(frontier: Frontier, standing: Standing, kind: str) -> str:
     """Return the row of one kind of fault; that of restarts is about crashes after which the node restarts."""
     labels = {"crashes": "crashes without restart", "restarts": "crashes with restart"}
     if kind in frontier.impossible:
-        cells = f'<td class="impossible" colspan="{MAX_FAULTS}">cannot occur</td>'
+        cells = f'<td class="impossible" colspan="{len(_COUNTS)}">cannot occur</td>'
     else:
-        cells = "".join(_cell(standing, kind, count) for count in range(1, MAX_FAULTS + 1))
+        cells = "".join(_cell(standing, kind, count) for count in _COUNTS)
     return f'<tr><th scope="row">{labels.get(kind) or plural(kind)}</th>{cells}</tr>'
 
 
 def _cell(standing: Standing, kind: str, count: int) -> str:
     state = cell_state(standing, kind, count)
     mark, words = _CELLS[state]
-    text = f"{words} {Combination(_budgets(kind, count)).describe(' without restart')}"
+    text = f"{words} {Combination(only(kind, count)).describe(' without restart')}"
     shown = f'<span aria-hidden="true">{mark}</span><span class="unseen">{text}</span>'
     return f'<td class="{state}" title="{text}">{shown}</td>'
 
 
-def _budgets(kind: str, count: int) -> Counts:
-    return {"crashes": count, kind: count} if kind == "restarts" else {kind: count}
-
-
 def cell_state(standing: Standing, kind: str, count: int) -> str:
     """Return what is known of a promise in a cell: "holds", "broken", "limit", "unused" or "unknown"."""
-    budgets = _budgets(kind, count)
-
-    def applies(found: Combination) -> bool:
-        if found.parameters or not is_within(found.faults, budgets):
-            return False
-        # Where restarts repair, a run that lacked one says nothing about a budget that has it.
-        lacks_restart = found.faults.get("restarts", 0) < found.faults.get("crashes", 0)
-        return not (standing.budgets.restarts_repair and kind == "restarts" and lacks_restart)
-
-    broken = [one for one in standing.breaks if applies(one.combination)]
-    if broken:
-        return "broken" if any(one.is_mistake for one in broken) else "limit"
-    if standing.budgets.survives(budgets):
+    budgets, known = only(kind, count), standing.budgets
+    if broken := violations_under(standing, kind, count):
+        return "broken" if any(is_bug for _, is_bug in broken) else "limit"
+    is_too_many = kind == "crashes" and (known.max_down or ANY) < count < ANY
+    if known.survives(budgets) or (known.most(kind) == ANY and not is_too_many):
         return "holds"
-    return "unused" if standing.budgets.holds(budgets) else "unknown"
+    return "unused" if known.holds(budgets) else "unknown"
 
 
 def _run(found: Break, svg: str | None, *, is_open: bool) -> Iterator[str]:

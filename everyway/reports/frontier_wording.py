@@ -4,13 +4,18 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Any
+
+import attrs
 
 from everyway.api.frontier import trace_of
 from everyway.explorer import Outcome
 from everyway.explorer.audit import AUDIT_FAILED
+from everyway.explorer.control.limits import DEFAULT_MAX_STATES
+from everyway.explorer.frontier.axes import ANY
+from everyway.explorer.frontier.budgets import Counts
 from everyway.explorer.frontier.climb import Ending
 from everyway.explorer.frontier.extent import is_single
 from everyway.explorer.frontier.frontier import (
@@ -22,11 +27,12 @@ from everyway.explorer.frontier.frontier import (
     counted_faults,
     plural,
 )
+from everyway.explorer.frontier.work import DEFAULT_WORK
 from everyway.invariants.property import PropertyKind
-from everyway.language import FAULT_KINDS, Network, System
+from everyway.language import FAULT_KINDS, Model, Network, System
 from everyway.support.naming import counted, enumerated
 
-from .wording import fairness_arguments
+from .wording import fairness_arguments, subject
 
 if TYPE_CHECKING:
     from everyway.explorer.mutation.strength import Strength
@@ -65,11 +71,24 @@ def impossible_faults(frontier: Frontier) -> list[str]:
     return [cannot_occur(kinds, reason) for reason, kinds in by_reason.items()]
 
 
-def extent_sections(frontier: Frontier) -> dict[str, list[str]]:
-    """Return, by label, the bounds that a search without a bug has covered, and the next ones that it has not."""
+def untried_faults(frontier: Frontier) -> Iterator[str]:
+    """Yield which kinds of faults a search without a bug has left out, and the options that include them."""
+    if frontier.not_tried and not frontier.mistakes:
+        options = " ".join(f"--{kind} 1" for kind in frontier.not_tried)
+        yield f"{enumerated([plural(kind) for kind in frontier.not_tried])} were not tried: add --climb {options}"
+
+
+def extent_sections(frontier: Frontier, *, is_beside_table: bool = False) -> dict[str, list[str]]:
+    """Return, by label, the bounds that a search without a bug has covered, and the next ones that it has not.
+
+    Beside the table of faults, only the parameters are listed.
+    """
     if frontier.mistakes:
         return {}
-    covered, left = _listed(frontier.covered), _listed(frontier.not_covered)
+    covered, left = (
+        _listed([one for one in some if not is_beside_table or (one.size == 1 and one.parameters)])
+        for some in (frontier.covered, frontier.not_covered)
+    )
     return {
         "covered": [f"up to {covered}" if any(one.size for one in frontier.covered) else covered]
         * bool(covered),
@@ -85,6 +104,17 @@ def _listed(combinations: Sequence[Combination]) -> str:
     words = [re.sub(r"^nothing failing \((.*)\)$", r"\1", one) for one in words]
     more = len(mixed) - MAX_MIXED
     return "; ".join(words) + (f"; and {counted(more, 'other combination')}" if more > 0 else "")
+
+
+def title_of(frontier: Frontier) -> str:
+    """Return the name of the model and its parameters, without those that are 0 or off by default."""
+    system = frontier.check.system
+    model = system.protocol if isinstance(system, System) else system
+    fields = attrs.fields(type(model)) if isinstance(model, Model) else ()
+    idle = {
+        f"{none} {one.name.replace('_', ' ')}" for one in fields if one.default == 0 for none in ("0", "no")
+    }
+    return ", ".join(part for part in subject(system).split(", ") if part not in idle)
 
 
 def describe_setting(frontier: Frontier) -> str:
@@ -119,8 +149,10 @@ def describe_outcome(frontier: Frontier) -> str:
     return "; ".join(parts)
 
 
-def describe_standing(frontier: Frontier, standing: Standing) -> Iterator[tuple[str, LineKind]]:
-    """Yield the lines that describe the result for one promise."""
+def describe_standing(
+    frontier: Frontier, standing: Standing, *, is_beside_table: bool = False
+) -> Iterator[tuple[str, LineKind]]:
+    """Yield the lines that describe the result for one promise; beside the table, only what that omits."""
     describe = _size if frontier.ended_by is None else cause  # the breaks of a preview cannot be replayed
     bugs = [one for one in standing.breaks if one.is_mistake]
     for one in bugs[:MAX_LISTED]:
@@ -131,14 +163,20 @@ def describe_standing(frontier: Frontier, standing: Standing) -> Iterator[tuple[
         yield f"and by {counted(len(bugs) - MAX_LISTED, 'other combination')}", LineKind.BUG
     if standing.property.kind is PropertyKind.POSSIBLE:
         if standing.outcome is Outcome.HOLDS:
-            yield "possible", LineKind.PLAIN
+            yield (
+                "possible" + (f" with {standing.needs.describe()}" if standing.needs else ""),
+                LineKind.PLAIN,
+            )
         elif not bugs:
             yield "not seen yet", LineKind.UNDECIDED
         return
     if standing.survived:
         is_size_dependent = any(one.combination.parameters for one in bugs)
         scope = "with the default parameters, " * is_size_dependent
-        yield scope + survived(standing, frontier.kinds), LineKind.PLAIN
+        if not is_beside_table or not any(one.size for one in standing.survived):
+            yield scope + survived(standing, _occurring(frontier)), LineKind.PLAIN
+        elif any(len(together) > 1 for together in standing.budgets.unlimited()):
+            yield f"{scope}survives {_unlimited(standing, _occurring(frontier))[0]}", LineKind.PLAIN
     elif not standing.breaks or standing.outcome is Outcome.UNKNOWN:
         yield _why_undecided(frontier, standing), LineKind.UNDECIDED
     if standing.known_limits:
@@ -149,6 +187,10 @@ def describe_standing(frontier: Frontier, standing: Standing) -> Iterator[tuple[
             listed[MAX_LISTED - 1 :] = [f"and {len(listed) - MAX_LISTED + 1} more"]
         if listed:
             yield f"also by {'; '.join(listed)}", LineKind.KNOWN_LIMIT
+
+
+def _occurring(frontier: Frontier) -> list[str]:
+    return [kind for kind in frontier.kinds if kind not in frontier.impossible]
 
 
 def _why_undecided(frontier: Frontier, standing: Standing) -> str:
@@ -187,8 +229,16 @@ def _size(found: Break) -> str:
 
 def survived(standing: Standing, kinds: Collection[str]) -> str:
     """Describe the faults that a promise survives, among the kinds that apply to the model."""
-    number, alone = standing.any_of
-    parts = []
+    (number, alone), budgets, parts = standing.any_of, standing.budgets, _unlimited(standing, kinds)
+
+    def is_said(faults: Counts) -> bool:
+        said = [one for one in budgets.unlimited() if faults.keys() <= set(one)]
+        return any(
+            not budgets.restarts_repair or ("restarts" in one) == ("restarts" in faults) for one in said
+        )
+
+    if is_said(dict.fromkeys(alone, 1)):
+        number, alone = 0, ()
     if number and set(alone) == set(kinds) - {"restarts"} and len(alone) > 1:
         parts.append("any single fault" if number == 1 else f"any {number} faults")
     elif number:
@@ -196,18 +246,30 @@ def survived(standing: Standing, kinds: Collection[str]) -> str:
         if "crashes" in alone and "restarts" in kinds:
             names[alone.index("crashes")] += " (with or without restart)"
         parts.append(f"{f'any {number} ' if number > 1 else ''}{enumerated(names, 'or')}")
-    most = {kind: standing.budgets.most_occurred(kind) for kind in alone}
+    most = {kind: budgets.most_occurred(kind) for kind in alone if budgets.most(kind) < ANY}
     fewer = [counted_faults(count, kind) for kind, count in most.items() if count < number]
     down = standing.budgets.max_down
     if down is not None and down < min(number, most.get("crashes", 0)):
         fewer.append(f"{counted_faults(down, 'crashes')} without restart")
     if fewer:
-        parts[0] += f", though no run has more than {enumerated(fewer, 'or')}"
-    beyond = [one for one in standing.survived if _is_beyond(one, number, alone)]
+        parts[-1] += f", though no run has more than {enumerated(fewer, 'or')}"
+    beyond = [one for one in standing.survived if _is_beyond(one, number, alone) and not is_said(one.faults)]
     parts += [_describe_survived(standing, one, kinds) for one in beyond[:MAX_BEYOND]]
     if len(beyond) > MAX_BEYOND:
         parts.append(f"and {counted(len(beyond) - MAX_BEYOND, 'other combination')}")
     return f"survives {'; '.join(parts)}" if parts else "holds with nothing failing"
+
+
+def _unlimited(standing: Standing, kinds: Collection[str]) -> list[str]:
+    """Describe the sets of faults of which a promise survives any number together, the largest first."""
+    texts, repairs = [], standing.budgets.restarts_repair
+    for together in standing.budgets.unlimited():
+        names = {kind: plural(kind) for kind in together}
+        if "crashes" in names and "restarts" in kinds and (repairs or "restarts" not in names):
+            names["crashes"] += " with restart" if names.pop("restarts", "") else " without restart"
+        is_all = set(names) == set(kinds) and len(names.keys() - {"restarts"}) > 2
+        texts.append(f"any number of {'faults' if is_all else enumerated(list(names.values()), 'and')}")
+    return texts
 
 
 def _describe_survived(standing: Standing, one: Combination, kinds: Collection[str]) -> str:
@@ -247,6 +309,35 @@ def strength_lines(found: Strength | None) -> Iterator[str]:
     if found is not None and (found.noticed or found.unnoticed):
         bugs = counted(len(found.noticed) + len(found.unnoticed), "bug")
         yield f"the promises detect {len(found.noticed)} of {bugs} injected into the model's code"
+
+
+def deciding_commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]:
+    """Yield the command that is most likely to decide the promises that are undecided, if there are any.
+
+    A single check gives all its time to one configuration, and also uses symmetry.
+    """
+    undecided = [one.property for one in frontier.standings if one.outcome is Outcome.UNKNOWN]
+    if not undecided or frontier.stuck_call or frontier.mistakes:
+        return
+    system = frontier.check.system
+    network, timeouts = _environment_arguments(system)
+    options = [*network, *timeouts, *fairness_arguments(system)]
+    model = system.protocol if isinstance(system, System) else system
+    values = {one.name: (getattr(model, one.name), one.default) for one in attrs.fields(type(model))}
+    changed = {name: now for name, (now, usual) in values.items() if isinstance(now, int) and now != usual}
+    faults = {kind: budget for kind, budget in getattr(system, "faults", ()) if budget or kind == "heals"}
+    options += _parameter_arguments(changed)
+    for kind, budget in faults.items():
+        options += [f"--{kind}", f"{budget.limit}:{','.join(budget.only)}".removesuffix(":")]
+    if all(prop.kind is PropertyKind.POSSIBLE for prop in undecided):
+        options += ["--max-work", f"{max(DEFAULT_WORK, 4 * frontier.work):.0f}"]  # it may need a fault
+    elif frontier.ended_by is Ending.AUDIT:
+        options += ["--engine", "reference"]
+    else:
+        options += [*["--reduce"] * frontier.is_reducible, "--max-states", str(10 * DEFAULT_MAX_STATES)]
+    if len(undecided) < len(frontier.standings):
+        options += [word for prop in undecided for word in ("-p", prop.name.replace(" ", "-"))]
+    yield shlex.join(["everyway", "check", *words, *options])
 
 
 def commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]:
@@ -298,14 +389,18 @@ def _is_timing_dependent(found: Break) -> bool:
     return found.verdict.property.kind in DECIDED and Network.SET not in found.check.system.networks
 
 
-def _check_arguments(found: Break) -> Iterator[str]:
-    for name, value in found.combination.parameters.items():
+def _parameter_arguments(parameters: Mapping[str, Any]) -> Iterator[str]:
+    for name, value in parameters.items():
         if name in FAULT_KINDS:
             yield from ("--param", f"{name}={value}")
         elif isinstance(value, bool):
             yield f"--{'' if value else 'no-'}{name.replace('_', '-')}"
         else:
             yield from (f"--{name.replace('_', '-')}", str(value))
+
+
+def _check_arguments(found: Break) -> Iterator[str]:
+    yield from _parameter_arguments(found.combination.parameters)
     for name, count in (found.combination.faults or {"crashes": 0}).items():
         yield from (f"--{name}", str(count))
     yield from ["-p", found.verdict.property.name.replace(" ", "-")]

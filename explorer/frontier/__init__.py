@@ -1,7 +1,9 @@
 """The automatic search: under which faults, and up to which sizes, each promise holds.
 
-``climb.py`` chooses the next check among the ``configurations.py`` that the ``axes.py`` span, from the ``evidence.py``
-so far and within the budget of ``work.py``. ``tasks.py`` runs one check in any process, on the transition tables that
+``climb.py`` runs the checks that ``plan.py`` chooses among the ``configurations.py`` that the ``axes.py`` span: the
+``targets.py`` to decide, and ``samples.py`` of others. It skips what follows from the ``evidence.py`` so far and from
+``inference.py``, and keeps to the budget of ``work.py``.
+``tasks.py`` runs one check in any process, on the transition tables that
 ``cached_checker.py`` reuses between checks. ``diagram_checks.py`` tries large ones with decision diagrams.
 ``frontier.py`` builds the result, with the help of ``extent.py``, ``budgets.py`` and ``coverage.py``.
 ``novelty_bounds.py`` chooses the bounds of the novelty search, and ``novelty_schedule.py`` divides its work.

@@ -11,12 +11,14 @@ from attrs import evolve, frozen
 from everyway.explorer.check import as_system
 from everyway.language import Budget, Faults, Model, Network, Parameter, System, Timeouts, UsageError
 from everyway.language.declaration import constructor_fields
-from everyway.language.faults import FAULTS
+from everyway.language.faults import FAULTS, UNLIMITED
 from everyway.language.handler import Occasion, handlers_for
 from everyway.language.node import Process
 
 MAX_INCREASE = 3
 """How far an axis extends above its default level."""
+ANY = UNLIMITED
+"""The level of a fault budget without a limit."""
 
 
 @frozen
@@ -38,6 +40,10 @@ class Axis:
     def is_fault(self) -> bool:
         """Whether it is the budget of a fault, rather than a parameter."""
         return self.kind == "fault"
+
+    def setting(self, level: int) -> Any:
+        """Return the value of a parameter, or the ``Budget`` of a fault, whose level may lie beyond the last one."""
+        return evolve(self.values[0], count=level) if self.is_fault else self.values[level]
 
     def value(self, level: int) -> Any:
         """Return the value of a parameter or the count of a fault; the level may lie beyond the last one."""

@@ -12,8 +12,12 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from attrs import frozen
 
+from everyway.language.faults import FAULTS
+
+from .axes import ANY
+
 Counts = Mapping[str, int]
-"""A number for each kind of fault; a missing kind is 0."""
+"""A number for each kind of fault; a missing kind is 0. In a budget it may be ``ANY``."""
 
 MAX_ANY = 3
 """The largest N in "survives any N faults"."""
@@ -64,6 +68,26 @@ class Survival:
             for one in self.checked
         )
 
+    def most(self, kind: str) -> int:
+        """Return how many faults of one kind it survives: ``ANY``, or 0 if none. Restarts come with as many crashes."""
+        numbers = (
+            {ANY, *(one.counts.get(kind, 0) for one in self.checked)} if self.most_occurred(kind) else ()
+        )
+        return max((number for number in numbers if self.holds(only(kind, number))), default=0)
+
+    def unlimited(self) -> list[tuple[str, ...]]:
+        """Return the largest sets of faults that occur, of which it survives any number together."""
+        found = []
+        for one in self.checked:
+            kinds = {kind for kind, count in one.counts.items() if count == ANY} | one.unlimited
+            kinds = set(filter(self.most_occurred, kinds if "crashes" in kinds else kinds - {"restarts"}))
+            if kinds and self.holds(dict.fromkeys(kinds, ANY)):
+                found.append(kinds)
+        largest = sorted(
+            (one for one in found if not any(one < other for other in found)), key=len, reverse=True
+        )
+        return list(dict.fromkeys(tuple(kind for kind in FAULTS if kind in one) for one in largest))
+
     def most_occurred(self, kind: str) -> int:
         """Return the largest number of faults of a kind that occurred in one run."""
         return max((one.occurred.get(kind, 0) for one in self.checked), default=0)
@@ -93,6 +117,11 @@ class Survival:
         while number < most and all(map(self.holds_with_any_restarts, _combinations(alone, number + 1))):
             number += 1
         return number, tuple(alone)
+
+
+def only(kind: str, count: int) -> Counts:
+    """Return the budgets for a number of faults of one kind. Restarts come with as many crashes."""
+    return {"crashes": count, kind: count} if kind == "restarts" else {kind: count}
 
 
 def is_within(one: Counts, other: Counts) -> bool:

@@ -7,11 +7,13 @@ enabled, serves all budgets: each check just starts from a state with another bu
 
 from __future__ import annotations
 
+import math
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Any
 
+import numpy as np
 from attrs import evolve, field, frozen
 
 from everyway.explorer.audit import Audit, audit
@@ -36,7 +38,8 @@ from everyway.language import FAULT_KINDS, Budget, Faults, System, Timeouts
 from everyway.language.faults import FAULTS, NO_FAULTS
 
 from .coverage import Coverage, measure_coverage, with_budgets
-from .work import Effort
+from .inference import delaying_faults, is_node_invariant
+from .work import Effort, work_of
 
 UNLIMITED_WIDTH = 1 << 40
 """A beam width that no level reaches."""
@@ -63,6 +66,10 @@ class Violation:
 
 def _load_coverage(stored: Coverage | Mapping[str, Any] | None) -> Coverage | None:
     return Coverage(**stored) if isinstance(stored, Mapping) else stored
+
+
+def _load_harmless(stored: Mapping[str, Iterable[str]]) -> dict[str, frozenset[str]]:
+    return {name: frozenset(kinds) for name, kinds in stored.items()}
 
 
 def _load_effort(stored: Effort | Mapping[str, Any]) -> Effort:
@@ -97,6 +104,14 @@ class CheckResult:
     """Whether the search was a ``ReducedSearch``, which counts fewer states."""
     difference: str = ""
     """How the search differs from the reference semantics, if the audit found that it does."""
+    harmless: Mapping[str, frozenset[str]] = field(factory=dict, converter=_load_harmless, eq=False)
+    """For each promise that holds and has read only nodes: the faults that cannot break it; see ``inference.py``."""
+    max_work: float = field(default=0.0, eq=False)
+    """The work limit, if the search has hit it."""
+    waiting: int = field(default=0, eq=False)
+    """How many states were found but not expanded by then."""
+    lacks_dead_messages: bool = field(default=False, eq=False)
+    """Whether a complete search that removes dead messages has found none."""
 
     def revised(self, audited: Audit) -> CheckResult:
         """Return the result with what an audit has refuted, and without any claim if that found a difference."""
@@ -123,13 +138,37 @@ class AttemptResult(CheckResult):
 
 
 class _Search(TableSearch):
-    """A search that starts with the given fault budget instead of the system's."""
+    """A search that starts with the given fault budget instead of the system's, and may have a work limit."""
 
     order: Beam
+    discarded = Statistics()
+    max_work, known_moves = math.inf, 0
 
     def __init__(self, budget: tuple[int, ...] | None, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
         self._budget = budget
+
+    @property
+    def effort(self) -> Effort:
+        """The counts of the search so far."""
+        return Effort(
+            self.store.count + self.discarded.states,
+            self.tally.transitions + self.discarded.transitions,
+            self.order.depth + self.discarded.depth + 1,
+            int(np.count_nonzero(self.tally.moves)),
+            sum(prop.kind is PropertyKind.TEMPORAL for prop in self.properties),
+            is_reduced=isinstance(self, ReducedSearch),
+        )
+
+    def _must_stop(self, frontier: int = 0) -> bool:
+        is_limited = self.max_work < math.inf and not self.stopped_by and self.order.passed < self.store.count
+        if is_limited and work_of(self.effort, self.known_moves) > self.max_work:
+            self.stopped_by = StopReason.MAX_STATES
+        return super()._must_stop(frontier)
+
+    def _expand_narrow_levels(self) -> bool:
+        # How many levels that expands depends on the cached tables, and where the work limit strikes must not.
+        return self.max_work == math.inf and super()._expand_narrow_levels()
 
     def _initial(self) -> Iterator[Any]:
         for state in super()._initial():
@@ -138,6 +177,11 @@ class _Search(TableSearch):
 
 class _ReducedSearch(_Search, ReducedSearch):
     """The same without dead messages."""
+
+    @property
+    def has_removed_messages(self) -> bool:
+        """Whether any message was dead."""
+        return bool(self._dead.removed_at)
 
 
 class CachedChecker:
@@ -168,6 +212,8 @@ class CachedChecker:
         *,
         reduces: bool = False,
         samples_predicates: bool = True,
+        max_work: float = math.inf,
+        known_moves: int = 0,
     ) -> CheckResult:
         """Search until every promise that is not skipped is decided.
 
@@ -180,7 +226,10 @@ class CachedChecker:
             limits: the limits of the search.
             on_progress: called several times a second.
             reduces: whether to remove dead messages, where that is exact.
-            samples_predicates: whether to test the predicates for purity, unless an earlier check did.
+            samples_predicates: whether to test the predicates for purity, unless an earlier check did. A check
+                that is unfinished and finds no violation leaves that to a later one.
+            max_work: the work after which the search stops.
+            known_moves: how many moves count as cached in that.
 
         Raises ``ModelError`` if the model raises an exception or is impure.
         """
@@ -200,6 +249,7 @@ class CachedChecker:
             stop_when_decided=True,
             known=self._worker,
         )
+        search.max_work, search.known_moves = max_work, known_moves
         search.run()
         self._worker = search.worker
         broken: dict[str, Violation] = {}
@@ -215,7 +265,8 @@ class CachedChecker:
                     held.add(prop.name)
         audited = Audit(())
         if purity is not None:
-            is_sampled = samples_predicates and bool(faults.crashes) not in self._sampled
+            is_due = samples_predicates and bool(search.is_complete or broken)
+            is_sampled = is_due and bool(faults.crashes) not in self._sampled
             audited = audit(
                 system,
                 search,
@@ -232,7 +283,8 @@ class CachedChecker:
         if not is_pure or (search.is_complete and not needed <= {*held, *broken}):
             stopped_by = stopped_by or search.time_limit.reason or StopReason.MAX_MEMORY
         actions = [search.model.actions[move] for move in search.tally.moves.nonzero()[0].tolist()]
-        discarded = search.discarded if isinstance(search, ReducedSearch) else Statistics()
+        reads_of, is_at_limit = search.worker.property_tables.reads_of, stopped_by == StopReason.MAX_STATES
+        invariants = [prop.name for prop in properties if is_node_invariant(prop, reads_of(prop))]
         result = CheckResult(
             search.statistics.states,
             search.is_complete and not stopped_by,
@@ -244,15 +296,14 @@ class CachedChecker:
                 system, properties, search.statistics, actions, audited.findings if is_pure else ()
             ),
             stuck_call=search.time_limit.stuck_call,
-            effort=Effort(
-                search.statistics.states + discarded.states,
-                search.statistics.transitions + discarded.transitions,
-                search.statistics.depth + discarded.depth + 1,
-                len(actions),
-                sum(prop.kind is PropertyKind.TEMPORAL for prop in properties),
-                is_reduced=is_reduced,
-            ),
+            effort=search.effort,
             is_reduced=is_reduced,
+            harmless={name: delaying_faults(system) for name in invariants if name in held},
+            max_work=max_work if is_at_limit and max_work < math.inf else 0,
+            waiting=search.store.count - search.order.passed,
+            lacks_dead_messages=isinstance(search, _ReducedSearch)
+            and search.is_complete
+            and not search.has_removed_messages,
         )
         return result.revised(audited)
 

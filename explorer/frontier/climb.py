@@ -1,7 +1,4 @@
-"""The main loop of the automatic search: which check runs next, and when the search ends.
-
-The search starts at the default configuration and always takes the check that is most likely to find a bug for its
-cost. A large configuration is first sampled by a narrow beam search, then by wider ones, until none leaves out a state.
+"""The main loop of the automatic search: runs the checks of the ``plan.py``, and decides when the search ends.
 
 The next check depends only on the results before it, and these are taken in the order of submission. So the sequence of
 checks is the same on every machine and with any number of workers. With a work budget, so is its end.
@@ -9,12 +6,10 @@ checks is the same on every machine and with any number of workers. With a work 
 
 from __future__ import annotations
 
-import heapq
-import itertools
 import math
 import time
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from concurrent.futures import Executor
 from enum import StrEnum
 from typing import NamedTuple
@@ -25,47 +20,28 @@ from everyway.explorer.control.deadline import AbortedError
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.executors.pool import Job, Workers
-from everyway.explorer.implicit import is_implicit
 from everyway.language import EverywayError, Faults, Model
 
 from .axes import Axis
-from .cached_checker import CheckResult
-from .configurations import Configuration
-from .diagram_checks import DIAGRAM_WIDTH, DiagramPolicy
+from .cached_checker import UNLIMITED_WIDTH, CheckResult
+from .configurations import Configuration, is_unlimited
+from .diagram_checks import DIAGRAM_WIDTH
 from .evidence import Evidence
 from .final_audit import audit_final_claims
 from .journal import Journal
 from .novelty_tasks import NoveltyTasks
-from .shrunk_violations import shrink_violations
-from .tasks import ABORT_AFTER_SECONDS, CheckTemplate, Task, TaskFailure, run
+from .plan import Plan, Planned
+from .samples import FIRST_WIDTH, WIDTH_FACTOR
+from .shrunk_violations import add_with_numbers, shrink_violations
+from .tasks import ABORT_AFTER_SECONDS, CheckTemplate, Task, TaskFailure, relaxed, run
 from .work import WORK_AFTER_BUG, SafetyLimits, WorkBudget
 
-FIRST_WIDTH, WIDTH_FACTOR, MAX_WIDTH = 250, 6, 2_000_000
-"""The first beam width of a configuration, the factor to the next one, and the width at which it stops growing."""
-TYPICAL_DEPTH = 40
-"""The depth that is assumed when the cost of a beam search is estimated."""
 MAX_DEPTH = 200
 """A beam search visits at most its width times this many states, because some state spaces are infinite."""
 MAX_RAISES = 3
-"""Configurations with more levels above the default are not checked."""
+"""Configurations with more levels above the default are not sampled."""
 QUEUE_DEPTH = 6
 """How many checks are chosen ahead of the first result. It is fixed, so the choice is independent of the workers."""
-
-WARM_CHECK_STATES, COLD_CHECK_STATES = 2_500, 10_000
-"""The fixed cost of a check, in states, with and without cached responses of the model for its parameters."""
-COST_EXPONENT = 0.75
-"""The weight of cost in a priority. It is below 1, because a larger check is also more likely to find a bug."""
-RAISE_PENALTY = math.log(4)
-"""Priority penalty for each raised level. In the library's variants, each makes a bug 3 to 4 times rarer."""
-OUTSIDE_ASSUMPTIONS_RAISES = 1.5
-"""A configuration outside the protocol's assumptions has no bugs, so it counts as this many more raised levels."""
-URGENT = 0.0
-"""The priority of the checks that minimise a violation. Lower values come first."""
-
-FIRST_CHECK_WORK = 0.1
-"""The estimated work of the first check of a configuration."""
-WIDER_CHECK_WORK_FACTOR = 4
-"""The estimated work of a wider beam, relative to the previous one. The model's responses are mostly cached by then."""
 
 
 class Ending(StrEnum):
@@ -85,23 +61,10 @@ class Ending(StrEnum):
     """An audit found a difference from the reference semantics."""
 
 
-class _Planned(NamedTuple):
-    """A check in the priority queue."""
-
-    priority: float
-    order: int
-    config: Configuration
-    width: int
-    work: float
-    """An estimate."""
-    postponed_work: float | None = None
-    """If the check uses diagrams: the estimated work of the beam search that follows if they fail."""
-
-
 class _Running(NamedTuple):
     """A check that was submitted."""
 
-    planned: _Planned
+    planned: Planned
     job: Job[Task, CheckResult | TaskFailure]
     is_recalled: bool
     """Whether the result comes from the journal."""
@@ -116,7 +79,7 @@ class Climb(Evidence):
         faults: the fault budgets of the first check; by default none.
         axes: what the search may change; by default every parameter and every fault that applies.
         max_raises: the maximum number of levels above the default.
-        goals: configurations that are checked in any case, unless other results imply theirs.
+        goals: the configurations to decide instead of the standard ``targets.py``. No fault is then unlimited.
         within: the wall-clock limit in seconds. If it is infinite, a finite ``work`` implies ``SafetyLimits``.
         work: the work budget; see ``work.py``.
         stop_at_bug: whether to end soon after a bug has been found and minimised.
@@ -139,7 +102,7 @@ class Climb(Evidence):
         *,
         axes: Sequence[Axis] | None = None,
         max_raises: float = MAX_RAISES,
-        goals: Sequence[Configuration] = (),
+        goals: Sequence[Configuration] | None = None,
         within: float = 60.0,
         work: float = math.inf,
         stop_at_bug: bool = False,
@@ -148,7 +111,7 @@ class Climb(Evidence):
         executor: Executor | None = None,
         on_progress: Callable[[Climb], None] | None = None,
     ) -> None:
-        super().__init__(model, template, faults, axes)
+        super().__init__(model, template, faults, axes, skips_harmless=goals is None)
         self.within, self.budget = within, WorkBudget(work)
         self.ended_by: Ending | None = None
         """None while the search is running."""
@@ -160,7 +123,7 @@ class Climb(Evidence):
         """Says which function of the model did not return before the time limit; empty if all did."""
         self.journal: Journal | None = None
         """Supplies the results of an earlier search, and stores those of this one."""
-        self._max_raises, self._goals, self._stop_at_bug = max_raises, goals, stop_at_bug
+        self.plan, self._stop_at_bug = Plan(self, self.budget, max_raises, goals), stop_at_bug
         self._max_memory, self._on_progress = max_memory, on_progress
         self._safety = SafetyLimits.for_budget(work) if within == math.inf else SafetyLimits()
         self._workers: Workers[Task, CheckResult | TaskFailure] = Workers(run, executor, self._report)
@@ -170,15 +133,7 @@ class Climb(Evidence):
         """Whether a bug has reduced the budget to ``WORK_AFTER_BUG``."""
         self._has_skipped_checks = False
         """Whether a planned check did not fit into the budget."""
-        self._repeated: set[Configuration] = set()
-        """The configurations that were checked again for the implicit promises alone."""
-        self._warm_parameters: set[Configuration] = set()
-        """The parameters for which responses of the model have been cached."""
-        self._diagrams = DiagramPolicy(self.space.default)
-        self._seen: set[Configuration] = set()
-        self._heap: list[_Planned] = []
         self._running: deque[_Running] = deque()
-        self._order = itertools.count()
 
     @property
     def seconds(self) -> float:
@@ -189,15 +144,14 @@ class Climb(Evidence):
         """Run the search. Ctrl-C ends it and keeps the results so far."""
         self._started = time.monotonic()
         self._deadline = self._started + min(self.within, self._safety.seconds)
-        self._enqueue(self.space.default)
-        self._enqueue(self.space.smallest)
         try:
             while self._submit_checks() | self._submit_attempts():
                 if self._running and not self._novelty.is_due:
                     self._take_result()
                 elif (config := self._novelty.take_result(self._deadline, self.journal)) is not None:
-                    self._minimise(config)
-                if self._stop_at_bug and not self._is_finishing and self.has_confirmed_bug:
+                    self.plan.samples.minimise(config)
+                is_due = self._stop_at_bug and not self._is_finishing and self.has_found_bug
+                if is_due and self.has_confirmed_bug(are_faults_tried=not self.plan.has_fault_targets):
                     self._finish_soon()
             if time.monotonic() >= self._deadline:
                 self._novelty.take_ready_results(self._deadline)
@@ -231,12 +185,17 @@ class Climb(Evidence):
             or time.monotonic() >= self._deadline
         )
 
-    def _fits_budget(self, planned: _Planned) -> bool:
-        if planned.priority == URGENT:
-            return True
-        left = self.budget.left - self._reserved_work - self._novelty.reserved_work
+    def _fits_budget(self, planned: Planned) -> bool:
         is_first = not (self.budget.used or self._reserved_work)
-        return planned.work <= left or (is_first and self.budget.total > 0)
+        return (
+            planned.role == "urgent"
+            or planned.work <= self._work_left
+            or (is_first and self.budget.total > 0)
+        )
+
+    @property
+    def _work_left(self) -> float:
+        return self.budget.left - self._reserved_work - self._novelty.reserved_work
 
     @property
     def _reserved_work(self) -> float:
@@ -248,7 +207,7 @@ class Climb(Evidence):
         self.budget.total = min(self.budget.total, self.budget.used + WORK_AFTER_BUG)
         if self._novelty.is_running or sum(one.planned.work for one in self._running) > WORK_AFTER_BUG:
             for one in self._running:
-                heapq.heappush(self._heap, one.planned)
+                self.plan.put_back(one.planned)
             self._cancel_running()
 
     def _cancel_running(self) -> None:
@@ -256,12 +215,14 @@ class Climb(Evidence):
         self._running.clear()
 
     def _ending(self) -> Ending:
-        is_unfinished = self._heap or self._running or StopReason.MAX_SECONDS in self.stopped_by
+        has_more = bool(self._running) or not self.plan.is_finished
+        is_late = self._is_too_slow or time.monotonic() >= self._deadline
+        is_unfinished = (has_more and is_late) or StopReason.MAX_SECONDS in self.stopped_by
         if is_unfinished and self._is_too_slow:
             return Ending.SLOW_MODEL
         if is_unfinished:
             return Ending.MAX_SECONDS
-        if self._has_skipped_checks:
+        if has_more or self._has_skipped_checks:
             return Ending.BUG if self._is_finishing else Ending.MAX_WORK
         return Ending.MAX_MEMORY if self.stopped_by else Ending.DONE
 
@@ -272,18 +233,21 @@ class Climb(Evidence):
         if self._is_too_slow or self.difference:
             return False
         while len(self._running) < QUEUE_DEPTH and time.monotonic() < self._deadline:
-            if not self._heap and (self._running or not self._enqueue_goals()):
+            if not self.plan.has_affordable_targets:
+                self._novelty.start()
+            if (planned := self.plan.next(self._work_left)) is None:
                 break
-            planned = heapq.heappop(self._heap)
             if (task := self._task(planned)) is None:
-                continue
-            if planned.postponed_work is not None:
-                task = evolve(task, width=DIAGRAM_WIDTH, diagram_work=planned.work)
-            if (known := self._recall(planned.config, task)) is not None:
+                self.plan.discard(planned)
+            elif (known := self._recall(planned.config, task)) is not None:
                 self._running.append(_Running(planned, Job.done(task, known), is_recalled=True))
             elif self._fits_budget(planned):
                 self._running.append(_Running(planned, self._workers.submit(task), is_recalled=False))
+            elif self._running:  # they may use less than their limits
+                self.plan.put_back(planned)
+                break
             else:
+                self.plan.discard(planned)
                 self._has_skipped_checks = True
         return bool(self._running)
 
@@ -293,24 +257,28 @@ class Climb(Evidence):
             self._is_too_slow
             or self.difference
             or time.monotonic() >= self._deadline
-            or not (self._running or self._has_skipped_checks)
+            or not (self._running or self._has_skipped_checks or not self.plan.is_finished)
         ):
             return False
         self._novelty.submit(self._reserved_work, are_checks_over=not self._running)
         return self._novelty.is_running
 
-    def _task(self, planned: _Planned) -> Task | None:
-        """Return the task of a planned check; None if earlier results decide it, or the model rejects it."""
-        config, width = planned.config, planned.width
-        skipped = frozenset(name for name in self.properties if self.is_implied(name, config))
-        properties = [prop for name, prop in self.properties.items() if name not in skipped]
-        if not properties or (all(map(is_implicit, properties)) and self.has_found_bug):
-            return None
-        if self.adds_only_impossible_fault(config, properties):
-            if width == FIRST_WIDTH:
-                self._enqueue_larger_parameters(config)
-            return None
-        return self._make_task(config, planned.work, skipped, width)
+    def _task(self, planned: Planned) -> Task | None:
+        """Return the task of a planned check; None if the model rejects its configuration."""
+        config = planned.config
+        task = self._make_task(config, planned.work, planned.skipped, planned.width)
+        if task is None or planned.width not in (DIAGRAM_WIDTH, UNLIMITED_WIDTH):
+            return task
+        if planned.width == DIAGRAM_WIDTH:
+            return evolve(task, diagram_work=planned.work)
+        if self.space.is_relaxed(config):
+            task = relaxed(task, self.check.system.timeouts)
+        known_moves = self.budget.known_moves(self._tables_of(config))
+        return evolve(task, max_work=planned.work, known_moves=known_moves)
+
+    def _tables_of(self, config: Configuration) -> Hashable:
+        """Return a key that is equal for the configurations whose checks share their transition tables."""
+        return self.space.parameters_of(config), self.space.is_relaxed(config)
 
     def _make_task(
         self, config: Configuration, work: float, skipped: frozenset[str] = frozenset(), width: int = 0
@@ -324,20 +292,30 @@ class Climb(Evidence):
         except EverywayError:
             return None
         seconds = min(self._safety.check_seconds(work), max(0, self._deadline - time.monotonic()))
-        limits = Limits(None, width * MAX_DEPTH, seconds, self._max_memory)
+        limits = Limits(
+            None, None if width == UNLIMITED_WIDTH else width * MAX_DEPTH, seconds, self._max_memory
+        )
         deadline, records_inputs = self._workers.worker_deadline(self._deadline), self.journal is not None
-        reduces = width > FIRST_WIDTH  # in a small check, the guesses would cost more than they save
+        reduces = (
+            self.plan.reduces and width > FIRST_WIDTH
+        )  # in a small check, guesses cost more than they save
         task = Task(self.template, model, faults, skipped, width, limits, deadline, records_inputs, reduces)
         return evolve(task, is_lowered=self.space.is_lowered(config))
 
     def _recall(self, config: Configuration, task: Task) -> CheckResult | None:
         """Return the result of a task from the journal; None if it must run."""
-        known = None if self.journal is None else self.journal.recall(_key(config, task))
-        if known is not None and known.coverage is None and self.space.raises(config) <= 1:
-            return (
-                None  # an old journal has no coverage; these checks are cheap and show which faults can occur
-            )
-        return known
+        if self.journal is None:
+            return None
+        known = self.journal.recall(_key(config, task))
+        if task.width == UNLIMITED_WIDTH and (known is None or known.is_cut):
+            if known is not None and known.max_work >= task.max_work:
+                return known
+            beams = (evolve(task, width=FIRST_WIDTH * WIDTH_FACTOR**power) for power in range(1, 7))
+            results = (self.journal.recall(_key(config, beam)) for beam in beams)
+            known = next((one for one in results if one is not None and one.is_complete), None)
+        # An old journal has no coverage. These checks are cheap, and show which faults can occur.
+        is_needed = known is not None and known.coverage is None and self.space.raises(config) <= 1
+        return None if is_needed else known
 
     # Taking results.
 
@@ -352,9 +330,8 @@ class Climb(Evidence):
             job.future.cancel()
             result = CheckResult.aborted(StopReason.MAX_SECONDS)
         self._running.popleft()
-        if planned.postponed_work is not None:  # it is dropped later if the diagrams have decided everything
-            self._push(config, planned.width, planned.postponed_work)
         if isinstance(result, TaskFailure):
+            self.plan.discard(planned)
             self.add_failure(config, result)
             return
         if self.journal is not None:
@@ -365,111 +342,25 @@ class Climb(Evidence):
             self.stopped_by.add(result.stopped_by)
             self.stuck_call = self.stuck_call or result.stuck_call
             if not result.states:
+                self.plan.discard(planned)
                 return
         work = self._charge(config, result, is_recalled=is_recalled)
         if self.add_result(config, result):
-            self._minimise(config)
-        if planned.postponed_work is None:
-            self._plan_after(planned, result, work)
-        else:
-            self._diagrams.record(result)
+            self.plan.samples.minimise(config)
+        for name, violation in result.broken.items() if is_unlimited(config) else ():
+            if (finite := add_with_numbers(self, config, name, violation, self._deadline)) is not None:
+                self.plan.samples.minimise(finite)
+        self.plan.record(planned, result, work)
 
     def _charge(self, config: Configuration, result: CheckResult, *, is_recalled: bool) -> float:
         """Count the work of a check, and return it."""
-        parameters = self.space.parameters_of(config)
-        self._warm_parameters.add(parameters)
-        work = self.budget.charge(result.effort, parameters)
+        work = self.budget.charge(result.effort, self._tables_of(config))
         self.budget.cpu_seconds += result.cpu_seconds
         if is_recalled:  # a resumed search has its whole budget for new checks
             self.budget.total += work
         else:
             self._novelty.work_of_checks += work
         return work
-
-    def _minimise(self, config: Configuration) -> None:
-        """Plan the checks that show whether a new violation needs all faults and sizes of its configuration."""
-        for simpler in self.space.simplifications(config):
-            waiting = [one for one in self._heap if (one.config, one.width) == (simpler, FIRST_WIDTH)]
-            for one in waiting:
-                self._heap[self._heap.index(one)] = one._replace(priority=URGENT)
-                heapq.heapify(self._heap)
-            self._enqueue(simpler, is_urgent=True)
-
-    def _plan_after(self, planned: _Planned, result: CheckResult, work: float) -> None:
-        """Plan the checks that follow a result: a wider beam, and the neighbouring configurations."""
-        config, width = planned.config, planned.width
-        if result.is_cut:
-            if width < MAX_WIDTH and result.stopped_by not in (StopReason.MAX_SECONDS, StopReason.MAX_MEMORY):
-                self._widen(config, width * WIDTH_FACTOR, work * WIDER_CHECK_WORK_FACTOR, result.states)
-        elif result.stopped_by == StopReason.DECIDED and self._lacks_implicit(config, result):
-            self._repeated.add(config)
-            self._push(config, width, work)
-        if width != FIRST_WIDTH:
-            return
-        if not self.raise_had_no_effect(config):
-            for successor in self.space.successors(config, is_cut=result.is_cut):
-                self._enqueue(successor)
-        elif self.unused_faults(config):
-            self._enqueue_larger_parameters(config)
-
-    def _widen(self, config: Configuration, width: int, work: float, states: int) -> None:
-        """Plan a wider beam search. If the last one visited many ``states``, try decision diagrams first."""
-        if diagram_work := self._diagrams.plan(config, states, self.budget.left):
-            priority = self._priority(config, width)
-            heapq.heappush(
-                self._heap, _Planned(priority, next(self._order), config, width, diagram_work, work)
-            )
-        else:
-            self._push(config, width, work)
-
-    def _lacks_implicit(self, config: Configuration, result: CheckResult) -> bool:
-        """Return whether a check ended before it had decided the implicit promises."""
-        implicit = {name for name, prop in self.properties.items() if is_implicit(prop)}
-        return config not in self._repeated and not implicit <= result.broken.keys()
-
-    # The priority queue.
-
-    def _enqueue_goals(self) -> bool:
-        """Plan the goals that the search has not reached by itself; return whether there are any."""
-        for config in self._goals:
-            self._enqueue(config)
-        return bool(self._heap)
-
-    def _enqueue_larger_parameters(self, config: Configuration) -> None:
-        """Try a fault that did not occur again with larger parameters, where it may."""
-        for larger in self.space.larger_parameters(config):
-            self._enqueue(larger)
-
-    def _enqueue(self, config: Configuration, *, is_urgent: bool = False) -> None:
-        """Plan the first check of a configuration, unless that was done before."""
-        if config in self._seen or self.space.has_spare_restarts(config):
-            return
-        if self.space.raises(config) <= self._max_raises:
-            self._seen.add(config)
-            self._push(config, FIRST_WIDTH, FIRST_CHECK_WORK, is_urgent=is_urgent)
-
-    def _push(self, config: Configuration, width: int, work: float, *, is_urgent: bool = False) -> None:
-        priority = URGENT if is_urgent else self._priority(config, width)
-        heapq.heappush(self._heap, _Planned(priority, next(self._order), config, width, work))
-
-    def _priority(self, config: Configuration, width: int) -> float:
-        """Return the logarithm of a check's cost divided by its chance of finding a bug, up to a constant."""
-        space = self.space
-        raises = space.raises(config) + 0.5 * space.lowerings(config)
-        if config == space.default or self.would_confirm_bug(config):
-            raises -= 1  # the verdict depends on it
-        undecided = [
-            name
-            for name, violations in self.violations.items()
-            if config not in violations and not self.is_implied(name, config)
-        ]
-        if not any(space.is_within_assumptions(name, config) for name in undecided):
-            raises += OUTSIDE_ASSUMPTIONS_RAISES
-        estimate = self.estimate_states(config)
-        states = min(4.0 * COLD_CHECK_STATES if estimate is None else estimate, width * TYPICAL_DEPTH)
-        is_warm = space.parameters_of(config) in self._warm_parameters
-        fixed = WARM_CHECK_STATES if is_warm else COLD_CHECK_STATES
-        return COST_EXPONENT * math.log(fixed + states) + RAISE_PENALTY * raises
 
 
 def stop_after(checks: int, states: int, *, stop_at_first_bug: bool = False) -> Callable[[Climb], None]:

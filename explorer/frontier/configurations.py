@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from functools import cached_property
 from typing import Any
 
@@ -10,7 +10,7 @@ from attrs import evolve, frozen
 
 from everyway.language import Faults, Model, Protocol
 
-from .axes import Axis
+from .axes import ANY, Axis
 
 Configuration = tuple[int, ...]
 """A level for each axis: one value of every parameter and of every fault budget."""
@@ -33,7 +33,7 @@ class ConfigurationSpace:
 
     def subject(self, config: Configuration) -> tuple[dict[str, Any], Faults | None]:
         """Return the parameters and the fault budgets of a configuration."""
-        values = {axis: axis.values[level] for axis, level in self._levels(config)}
+        values = {axis: axis.setting(level) for axis, level in self._levels(config)}
         parameters = {axis.name: value for axis, value in values.items() if not axis.is_fault}
         budgets = {axis.name: value for axis, value in values.items() if axis.is_fault}
         return parameters, None if self.faults is None else evolve(self.faults, **budgets)
@@ -45,6 +45,24 @@ class ConfigurationSpace:
     def level(self, name: str, config: Configuration) -> int:
         """Return the level of the axis with this name; 0 if there is no such axis."""
         return next((level for axis, level in self._levels(config) if axis.name == name), 0)
+
+    def alone(self, raised: Axis, level: int) -> Configuration:
+        """Return the default configuration with one axis at a level. Restarts come with as many crashes."""
+        names = {raised.name, "crashes"} if raised.is_fault and raised.name == "restarts" else {raised.name}
+        return tuple(max(level, axis.usual) if axis.name in names else axis.usual for axis in self.axes)
+
+    def with_any(self, kinds: Collection[str], config: Configuration | None = None) -> Configuration:
+        """Return a configuration, by default the first, with any number of some kinds of faults."""
+        at = self._levels(self.default if config is None else config)
+        return tuple(ANY if axis.is_fault and axis.name in kinds else level for axis, level in at)
+
+    def is_relaxed(self, config: Configuration) -> bool:
+        """Return whether a configuration is searched on a set network, because its duplicates have no limit."""
+        return self.level("duplicates", config) == ANY
+
+    def has_default_parameters(self, config: Configuration) -> bool:
+        """Return whether a configuration differs from the default only in its faults."""
+        return all(axis.is_fault or level == axis.usual for axis, level in self._levels(config))
 
     def is_within_assumptions(self, name: str, config: Configuration) -> bool:
         """Return whether the protocol's assumptions for a promise allow the faults of a configuration."""
@@ -132,6 +150,11 @@ class ConfigurationSpace:
 def is_below(one: Configuration, other: Configuration) -> bool:
     """Return whether no level of one configuration is higher than that of the other."""
     return all(low <= high for low, high in zip(one, other, strict=True))
+
+
+def is_unlimited(config: Configuration) -> bool:
+    """Return whether a configuration allows any number of some fault."""
+    return ANY in config
 
 
 def moved(config: Configuration, d: int, by: int) -> Configuration:

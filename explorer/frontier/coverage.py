@@ -23,26 +23,19 @@ from everyway.explorer.vacuity import (
     notices,
     vacuity,
 )
-from everyway.inspection.references import (
-    names_in,
-)
-from everyway.invariants.fair_runs import properties_to_evaluate
+from everyway.inspection.references import names_in
 from everyway.invariants.property import Property
 from everyway.language import Action, Envelope, Faults, Kind, System
 from everyway.language.faults import FAULTS
 from everyway.language.finding import Finding
 from everyway.language.handler import Occasion, handlers_for, message_types
-from everyway.language.purity.model_code import ModelCode
+
+from .inference import PARTITION_NAMES, names_used
 
 MESSAGE_FAULTS = tuple(name for name, kind in FAULTS.items() if kind.target != "node" and kind.walk_number)
 """The faults that affect messages only. Whether they can do so depends on the link and the class of the message."""
 UNUSED_BUDGET = "fault-never-spent"
 """The code of the notice that a fault was allowed but never occurred."""
-_PARTITION_NAMES = frozenset(
-    {"is_partitioned", "can_reach", "sides", "cut_off", "PARTITION", "HEAL", "is_fault", "is_repair"}
-    | {"cut_links", "link", "CUT"}
-)
-"""Attributes through which a predicate or an observer can see a partition or a cut link."""
 
 
 def _rows(rows: Iterable[Iterable[Any]]) -> tuple[tuple[Any, ...], ...]:
@@ -135,11 +128,8 @@ def _sees_partitions(system: System, properties: Sequence[Property]) -> bool:
     timeouts = (one for kind in system.node_classes for one in handlers_for(kind, Occasion.TIMEOUT))
     if any(one.trigger.awaiting is not None for one in timeouts):
         return True  # a late timeout does not wait for an awaited node that is unreachable
-    predicates = [
-        part for prop in properties_to_evaluate(properties) for part in (prop.predicate, prop.when) if part
-    ]
-    functions = (*system.code.functions, *ModelCode(predicates).functions)
-    return any(_PARTITION_NAMES & names_in(one.__code__).keys() for one in functions)
+    names = names_used(properties).union(*(names_in(one.__code__) for one in system.code.functions))
+    return not PARTITION_NAMES.isdisjoint(names)
 
 
 def _node_findings(system: Any) -> list[Finding]:

@@ -1,7 +1,7 @@
 """Decision diagrams in the automatic search: a second way to search a large configuration completely.
 
 Saturation is orders of magnitude faster than enumeration on some protocols, and slower on others. So it is tried with a
-small, fixed amount of work before an expensive beam search, and abandoned for a model on which it keeps failing.
+small, fixed amount of work before an expensive check is continued, and abandoned for a model on which it keeps failing.
 """
 
 from __future__ import annotations
@@ -23,10 +23,10 @@ from .configurations import Configuration
 from .coverage import measure_coverage
 from .work import Effort
 
-MIN_BEAM_STATES = 100_000
-"""Diagrams are tried only after a beam search that visited at least this many states without finishing."""
-BEAM_STATES_PER_WORK = 200_000
-"""The typical speed of a beam search. A try counts as a success only if it was faster."""
+MIN_STATES = 100_000
+"""Diagrams are tried only after a check that visited at least this many states without finishing."""
+STATES_PER_WORK = 200_000
+"""The typical speed of an explicit search. A try counts as a success only if it was faster."""
 DIAGRAM_WORK, DEFAULT_CONFIGURATION_WORK = 2.0, 5.0
 """The work limit of one try. The default configuration gets more, because the verdict depends on it."""
 MAX_BUDGET_SHARE = 0.25
@@ -44,23 +44,24 @@ class DiagramPolicy:
     default: Configuration
     _tried: set[Configuration] = field(factory=set, init=False)
     _credit: int = field(default=SPARE_FAILURES, init=False)
-    """A try costs 1 when it is planned, and a success earns 2."""
+    """A try costs 1 when it starts, and a success earns 2."""
 
-    def plan(self, config: Configuration, beam_states: int, work_left: float) -> float:
-        """Return the work limit of a try before the next beam search of a configuration; 0 for no try."""
+    def work_for(self, config: Configuration, states: int, work_left: float) -> float:
+        """Return the work limit of a try before the next explicit check of a configuration; 0 for no try."""
         is_default = config == self.default
         work = DEFAULT_CONFIGURATION_WORK if is_default else DIAGRAM_WORK
-        if config in self._tried or beam_states < MIN_BEAM_STATES or work > MAX_BUDGET_SHARE * work_left:
+        if config in self._tried or states < MIN_STATES or work > MAX_BUDGET_SHARE * work_left:
             return 0
-        if self._credit <= 0 and not is_default:
-            return 0
+        return work if self._credit > 0 or is_default else 0
+
+    def start(self, config: Configuration) -> None:
+        """Record that a try has started."""
         self._tried.add(config)
         self._credit -= 1
-        return work
 
     def record(self, result: CheckResult) -> None:
         """Record the result of a try."""
-        if result.is_complete and result.states >= BEAM_STATES_PER_WORK * result.effort.diagram_work:
+        if result.is_complete and result.states >= STATES_PER_WORK * result.effort.diagram_work:
             self._credit += 2
 
 
@@ -91,8 +92,9 @@ def check_with_diagrams(
         verdicts = search.run().verdicts()
     effort = Effort(diagram_work=search.work / WORK_PER_SECOND)
     broken, audited = violations_in(verdicts or ()), Audit(())
-    if purity is not None:  # the beam search before this one has tested the predicates for purity
-        audited = audit(check.system, search, verdicts or (), purity, min_work=MIN_AUDIT_WORK)
+    if purity is not None:
+        min_work = None if verdicts and search.is_complete and purity.has_user_code else MIN_AUDIT_WORK
+        audited = audit(check.system, search, verdicts or (), purity, min_work=min_work)
     if verdicts is None or not search.is_complete or not audited.is_finished:
         # Running out of memory is the diagrams' failure only; a beam search may still fit.
         stopped_by = search.time_limit.reason or StopReason.MAX_STATES

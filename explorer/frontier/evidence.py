@@ -7,17 +7,20 @@ from collections.abc import Iterator, Sequence
 from attrs import evolve
 
 from everyway.explorer.check import Check
+from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.implicit import is_implicit
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import EverywayError, Faults, Model, System
 
-from .axes import Axis, axes_of
+from .axes import ANY, Axis, axes_of
 from .cached_checker import CheckResult, Violation
-from .configurations import Configuration, ConfigurationSpace, is_below, moved
+from .configurations import Configuration, ConfigurationSpace, is_below, is_unlimited, moved
 from .coverage import MESSAGE_FAULTS, Coverage, TotalCoverage
+from .inference import can_relax, delaying_faults, names_used, restarts_repair, seems_node_invariant
 from .tasks import CheckTemplate, TaskFailure
 
 REPAIRABLE = (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK, PropertyKind.TEMPORAL)
-"""The kinds of promises that a restart can repair. Any other violation persists under larger fault budgets."""
+"""The kinds of promises about whole runs, which a restart or another node can repair."""
 
 
 class Evidence:
@@ -28,10 +31,17 @@ class Evidence:
         template: the properties and options of each check.
         faults: the fault budgets of the first check; by default none.
         axes: what the search may change; by default every parameter and every fault that applies.
+        skips_harmless: whether to leave out the faults that only delay messages; see ``inference.py``.
     """
 
     def __init__(
-        self, model: Model, template: CheckTemplate, faults: Faults | None, axes: Sequence[Axis] | None
+        self,
+        model: Model,
+        template: CheckTemplate,
+        faults: Faults | None,
+        axes: Sequence[Axis] | None,
+        *,
+        skips_harmless: bool = False,
     ) -> None:
         self.model, self.template = model, template
         self.check = template.check(model, faults)
@@ -45,7 +55,7 @@ class Evidence:
         self.undeclared: EverywayError | None = None
         """The error that rules out crashes, if the model does not declare which fields survive them."""
         self.failures: dict[Configuration, EverywayError] = {}
-        """The errors that the model raised with a lowered parameter."""
+        """The errors that the model raised with a lowered parameter or unlimited faults."""
         self.violations: dict[str, dict[Configuration, Violation]] = {}
         """For each promise, the configurations in which it is violated."""
         self.remarks: dict[tuple[str, Configuration], str] = {}
@@ -61,6 +71,19 @@ class Evidence:
         """The configurations of which only a sample was searched."""
         self.difference = ""
         """How a check differed from the reference semantics, if an audit found that. Nothing holds after that."""
+        self.harmless: dict[tuple[str, Configuration], frozenset[str]] = {}
+        """For a promise and a configuration in which it holds: the faults of which any number can be added."""
+        self.unreached: dict[str, set[Configuration]] = {}
+        """For each ``possible`` promise, the configurations in which no state satisfies it."""
+        self.occurred_alone: dict[str, int] = {}
+        """For each kind of fault that occurs without any other: the most that one run is known to have."""
+        self.restarts_repair: dict[str, bool] = {}
+        """For each promise, whether more restarts may remove a violation."""
+        self._delaying = delaying_faults(system) if skips_harmless else frozenset()
+        self._can_relax = can_relax(system)
+        self._node_invariants: set[str] = set()
+        """The invariants that seem to read only the nodes."""
+        self._reading_budgets: set[str] = set()
         self._add_properties(self.check.properties)
 
     def check_at(self, config: Configuration) -> Check:
@@ -69,19 +92,23 @@ class Evidence:
         return self.template.check(evolve(self.model, **parameters), faults)
 
     def add_result(self, config: Configuration, result: CheckResult) -> bool:
-        """Record the result of a check; return whether it has a violation that was not implied by earlier ones."""
+        """Record the result of a check; return whether it has a violation that was not implied by earlier ones.
+
+        A violation under unlimited faults is not recorded; see ``shrunk_violations.add_with_numbers``.
+        """
         self.checks += 1
         self.states += result.states
         if result.coverage is not None:
             faults, parameters = self.space.subject(config)[1], self.space.parameters_of(config)
             self.coverage.add(result.coverage, faults, parameters, result.is_complete)
+            self._add_occurrences(config, result.coverage)
         if not {*result.broken, *result.held} <= self.properties.keys():
             self._add_properties(self.check_at(config).properties)
         added = [self.add_violation(name, config, violation) for name, violation in result.broken.items()]
         for name in result.held:
-            self.held[name].add(config)
+            self._add_held(name, config, result.harmless.get(name))
         self.sizes[config] = max(self.sizes.get(config, 1), result.states * (2 if result.is_cut else 1))
-        if result.is_cut:
+        if result.is_cut and config not in self.complete:
             self.cut.add(config)
         else:
             self.cut.discard(config)
@@ -89,6 +116,26 @@ class Evidence:
             self.complete[config] = result.coverage
         self.add_difference(result.difference)
         return any(added)
+
+    def _add_held(self, name: str, config: Configuration, harmless: frozenset[str] | None) -> None:
+        self.held[name].add(config)
+        if self.properties[name].kind is PropertyKind.POSSIBLE:
+            self.violations[name].clear()
+        elif name in self._node_invariants and harmless is not None:
+            self.harmless[name, config] = harmless & self._delaying
+        elif self.space.has_default_parameters(config):  # the guess is not confirmed
+            self._node_invariants.discard(name)
+
+    def _add_occurrences(self, config: Configuration, coverage: Coverage) -> None:
+        for axis, level in zip(self.axes, config, strict=True):
+            if axis.is_fault and axis.name in coverage.struck and config == self.space.alone(axis, level):
+                count = level if axis.name in coverage.exhausted else 1
+                self.occurred_alone[axis.name] = max(count, self.occurred_alone.get(axis.name, 0))
+
+    def lacks_implicit(self, result: CheckResult) -> bool:
+        """Return whether a check ended before it had decided the implicit promises."""
+        implicit = {name for name, prop in self.properties.items() if is_implicit(prop)}
+        return result.stopped_by == StopReason.DECIDED and not implicit <= result.broken.keys()
 
     def add_difference(self, difference: str) -> None:
         """Record what an audit has found, if anything. After a difference, withdraw all results without a run."""
@@ -105,6 +152,12 @@ class Evidence:
         """Record a violation unless earlier results imply it; return whether it was recorded."""
         if self.is_implied(name, config):
             return False
+        if self.properties[name].kind is PropertyKind.POSSIBLE:
+            self.unreached[name].add(config)
+            if config != self.space.default or self.held[name]:
+                return False
+        elif is_unlimited(config):
+            return False
         known = self.violations[name].get(config, violation)
         self.violations[name][config] = min(
             violation, known, key=lambda one: (one.length, not one.is_shortest)
@@ -112,20 +165,26 @@ class Evidence:
         return True
 
     def add_failure(self, config: Configuration, failure: TaskFailure) -> None:
-        """Record the error of a check. Raise it if it is a bug of the model: if no parameter was lowered."""
+        """Record the error of a check. Raise it if it is a bug of the model: if no parameter was lowered.
+
+        Unlimited faults may exceed all that a model was written for, so an error there is only reported.
+        """
         if failure.is_undeclared:
             self.undeclared = failure.error
-        elif failure.is_during_search:
-            if not self.space.is_lowered(config):
+        elif failure.is_during_search and not self.space.is_relaxed(config):
+            if not (self.space.is_lowered(config) or is_unlimited(config)):
                 raise failure.error
             self.failures[config] = failure.error
 
     def _add_properties(self, properties: Sequence[Property]) -> None:
         """Register promises. A model may make some of them only with certain parameters."""
         for prop in properties:
-            self.properties.setdefault(prop.name, prop)
-            self.violations.setdefault(prop.name, {})
-            self.held.setdefault(prop.name, set())
+            if (name := prop.name) not in self.properties:
+                self.properties[name], used = prop, names_used([prop])
+                self.violations[name], self.held[name], self.unreached[name] = {}, set(), set()
+                self.restarts_repair[name] = restarts_repair(prop, used)
+                self._node_invariants.update([name] * seems_node_invariant(prop, used))
+                self._reading_budgets.update([name] * ("faults_left" in used))
 
     # Bugs.
 
@@ -142,10 +201,23 @@ class Evidence:
                 return True
         return False
 
-    @property
-    def has_confirmed_bug(self) -> bool:
-        """Whether a bug needs no lowered parameter, so that no later result can withdraw it."""
-        return any(not self.space.is_lowered(config) for _, config in self._bugs())
+    def has_confirmed_bug(self, *, are_faults_tried: bool) -> bool:
+        """Return whether a bug needs no lowered parameter, so that no later result can withdraw it.
+
+        A ``possible`` promise that is never satisfied counts only after the faults were tried, as it may need one.
+        """
+        return any(
+            not self.space.is_lowered(config)
+            and (are_faults_tried or self.properties[name].kind is not PropertyKind.POSSIBLE)
+            for name, config in self._bugs()
+        )
+
+    def may_need_fault(self, name: str) -> bool:
+        """Return whether a ``possible`` promise is still undecided under some single fault."""
+        excluded = ("crashes", "restarts") if self.undeclared is not None else ()
+        axes = [axis for axis in self.axes if axis.is_fault and axis.name not in excluded]
+        singles = (self.space.alone(axis, min(axis.usual + 1, len(axis.values) - 1)) for axis in axes)
+        return not all(self.is_implied(name, config) for config in singles)
 
     def would_confirm_bug(self, config: Configuration) -> bool:
         """Return whether a configuration decides if a violation with lowered parameters is a bug."""
@@ -158,23 +230,44 @@ class Evidence:
 
     # Implications.
 
+    def open_promises(self, config: Configuration) -> set[str]:
+        """Return the names of the promises that a configuration should be checked for."""
+        space, names = self.space, set(self.properties)
+        if is_unlimited(config):
+            names -= self._reading_budgets
+        if space.is_relaxed(config):
+            names &= self._node_invariants if self._can_relax else set()
+        elif any(
+            space.level(kind, config) > space.level(kind, space.default)
+            for kind in self._delaying.intersection(self.occurred_alone)
+        ):
+            names -= self._node_invariants
+        return {name for name in names if not self.is_implied(name, config)}
+
     def is_implied(self, name: str, config: Configuration) -> bool:
         """Return whether the results so far make it unnecessary to check a promise in a configuration."""
         kind, space = self.properties[name].kind, self.space
-        if kind is PropertyKind.POSSIBLE:  # larger configurations only add reachable states
-            return config != space.default or bool(self.held[name])
+        if kind is PropertyKind.POSSIBLE:  # larger budgets only add reachable states
+            if config == space.default:
+                return config in self.held[name] or config in self.unreached[name]
+            is_unreached = any(is_below(config, other) for other in self.unreached[name])
+            return bool(self.held[name]) or is_unreached or not space.has_default_parameters(config)
         if kind in REPAIRABLE and space.has_fewer_nodes(config):
             return True  # fewer nodes tolerate fewer faults: one of two acceptors is no majority
-        restarts = space.level("restarts", config) if kind in REPAIRABLE else 0
+        repairs = self.restarts_repair[name]
+        restarts = space.level("restarts", config) if repairs else 0
+        is_searched = config in self.sizes and config not in self.cut
         return any(
             is_below(violated, config)
-            and not (violated == config and config in self.cut and not violation.is_shortest)
+            and (violated != config or is_searched or violation.is_shortest)
             and (kind not in REPAIRABLE or restarts <= space.level("restarts", violated))
             and (space.is_lowered(config) or not space.is_lowered(violated))
             for violated, violation in self.violations[name].items()
         ) or any(
             is_below(config, held)
-            and (kind not in REPAIRABLE or restarts == space.level("restarts", held))
+            and (
+                not repairs or min(space.level("restarts", held), space.level("crashes", config)) <= restarts
+            )
             and space.parameters_of(config) == space.parameters_of(held)
             for held in self.held[name]
         )
@@ -191,7 +284,7 @@ class Evidence:
         without = [
             (axis.name, moved(config, d, axis.usual - config[d]))
             for d, axis in enumerate(self.axes)
-            if axis.is_fault and config[d] > axis.usual
+            if axis.is_fault and axis.usual < config[d] < ANY
         ]
         return any(
             self.cannot_strike(kind, lower) and all(lower in self.held[prop.name] for prop in properties)

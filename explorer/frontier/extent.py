@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 from contextlib import suppress
-from functools import cached_property
 from typing import Any
 
 from attrs import evolve
@@ -13,8 +12,9 @@ from everyway.explorer.check import as_system
 from everyway.invariants.property import PropertyKind
 from everyway.language import EverywayError, System
 
-from .budgets import CheckedBudget, Counts, Survival
-from .configurations import Configuration, is_below, moved
+from .axes import ANY
+from .budgets import MAX_ANY, CheckedBudget, Counts, Survival, only
+from .configurations import Configuration, is_below, is_unlimited, moved
 from .evidence import REPAIRABLE, Evidence
 
 
@@ -42,8 +42,12 @@ class Extent:
         if (name, parameters) not in self._survivals:
             held = sorted(evidence.held[name] & self._checked.keys())
             self._survivals[name, parameters] = Survival(
-                tuple(self._checked[one] for one in held if evidence.space.parameters_of(one) == parameters),
-                evidence.properties[name].kind in REPAIRABLE,
+                tuple(
+                    self._with_any(self._checked[one], evidence.harmless.get((name, one), ()))
+                    for one in held
+                    if evidence.space.parameters_of(one) == parameters
+                ),
+                evidence.restarts_repair[name],
                 self._max_down(config)
                 if parameters == evidence.space.parameters_of(evidence.space.default)
                 else None,
@@ -53,19 +57,13 @@ class Extent:
     def holds(self, name: str, config: Configuration) -> bool:
         """Return whether a promise is known to hold in a configuration."""
         if self._evidence.properties[name].kind is PropertyKind.POSSIBLE:
-            return self._evidence.space.default in self._evidence.held[name]
+            return bool(self._evidence.held[name])
         return self.survival(name, config).holds(self._counts(config))
 
-    @cached_property
+    @property
     def independent_kinds(self) -> tuple[str, ...]:
         """The kinds of faults that can occur with the default parameters and no other additional fault."""
-        evidence = self._evidence
-        return tuple(
-            axis.name
-            for d, axis in enumerate(evidence.axes)
-            for config in [moved(evidence.space.default, d, 0 if axis.usual else 1)]
-            if axis.is_fault and config in self._checked and self._checked[config].occurred.get(axis.name)
-        )
+        return tuple(axis.name for axis in self._evidence.axes if axis.name in self._evidence.occurred_alone)
 
     def _max_down(self, config: Configuration) -> int | None:
         """Return how many nodes can crash with a configuration's parameters; None if the model rejects these."""
@@ -96,18 +94,38 @@ class Extent:
         }
 
     def _checked_budget(self, config: Configuration) -> CheckedBudget:
-        evidence, counts = self._evidence, self._counts(config)
-        coverage = evidence.complete[config]
+        evidence, coverage = self._evidence, self._evidence.complete[config]
+        counts = {kind: count for kind, count in self._counts(config).items() if count < ANY}
         if coverage is None:
-            return CheckedBudget(counts, {k: n for k, n in counts.items() if k not in self._impossible})
-        unlimited = {kind for kind in counts if kind not in coverage.exhausted or kind not in coverage.struck}
-        unlimited |= {axis.name for axis in evidence.axes if evidence.cannot_strike(axis.name, config)}
-        occurred = {
-            kind: count if kind in coverage.exhausted else self._most_used(kind, config)
-            for kind, count in counts.items()
-            if kind in coverage.struck
-        }
-        return CheckedBudget(counts, occurred, frozenset(unlimited))
+            occurred = {kind: count for kind, count in counts.items() if kind not in self._impossible}
+            unlimited = set()
+        else:
+            unlimited = {
+                kind for kind in counts if kind not in coverage.exhausted or kind not in coverage.struck
+            }
+            unlimited |= {axis.name for axis in evidence.axes if evidence.cannot_strike(axis.name, config)}
+            occurred = {
+                kind: count if kind in coverage.exhausted else self._most_used(kind, config)
+                for kind, count in counts.items()
+                if kind in coverage.struck
+            }
+        checked = CheckedBudget(counts, occurred, frozenset(unlimited))
+        return self._with_any(checked, self._counts(config).keys() - counts.keys())
+
+    def _with_any(self, checked: CheckedBudget, kinds: Collection[str]) -> CheckedBudget:
+        """Return a budget with any number of some faults. As many have occurred as are known to without others."""
+        if not kinds:
+            return checked
+        evidence = self._evidence
+        names = [axis.name for axis in evidence.axes if axis.is_fault]
+        counts = {**checked.counts, **{kind: ANY for kind in names if kind in kinds}}
+        alone = {kind: count for kind, count in evidence.occurred_alone.items() if kind in kinds}
+        # These can be repeated for ever if they occur once.
+        repeated = {"duplicates", *(["crashes", "restarts"] if "restarts" in alone else [])}
+        if evidence.space.faults is not None and evidence.space.faults.heals is None:
+            repeated |= {"partitions", "cuts"}
+        occurred = {**checked.occurred, **{k: max(n, MAX_ANY * (k in repeated)) for k, n in alone.items()}}
+        return evolve(checked, counts=counts, occurred={k: occurred[k] for k in names if k in occurred})
 
     def _most_used(self, kind: str, config: Configuration) -> int:
         """Return the largest budget of a kind that was used up in a configuration or below it; at least 1."""
@@ -123,14 +141,26 @@ class Extent:
 
     # The extent over all promises.
 
+    def _known(self) -> list[Configuration]:
+        """Return the configurations with numbers whose faults have all occurred: those checked, and single axes."""
+        evidence, known = self._evidence, set()
+        for config, checked in self._checked.items():
+            if is_unlimited(config):
+                at = zip(evidence.axes, config, strict=True)
+                known.add(
+                    tuple(max(a.usual, checked.occurred.get(a.name, 0)) if n == ANY else n for a, n in at)
+                )
+            elif checked.occurred == checked.counts:
+                known.add(config)
+        for axis in evidence.axes:
+            most = self._with_any(CheckedBudget({}, {}), only(axis.name, ANY)).occurred.get(axis.name, 0)
+            known.update(evidence.space.alone(axis, count) for count in range(1, most + 1))
+        return sorted(known)
+
     def covered(self) -> list[Configuration]:
         """Return the largest configurations in which every promise is decided: on each axis alone, then mixed."""
         usual = self._evidence.space.default
-        configs = [
-            config
-            for config, checked in sorted(self._checked.items())
-            if checked.occurred == checked.counts and self._is_raised(config) and self._is_decided(config)
-        ]
+        configs = [config for config in self._known() if self._is_raised(config) and self.is_decided(config)]
 
         def largest(some: list[Configuration]) -> list[Configuration]:
             return [one for one in some if not any(one != other and is_below(one, other) for other in some)]
@@ -140,18 +170,19 @@ class Extent:
             by_axes.setdefault(self._raised(config), []).append(config)
         alone = [one for axes, some in by_axes.items() if is_single(axes) for one in largest(some)]
         found = [*sorted(alone, key=self._order), *sorted(largest(configs), key=self._size, reverse=True)]
-        return list(dict.fromkeys(found)) or ([usual] if self._is_decided(usual) else [])
+        return list(dict.fromkeys(found)) or ([usual] if self.is_decided(usual) else [])
 
     def not_covered(self) -> list[Configuration]:
         """Return the smallest configurations with an undecided promise. A level may be one beyond its axis."""
         evidence = self._evidence
         if not self._names:
             return []
-        if not self._is_decided(evidence.space.default):
+        if not self.is_decided(evidence.space.default):
             return [evidence.space.default]
-        known = {evidence.space.default, *filter(self._is_raised, self._checked)}
-        candidates = {above for config in known if self._is_decided(config) for above in self._above(config)}
-        undecided = [config for config in candidates if not self._is_decided(config)]
+        checked = [config for config in self._checked if not is_unlimited(config)]
+        known = {evidence.space.default, *filter(self._is_raised, [*checked, *self._known()])}
+        candidates = {above for config in known if self.is_decided(config) for above in self._above(config)}
+        undecided = [config for config in candidates if not self.is_decided(config)]
         smallest = [one for one in undecided if not any(one != o and is_below(o, one) for o in undecided)]
         return sorted(
             filter(self._is_valid, smallest),
@@ -188,7 +219,7 @@ class Extent:
             return False
         return True
 
-    def _is_decided(self, config: Configuration) -> bool:
+    def is_decided(self, config: Configuration) -> bool:
         """Return whether each promise is known to hold in a configuration, or to be violated in it or below it."""
         if config not in self._decided:
             self._decided[config] = bool(self._names) and all(

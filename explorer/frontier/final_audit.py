@@ -1,10 +1,12 @@
 """Audits the final claims of an automatic search: the largest configurations in which each promise holds.
 
 Each check has had a small audit of its own. This one is larger, and uses a new system with the configuration's own
-fault budgets, so it shares no cache with the checks.
+fault budgets, so it shares no cache with the checks. It includes the faults that were inferred to be harmless.
 """
 
 from __future__ import annotations
+
+import math
 
 from everyway.explorer.audit import compare
 from everyway.explorer.control.deadline import try_until
@@ -13,8 +15,9 @@ from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.property import PropertyKind
 
 from .cached_checker import violations_in
-from .configurations import Configuration, is_below
+from .configurations import Configuration, is_below, is_unlimited
 from .evidence import Evidence
+from .shrunk_violations import add_with_numbers
 
 MIN_TOTAL_WORK, WORK_PER_SEARCH_WORK = 1_500, 150
 """The work for all claims, in the units of ``Sample``: a minimum, plus about 2.5 % of the work of the search."""
@@ -28,9 +31,9 @@ def audit_final_claims(evidence: Evidence, search_work: float, deadline: float) 
     """Record the violations that samples of the final claims contain. Raises ``ModelError`` if the model fails."""
     claims = _final_claims(evidence)
     total = MIN_TOTAL_WORK + WORK_PER_SEARCH_WORK * search_work
-    largest = sorted(claims, key=lambda config: (-evidence.sizes[config], config))[
-        : int(total / MIN_CLAIM_WORK)
-    ]
+    # A configuration that was not searched itself rests on an inference, and comes first.
+    by_size = sorted(claims, key=lambda config: (-evidence.sizes.get(config, math.inf), config))
+    largest = by_size[: int(total / MIN_CLAIM_WORK)]
 
     def audit_each() -> None:
         for config in largest:
@@ -40,7 +43,10 @@ def audit_final_claims(evidence: Evidence, search_work: float, deadline: float) 
             audited = compare(sample, [Verdict(prop, Outcome.HOLDS) for prop in properties])
             evidence.add_difference(audited.difference)
             for name, violation in violations_in(audited.verdicts).items():
-                evidence.add_violation(name, config, violation)
+                if is_unlimited(config):
+                    add_with_numbers(evidence, config, name, violation, deadline)
+                else:
+                    evidence.add_violation(name, config, violation)
 
     try_until(deadline + OVERTIME_SECONDS, audit_each)
 
@@ -48,7 +54,7 @@ def audit_final_claims(evidence: Evidence, search_work: float, deadline: float) 
 def _final_claims(evidence: Evidence) -> dict[Configuration, set[str]]:
     """Return the maximal configurations in which promises hold, each with the names of all that hold there."""
     held = {
-        name: configs
+        name: {evidence.space.with_any(evidence.harmless.get((name, one), ()), one) for one in configs}
         for name, configs in evidence.held.items()
         if evidence.properties[name].kind is not PropertyKind.POSSIBLE
     }

@@ -12,6 +12,7 @@ from everyway.explorer.audit import engine_fault
 from everyway.explorer.check import Check
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.implicit import is_implicit
+from everyway.explorer.reduction.applicability import reducible_networks
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import System
@@ -19,6 +20,7 @@ from everyway.language.faults import FAULTS
 from everyway.language.finding import Finding
 from everyway.support.naming import counted, enumerated
 
+from .axes import ANY
 from .budgets import Counts, Survival
 from .cached_checker import Violation, normalize_path
 from .climb import Climb, Ending
@@ -30,6 +32,8 @@ from .extent import Extent
 
 def counted_faults(count: int, kind: str) -> str:
     """Return a number of faults in words, e.g. "2 premature timeouts"."""
+    if count == ANY:
+        return f"any number of {plural(kind)}"
     return counted(count, FAULTS[kind].singular, plural(kind))
 
 
@@ -56,6 +60,11 @@ class Combination:
         """The number of faults plus the number of changed parameters."""
         return sum(self.faults.values()) + len(self.parameters)
 
+    @property
+    def fault_count(self) -> int:
+        """The number of faults, in which a crash with restart counts as one."""
+        return sum(count for kind, count in self.faults.items() if kind != "restarts")
+
     def __str__(self) -> str:
         return self._with_parameters([counted_faults(count, kind) for kind, count in self.faults.items()])
 
@@ -72,7 +81,8 @@ class Combination:
         parts = []
         for kind, count in self.faults.items():
             if kind == "crashes":
-                parts += [counted_faults(count - restarted, kind) + staying_down] * (count > restarted)
+                if count > restarted:
+                    parts.append(counted_faults(count - restarted, kind) + staying_down)
                 parts += [f"{counted_faults(restarted, kind)} with restart"] * (restarted > 0)
             elif kind != "restarts":
                 parts.append(counted_faults(count, kind))
@@ -104,6 +114,11 @@ class Break:
         """The number of steps of the counterexample."""
         return self.verdict.length or 0
 
+    @property
+    def order(self) -> tuple[int, int, int]:
+        """A sort key: the fewest faults come first, then the fewest other changes, then the fewest steps."""
+        return self.combination.fault_count, self.combination.size, self.length
+
 
 @frozen
 class Standing:
@@ -123,6 +138,11 @@ class Standing:
     """A number n and kinds of faults: it holds under every combination of n of these faults, with any restarts."""
     budgets: Survival = field(factory=Survival, repr=False)
     """Answers for any fault budgets whether the promise is known to hold under them."""
+    needs: Combination | None = None
+    """For a ``possible`` promise that was satisfied only with faults: the fewest that are known to suffice."""
+    broken_despite_restarts: tuple[int, bool] | None = None
+    """The fewest crashes that break it although each node may restart, and whether that is a bug. ``breaks`` omits this
+    if as many crashes without restart break it too."""
 
     @builtins.property
     def known_limits(self) -> tuple[Break, ...]:
@@ -170,6 +190,14 @@ class Frontier:
     """Why the search ended; None in a preview of a running search."""
     work: float = 0.0
     """The work that was done, in the units of the work budget."""
+    is_reducible: bool = False
+    """Whether its checks could remove dead messages."""
+
+    @property
+    def not_tried(self) -> tuple[str, ...]:
+        """The kinds of faults that were left out, because they are tried only on request."""
+        on_request = (kind.name for kind in FAULTS.values() if kind.is_on_request)
+        return tuple(kind for kind in on_request if self.kinds and kind not in self.kinds)
 
     @property
     def assumptions(self) -> tuple[str, ...]:
@@ -194,17 +222,14 @@ class Frontier:
     def mistakes(self) -> tuple[Break, ...]:
         """The bugs: violations within the protocol's assumptions, those with the fewest faults and steps first."""
         found = [one for standing in self.standings for one in standing.breaks if one.is_mistake]
-        return tuple(sorted(found, key=lambda one: (one.combination.size, one.length)))
+        return tuple(sorted(found, key=lambda one: one.order))
 
     @property
     def known_limits(self) -> tuple[Break, ...]:
-        """The smallest break outside the assumptions of each promise that has one; safety properties come first."""
+        """The smallest break outside the assumptions of each promise: the fewest faults first, and safety first."""
         found = [one for standing in self.standings for one in standing.known_limits[:1]]
         return tuple(
-            sorted(
-                found,
-                key=lambda one: (one.verdict.property.kind in REPAIRABLE, one.combination.size, one.length),
-            )
+            sorted(found, key=lambda one: (one.order[0], one.verdict.property.kind in REPAIRABLE, one.order))
         )
 
     @property
@@ -272,6 +297,8 @@ def frontier_of(climb: Climb, required: Collection[str] = ()) -> Frontier:
         stuck_call=climb.stuck_call,
         ended_by=climb.ended_by,
         work=climb.budget.used,
+        is_reducible=climb.plan.reduces
+        and bool(reducible_networks(climb.check.system, climb.check.properties)[0]),
     )
 
 
@@ -337,14 +364,16 @@ def _breaks(climb: Climb, prop: Property) -> tuple[Break, ...]:
 
 
 def _in_order(breaks: Iterable[Break]) -> tuple[Break, ...]:
-    return tuple(sorted(breaks, key=lambda one: (not one.is_mistake, one.combination.size, one.length)))
+    return tuple(sorted(breaks, key=lambda one: (not one.is_mistake, one.order)))
 
 
 def _standing(climb: Climb, extent: Extent, prop: Property, breaks: tuple[Break, ...]) -> Standing:
     budgets = extent.survival(prop.name, climb.space.default)
-    outcome = (
-        Outcome.HOLDS if climb.space.default in climb.held[prop.name] or budgets.checked else Outcome.UNKNOWN
-    )
+    held, needs = climb.held[prop.name], None
+    outcome = Outcome.HOLDS if climb.space.default in held or budgets.checked else Outcome.UNKNOWN
+    if prop.kind is PropertyKind.POSSIBLE and held and climb.space.default not in held:
+        needs = combination(climb, min(held, key=lambda config: (_distance(climb, config), config)))
+        outcome, budgets = Outcome.HOLDS, evolve(budgets, checked=())
     if any(one.is_mistake for one in breaks):
         outcome = Outcome.VIOLATED
     kinds = [axis.name for axis in climb.axes if axis.is_fault]
@@ -353,7 +382,18 @@ def _standing(climb: Climb, extent: Extent, prop: Property, breaks: tuple[Break,
         return counts.get("restarts", 0) - sum(counts.values()), [counts.get(kind, 0) for kind in kinds]
 
     survived = tuple(Combination(counts) for counts in sorted(budgets.largest(), key=order))
-    return Standing(prop, outcome, breaks, survived, budgets.any_of(extent.independent_kinds), budgets)
+    any_of = budgets.any_of(extent.independent_kinds)
+    return Standing(
+        prop, outcome, breaks, survived, any_of, budgets, needs, _despite_restarts(climb, prop.name)
+    )
+
+
+def _despite_restarts(climb: Climb, name: str) -> tuple[int, bool] | None:
+    for axis in (axis for axis in climb.axes if axis.is_fault and axis.name == "restarts"):
+        for count in range(1, len(axis.values)):
+            if (config := climb.space.alone(axis, count)) in climb.violations[name]:
+                return count, climb.space.is_within_assumptions(name, config)
+    return None
 
 
 # Violations.
@@ -364,6 +404,9 @@ def _minimal_violations(climb: Climb, prop: Property) -> Iterator[Configuration]
 
     A violation that needs a parameter below its default, such as fewer retries, is not reported.
     """
+    is_pending = prop.kind is PropertyKind.POSSIBLE and climb.may_need_fault(prop.name)
+    if is_pending and climb.ended_by is not Ending.INTERRUPT:
+        return
     best: dict[Configuration, Configuration] = {}
     for config in climb.violations[prop.name]:
         usual = climb.space.restored(config)

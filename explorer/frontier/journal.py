@@ -36,11 +36,13 @@ from everyway.language import EverywayError, Faults, System, UsageError
 
 from .axes import Axis, axes_of
 from .cached_checker import CachedChecker, CheckResult
+from .configurations import is_unlimited
 from .diagram_checks import DIAGRAM_WIDTH
 
-FORMAT = "everyway-climb/3"
-READABLE = (FORMAT, "everyway-climb/2", "everyway-climb/1")
-"""The formats that can be continued. Format 1 has only the sources of its provenance; 1 and 2 have no work counts."""
+FORMAT = "everyway-climb/4"
+READABLE = (FORMAT, "everyway-climb/3", "everyway-climb/2", "everyway-climb/1")
+"""The formats that can be continued. Format 1 has only the sources of its provenance; 1 and 2 have no work counts.
+Formats 1 to 3 have neither unlimited faults nor checks with a work limit."""
 NAME = "climb.jsonl"
 """The journal file. Its first line describes the search; every other line has a result, or the inputs of a check."""
 NOT_REPRODUCIBLE = (StopReason.MAX_SECONDS, StopReason.MAX_MEMORY, StopReason.INTERRUPT)
@@ -186,12 +188,13 @@ class Journal:
             now.add_inputs(then.moved_inputs(now))
 
     def _is_on_axes(self, levels: Sequence[int]) -> bool:
-        sizes = [len(axis.values) for axis in self._axes]
-        return len(levels) == len(sizes) and all(map(int.__lt__, levels, sizes))
+        return len(levels) == len(self._axes) and all(
+            axis.is_fault or level < len(axis.values) for axis, level in zip(self._axes, levels, strict=True)
+        )
 
     def _faults_at(self, levels: Sequence[int]) -> Faults:
         system, at = self.check.system, zip(self._axes, levels, strict=True)
-        raised = {axis.name: axis.values[level] for axis, level in at if axis.is_fault}
+        raised = {axis.name: axis.setting(level) for axis, level in at if axis.is_fault}
         return evolve(system.faults, **raised) if isinstance(system, System) else Faults()
 
     def _drop_corrected(self, revision: int, levels: Mapping[str, Sequence[int]]) -> None:
@@ -244,7 +247,8 @@ class Journal:
             is_default = all(
                 axis.is_fault or level == axis.usual for axis, level in zip(self._axes, levels, strict=True)
             )
-            if states > 0 and is_default and width != DIAGRAM_WIDTH:
+            is_plain = width != DIAGRAM_WIDTH and not (self._results[key].max_work or is_unlimited(levels))
+            if states > 0 and is_default and is_plain:
                 yield key
                 states -= self._results[key].states + RERUN_STATES // 10  # a check has a fixed cost too
 
@@ -291,7 +295,8 @@ def _parse(key: str) -> tuple[tuple[int, ...], int, frozenset[str]]:
     match = _KEY.fullmatch(key)
     if match is None:
         raise ValueError(key)
-    return ast.literal_eval(match[1]), int(match[2]), frozenset(ast.literal_eval(match[3]))
+    levels = ast.literal_eval(match[1].replace("inf", "1e999"))
+    return levels, int(match[2]), frozenset(ast.literal_eval(match[3]))
 
 
 def _facts(result: CheckResult) -> tuple[int, bool, frozenset[str]]:

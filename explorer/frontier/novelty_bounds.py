@@ -16,10 +16,10 @@ from attrs import evolve, frozen
 
 from everyway.explorer.check import as_system
 from everyway.language.faults import FAULTS, Faults
-from everyway.language.node import Process
 from everyway.language.system import System
 
 from .axes import Axis
+from .inference import delaying_faults
 
 Changes = Mapping[str, int]
 """By how many levels some axes differ from their defaults."""
@@ -149,17 +149,9 @@ def _is_independent(system: Any, axis: Axis) -> bool:
 
 
 def _relevant_faults(system: Any, axes: Sequence[Axis]) -> list[str]:
-    """Return the kinds of faults that can cause a violation of safety.
-
-    Without late timeouts, a partition or a cut only delays messages, and a loss on an unordered network does so
-    forever.
-    """
+    """Return the kinds of faults that can cause a violation of safety, without those that only delay messages."""
     kinds = [axis.name for axis in axes if axis.is_fault]
-    if not isinstance(system, System) or system.has_late_timeouts:
-        return kinds
-    has_calls = any(issubclass(kind, Process) for kind in system.node_classes)
-    losses_matter = has_calls or any(network.is_ordered for network in system.networks)
-    return [kind for kind in kinds if FAULTS[kind].target != "link" and (kind != "losses" or losses_matter)]
+    return [kind for kind in kinds if kind not in delaying_faults(system)]
 
 
 def _within_assumptions(

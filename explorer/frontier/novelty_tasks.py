@@ -1,11 +1,13 @@
 """Runs the attempts of the novelty search beside the checks of the automatic search.
 
-Attempts get a fixed share of the work. The result of an attempt is taken when the checks have caught up with it, so the
-order of all results is the same on every machine, and no worker waits while another runs an attempt.
+Attempts get a fixed share of the work that the affordable targets have left. The result of an attempt is taken when the
+checks have caught up with it, so the order of all results is the same on every machine, and no worker waits while
+another runs an attempt.
 """
 
 from __future__ import annotations
 
+import math
 import time
 from collections import deque
 from collections.abc import Callable
@@ -28,10 +30,8 @@ from .shrunk_violations import add_sample
 from .tasks import ABORT_AFTER_SECONDS, Task, TaskFailure
 from .work import WorkBudget
 
-HEAD_START = 1.5
-"""The work that the checks do before the first attempt. Most bugs are found by then."""
-BUDGET_SHARE = 0.6
-"""The share of a work budget that is reserved for attempts."""
+BUDGET_SHARE, REST_SHARE = 0.6, 0.85
+"""The share of a work budget that is reserved for attempts, and the largest share of what is left when they start."""
 MAX_RUNNING = 3
 """How many attempts may run at once while they are behind the checks."""
 
@@ -63,18 +63,30 @@ class NoveltyTasks:
         self._evidence, self._budget, self._workers, self._make_task = evidence, budget, workers, make_task
         self._seed = seed or 0
         self._names = [name for name, prop in evidence.properties.items() if prop.kind in SAFETY]
-        self._share = BUDGET_SHARE * budget.total
-        self._is_finished = seed is None or not self._names or self._share < FIRST_WORK
+        self._share: float | None = None
+        """The work that is reserved for attempts; None until they start."""
+        self._ratio = BUDGET_SHARE / (1 - BUDGET_SHARE)
+        """The work of attempts for each unit of work of checks."""
+        self._is_finished = seed is None or not self._names
         self._schedule: Schedule | None = None
         self._running: deque[_Running] = deque()
         self._used = 0.0
         self.work_of_checks = 0.0
-        """The work of the checks so far, without those that a journal has supplied."""
+        """The work of the checks since the attempts started, without those that a journal has supplied."""
+
+    def start(self) -> None:
+        """Reserve the work for attempts, unless that was done before."""
+        if self._share is None:
+            left = self._budget.left
+            self._share, self.work_of_checks = min(BUDGET_SHARE * self._budget.total, REST_SHARE * left), 0.0
+            self._is_finished = self._is_finished or self._share < FIRST_WORK
+            if 0 < left < math.inf:
+                self._ratio = self._share / (left - self._share)
 
     @property
     def reserved_work(self) -> float:
         """The part of the remaining budget that checks must not use."""
-        if self._is_finished or self._share == float("inf"):
+        if self._is_finished or self._share is None or self._share == math.inf:
             return self._running_work
         return max(self._running_work, self._share - self._used)
 
@@ -95,10 +107,12 @@ class NoveltyTasks:
     @property
     def _earned_work(self) -> float:
         """The work of attempts that corresponds to that of the checks so far."""
-        return (self.work_of_checks - HEAD_START) * BUDGET_SHARE / (1 - BUDGET_SHARE)
+        return self.work_of_checks * self._ratio
 
     def submit(self, reserved_by_checks: float, *, are_checks_over: bool) -> None:
         """Start attempts until they are ahead of the checks, or the budget is used up."""
+        if self._share is None:
+            return
         self._is_finished = self._is_finished or self._evidence.has_found_bug
         while not self._is_finished and len(self._running) < MAX_RUNNING:
             if self._used + self._running_work > self._earned_work and not are_checks_over:

@@ -4,6 +4,10 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
+from itertools import accumulate, pairwise
+from typing import Any
+
+from attrs import evolve
 
 from everyway.explorer.control.deadline import try_until
 from everyway.explorer.novelty.search import Sample
@@ -16,8 +20,11 @@ from everyway.explorer.shrinking.bounds import (
 )
 from everyway.explorer.shrinking.steps import shrink_path
 from everyway.explorer.shrinking.violations import ViolationTest
+from everyway.explorer.verdict import Visit
 from everyway.invariants.property import PropertyKind
+from everyway.language.faults import FAULT_KINDS, FAULTS
 
+from .axes import ANY
 from .cached_checker import Violation, normalize_path
 from .configurations import Configuration, is_below
 from .evidence import Evidence
@@ -40,6 +47,37 @@ def add_sample(
     if found is not None and evidence.space.is_lowered(config):
         found = transfer(found, evidence.check_at(evidence.space.restored(config)))
     return None if found is None else _add_shrunk(evidence, found, deadline)
+
+
+def add_with_numbers(
+    evidence: Evidence, config: Configuration, name: str, violation: Violation, deadline: float
+) -> Configuration | None:
+    """Shrink and record a violation under unlimited faults, with the budgets that its run uses.
+
+    Return its configuration, if it was recorded.
+    """
+    if violation.path is None:
+        return None
+    worlds: list[Any] = [visit.state for visit in violation.path]
+    levels, left = {}, [list(world.left) for world in worlds]
+    for axis, level in zip(evidence.axes, config, strict=True):
+        levels[axis.name] = level
+        if level == ANY:
+            spends = [FAULTS[axis.name].is_spent_by(visit.action) for visit in violation.path[1:]]
+            if axis.name == "restarts":  # a wipe may use one too
+                spends = [sum(after.up) > sum(before.up) for before, after in pairwise(worlds)]
+            # As without a limit, each node that is down can restart.
+            levels[axis.name] = max(axis.usual, levels["crashes"] if axis.name == "restarts" else sum(spends))
+            for row, used in zip(left, accumulate(spends, initial=0), strict=True):
+                row[FAULT_KINDS.index(axis.name)] = levels[axis.name] - used
+    check = evidence.check_at(tuple(levels.values()))
+    path = tuple(
+        Visit(visit.action, evolve(world, left=tuple(row)))
+        for visit, world, row in zip(violation.path, worlds, left, strict=True)
+    )
+    prop = next(one for one in check.properties if one.name == name)
+    found = Counterexample(check.system, prop, normalize_path(check.system, path))
+    return _add_shrunk(evidence, found, deadline, violation.loop)
 
 
 def shrink_violations(evidence: Evidence, deadline: float) -> None:
@@ -98,5 +136,6 @@ def _shrink(evidence: Evidence, found: Counterexample, should_stop: Callable[[],
 def _configuration_of(evidence: Evidence, found: Counterexample) -> Configuration:
     model, faults = model_and_faults(found.system)
     return tuple(
-        axis.values.index(getattr(faults if axis.is_fault else model, axis.name)) for axis in evidence.axes
+        getattr(faults, axis.name).count if axis.is_fault else axis.values.index(getattr(model, axis.name))
+        for axis in evidence.axes
     )

@@ -24,11 +24,12 @@ from everyway.explorer.frontier.novelty_schedule import Attempt
 from everyway.explorer.provenance.inputs import recording_inputs
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.inspection.places import forbid_exit
-from everyway.language import EverywayError, Faults
+from everyway.language import EverywayError, Faults, Network, Timeouts
 from everyway.support.errors import UndeclaredFieldError
 
 from .cached_checker import CachedChecker, CheckResult
 from .diagram_checks import check_with_diagrams
+from .inference import RELAXED_FAULTS
 
 MAX_CACHED_CHECKERS = 12
 """How many combinations of parameters keep their transition tables in each process."""
@@ -74,6 +75,12 @@ class Task:
     limits: Limits
     diagram_work: float = field(default=0.0, kw_only=True)
     """If positive, the check uses decision diagrams instead of a beam search, with this work limit."""
+    max_work: float = field(default=math.inf, kw_only=True)
+    """The work limit of a complete check."""
+    known_moves: int = field(default=0, kw_only=True)
+    """How many moves count as cached in that."""
+    is_relaxed: bool = field(default=False, kw_only=True)
+    """Whether its runs include impossible ones, so that it can only show that invariants hold; see ``relaxed``."""
     is_lowered: bool = field(default=False, kw_only=True)
     """Whether a parameter is below its default. The predicates are then not tested for purity again, which would take
     longer than such a small check."""
@@ -85,6 +92,16 @@ class Task:
     """Whether dead messages are removed."""
     attempt: Attempt | None = None
     """If there is one, the task is this attempt of the novelty search instead of a beam search."""
+
+
+def relaxed(task: Task, timeouts: Timeouts) -> Task:
+    """Return a task in which a set network and early timeouts stand for any number of ``RELAXED_FAULTS``."""
+    assert task.faults is not None
+    early = Timeouts.EARLY if timeouts is Timeouts.LATE else timeouts
+    options = dict(task.template.options) | {"network": Network.SET, "timeouts": early}
+    others: Any = dict.fromkeys(RELAXED_FAULTS, 0)
+    template = evolve(task.template, options=tuple(options.items()))
+    return evolve(task, template=template, faults=evolve(task.faults, **others), is_relaxed=True)
 
 
 @frozen
@@ -144,7 +161,11 @@ def _run(task: Task, on_progress: ProgressCallback) -> CheckResult | TaskFailure
                     on_progress,
                     reduces=task.reduces,
                     samples_predicates=not task.is_lowered,
+                    max_work=task.max_work,
+                    known_moves=task.known_moves,
                 )
+        if task.is_relaxed:
+            result = evolve(result, broken={}, held=result.held.intersection(result.harmless), coverage=None)
         return evolve(result, inputs=inputs, cpu_seconds=time.process_time() - started)
     except EverywayError as error:
         return TaskFailure(error, isinstance(error, UndeclaredFieldError), checker is not None)

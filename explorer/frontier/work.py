@@ -26,8 +26,8 @@ PER_LIVENESS_TRANSITION = 3e-7
 PER_MOVE = 2.5e-5
 PER_NEW_MOVE = 3.2e-4
 """A move that is not in the tables yet needs a call of the model's handler."""
-REDUCTION_FACTOR = 2.2
-"""How much more a check takes for the same counts if it must find the dead messages and validate its guesses."""
+REDUCTION_FACTOR = 3
+"""Factor on the work for states and transitions in a check that must also find and validate dead messages."""
 
 MAX_SECONDS = 600.0
 """Safety limit on the wall-clock time of a search with the default budget. It grows with a larger budget."""
@@ -53,6 +53,19 @@ class Effort:
     """Whether it removed dead messages."""
 
 
+def work_of(effort: Effort, known_moves: int = 0) -> float:
+    """Return the work of a check, given how many moves an earlier one with the same parameters has taken."""
+    per_transition = PER_TRANSITION + PER_LIVENESS_TRANSITION * effort.liveness_properties
+    search = PER_STATE * effort.states + per_transition * effort.transitions
+    return (
+        PER_LEVEL * effort.levels
+        + (REDUCTION_FACTOR if effort.is_reduced else 1) * search
+        + effort.diagram_work
+        + PER_MOVE * effort.moves
+        + PER_NEW_MOVE * max(0, effort.moves - known_moves)
+    )
+
+
 @define
 class WorkBudget:
     """The work that a search may do, and the work that it has done."""
@@ -69,18 +82,14 @@ class WorkBudget:
         """The work that may still be done."""
         return self.total - self.used
 
+    def known_moves(self, parameters: Hashable) -> int:
+        """Return how many moves count as cached for some parameters."""
+        return self._moves.get(parameters, 0)
+
     def charge(self, effort: Effort, parameters: Hashable) -> float:
         """Add the work of a check with some parameters, and return it."""
-        work = (REDUCTION_FACTOR if effort.is_reduced else 1) * (
-            PER_MODEL * (parameters not in self._moves)
-            + PER_LEVEL * effort.levels
-            + PER_STATE * effort.states
-            + (PER_TRANSITION + PER_LIVENESS_TRANSITION * effort.liveness_properties) * effort.transitions
-            + effort.diagram_work
-            + PER_MOVE * effort.moves
-            + PER_NEW_MOVE * max(0, effort.moves - self._moves.get(parameters, 0))
-        )
-        self._moves[parameters] = max(effort.moves, self._moves.get(parameters, 0))
+        work = PER_MODEL * (parameters not in self._moves) + work_of(effort, self.known_moves(parameters))
+        self._moves[parameters] = max(effort.moves, self.known_moves(parameters))
         self.used += work
         return work
 

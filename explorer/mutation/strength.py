@@ -322,7 +322,14 @@ def _short_search(
     # Keep the parameters fixed: calling the model takes most of the time, and its results are cached by parameters.
     axes = [axis for axis in axes_of(template.check(model, faults).system) if axis.is_fault]
     search = Climb(
-        model, template, faults, axes=axes, within=math.inf, max_memory=max_memory, on_progress=report
+        model,
+        template,
+        faults,
+        axes=axes,
+        goals=(),
+        within=math.inf,
+        max_memory=max_memory,
+        on_progress=report,
     )
     search.run()
     clear_cache()

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import re
 import subprocess
 import sys
 from contextlib import suppress
@@ -45,14 +44,33 @@ def test_a_known_limit_has_its_own_mark_and_counterexample(everyway, transfer):
 
 @pytest.mark.slow
 def test_the_sample_in_the_manual_is_the_end_of_the_report(everyway):
-    def without_survived_faults(text):  # these grow with the budget
-        return re.sub(r"(?s)survives .*?(?=known limit| [✓!] )", "", text)
-
     page = (Path(__file__).parents[2] / "docs" / "frontier.md").read_text(encoding="utf-8")
     sample = page.partition("```text\n")[2].partition("```")[0]
-    result = everyway("check", "2pc", "--max-work", 1, "--on", 1)
+    result = everyway("check", "2pc", "--max-work", 3, "--on", 1)
     assert result.exit_code == 0
-    assert without_survived_faults(result.stdout).endswith(without_survived_faults(sample))
+    assert result.stdout.endswith(sample)
+
+
+@pytest.mark.slow
+def test_combinations_are_listed_only_with_verbose(everyway, transfer):
+    arguments = ("check", transfer, "--variant", "careful", "--ascii", "--max-work", 1, "--on", 1)
+    plain, verbose = (" ".join(everyway(*arguments, *more).stdout.split()) for more in ([], ["--verbose"]))
+    table = "crash + loss duplicate crash restart partition ! no money from nowhere any ! 1 any any any"
+    assert table in plain
+    assert table in verbose
+    assert ("covered up to" in plain, "covered up to" in verbose) == (False, True)
+    assert "cuts and wipes were not tried: add --climb --cuts 1 --wipes 1" in plain
+
+
+def test_the_heading_leaves_out_parameters_that_are_off(everyway):
+    result = everyway("check", "raft", "--max-work", 0.01, "--on", 1, "--entries", 0, "--terms", 1)
+    assert result.stdout.startswith("raft, 3 servers, 1 term, 0 entries\n")
+
+
+def test_a_model_with_shared_variables_names_the_option_that_raises_its_parameters(everyway):
+    hint = "larger parameters were not tried: --climb raises them"
+    assert hint in everyway("check", "job-table").stdout
+    assert hint not in everyway("check", "job-table", "--jobs", 1).stdout
 
 
 def test_json_has_the_frontier(everyway, transfer):

@@ -135,10 +135,13 @@ def test_a_model_without_promises_gets_a_notice():
 
 def test_the_frontier_counts_no_more_crashes_without_restart_than_nodes():
     found = climb(Alone(), within=120, workers=1)
+    assert survived(found["anything"], found.kinds) == "survives any number of crashes and restarts"
+    assert found.not_covered == ()
+    found = assert_survives(Alone(), crashes=3, restarts=3, within=120)
     assert survived(found["anything"], found.kinds) == (
-        "survives any 3 crashes (with or without restart), though no run has more than 1 crash without restart"
+        "survives any number of crashes without restart; 3 crashes with or without restart"
     )
-    assert [one.describe() for one in found.not_covered] == ["1 crash + 3 crashes with restart"]
+    assert max(one.faults["crashes"] - one.faults.get("restarts", 0) for one in found.not_covered) == 1
 
 
 def test_only_nodes_that_may_crash_are_counted():

@@ -18,6 +18,7 @@ from everyway.cli.automatic_search import (
     ClimbOptions,
     MaxWorkOption,
     run_automatic_search,
+    untried_parameters,
     wants_automatic_search,
 )
 from everyway.cli.command import command
@@ -62,11 +63,11 @@ from everyway.cli.preparation import (
 )
 from everyway.cli.progress import progress
 from everyway.cli.ranks import MPI_PREFIX, is_started_by_mpi, ranks_of_search, relaunch_under_mpi
-from everyway.cli.summary import print_report
-from everyway.cli.terminal import results
+from everyway.cli.summary import print_report, print_section
+from everyway.cli.terminal import console, results
 from everyway.cli.time_bounds import timing_of
 from everyway.cli.trust import resume_command, suggesting_resume
-from everyway.explorer import DEFAULT_MAX_STATES, Limits
+from everyway.explorer import DEFAULT_MAX_STATES, Limits, Outcome
 from everyway.explorer.control.deadline import AbortedError, overtime, run_until
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.searching import RESUMABLE_REASONS
@@ -234,6 +235,12 @@ def check(
             found = attrs.evolve(found, findings=found.assumptions)  # notices need a complete search
         print_report(found, report, words_of(context, model), is_hint_wanted=not (pictures.diagram or page))
         silent, is_over = report.json or report.quiet, overtime(found.drawing_deadline)
+        if (
+            found.outcome is Outcome.HOLDS
+            and not report.json
+            and (hint := untried_parameters(context, subject))
+        ):
+            print_section(console(), "next", [hint], ascii_only=report.ascii)
         if pictures.diagram or pictures.graph:
             _draw_in_time(is_over, "pictures", lambda: save_pictures(found, pictures, silent=silent))
         save_test(found, as_test, silent=silent)

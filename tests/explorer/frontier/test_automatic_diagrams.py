@@ -10,7 +10,7 @@ from transfer import Transfer
 
 from everyway import Faults, Limits, Outcome, climb
 from everyway.explorer import Check
-from everyway.explorer.frontier import diagram_checks
+from everyway.explorer.frontier import diagram_checks, plan
 from everyway.explorer.frontier.cached_checker import CachedChecker, CheckResult
 from everyway.explorer.frontier.diagram_checks import DiagramPolicy, check_with_diagrams
 from everyway.models.duel import Duel
@@ -44,14 +44,23 @@ def test_an_unsupported_or_unfinished_check_decides_nothing():
 
 def test_diagrams_are_abandoned_after_two_failures_except_for_the_default_configuration():
     policy = DiagramPolicy((0,))
-    assert [policy.plan((level,), 10**6, 80) for level in (1, 1, 2, 3)] == [2, 0, 2, 0]
+
+    def work_of_try(level):
+        if work := policy.work_for((level,), 10**6, 80):
+            policy.start((level,))
+        return work
+
+    assert [work_of_try(level) for level in (1, 1, 2, 3)] == [2, 0, 2, 0]
     policy.record(CheckResult(1, True, False, "", {}, frozenset()))
-    assert [policy.plan((level,), 10**6, 80) for level in (3, 4, 5, 0)] == [2, 2, 0, 5]
+    assert [work_of_try(level) for level in (3, 4, 5, 0)] == [2, 2, 0, 5]
 
 
 @pytest.mark.parametrize("is_resumed", [False, pytest.param(True, marks=pytest.mark.slow)])
-def test_the_search_decides_a_configuration_that_its_beams_cannot(monkeypatch, tmp_path, is_resumed):
-    monkeypatch.setattr(diagram_checks, "MIN_BEAM_STATES", 0)
+def test_the_search_decides_a_configuration_that_an_explicit_check_has_not(monkeypatch, tmp_path, is_resumed):
+    monkeypatch.setattr(plan, "DIAGRAM_SAVING", 0.001)
+    monkeypatch.setattr(plan, "MIN_LIMIT", 0.001)
+    monkeypatch.setattr(plan, "LIMIT_FACTOR", 0.001)
+    monkeypatch.setattr(diagram_checks, "MIN_STATES", 0)
     monkeypatch.setattr(diagram_checks, "MAX_BUDGET_SHARE", math.inf)
     monkeypatch.setattr(diagram_checks, "DEFAULT_CONFIGURATION_WORK", 1.0)
 
@@ -60,7 +69,8 @@ def test_the_search_decides_a_configuration_that_its_beams_cannot(monkeypatch, t
             raise KeyboardInterrupt
 
     options = {"within": math.inf, "workers": 1, "checkpoints": tmp_path, "on_progress": stop_when_decided}
-    model, options["timeouts"] = TwoPhaseCommit(participants=4), "early"
+    model = TwoPhaseCommit(participants=4)
+    options |= {"timeouts": "early", "network": "fifo"}  # on a bag, a relaxed check would decide it
     found = climb(model, "agreement", **options)
     if is_resumed:
         found = climb(model, "agreement", resumes=True, **options)

@@ -84,9 +84,7 @@ def test_faults_without_anything_to_strike_are_reported_and_searched_once():
     assert found.impossible == dict.fromkeys(
         ["losses", "duplicates", "partitions"], "no node sends a message"
     )
-    assert described(found, "anything") == [
-        "survives any 3 crashes (with or without restart), though no run has more than 2 crashes without restart"
-    ]
+    assert described(found, "anything") == ["survives any number of crashes and restarts"]
     assert found.findings == ()
     assert {kind for one in (*found.covered, *found.not_covered) for kind in one.faults} == {
         "crashes",
@@ -169,7 +167,9 @@ def test_a_search_without_a_bug_reports_its_extent():
     )
     assert all(one.parameters.get("greeters", 1) <= 2 for one in found.not_covered)
     assert "4 crashes with restart" not in [one.describe() for one in found.covered]
-    stopped = search(Transfer(), anything, on_progress=stop_after(1, 10**6))
+    stopped = search(
+        Transfer(), always(lambda world: len(world.in_flight()) < 9), on_progress=stop_after(1, 10**6)
+    )
     assert extent_sections(stopped) == {
         "covered": ["nothing failing"],
         "next": ["not covered: 1 loss; 1 duplicate; 1 crash; 1 partition"],

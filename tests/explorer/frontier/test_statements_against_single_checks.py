@@ -17,6 +17,7 @@ from everyway import (
     Node,
     Outcome,
     Protocol,
+    Timeouts,
     always,
     choice,
     climb,
@@ -30,9 +31,12 @@ from everyway import (
 )
 from everyway.api.frontier import survival
 from everyway.explorer import Check, explore
+from everyway.explorer.frontier.budgets import only
 from everyway.explorer.frontier.climb import stop_after
 from everyway.explorer.vacuity import faults_that_never_struck
 from everyway.reports.frontier_page import cell_state
+from everyway.reports.frontier_table import cell, columns
+from everyway.reports.frontier_wording import LineKind
 
 PHASES = 3
 OCCASIONS = ("choice", "message", "timeout", "restart")
@@ -111,6 +115,10 @@ class Generated(Protocol):
         ]
 
 
+class Asynchronous(Generated):
+    timeouts = Timeouts.EARLY
+
+
 @cache
 def _search(model, budgets):
     search = explore(Check.of(model, faults=Faults(**dict(budgets)), engine="reference"))
@@ -141,12 +149,18 @@ def verify(model, frontier):
         for size in range(1, number + 1):
             for chosen in itertools.combinations_with_replacement(alone, size):
                 claimed += with_any_restarts(Counter(chosen))
+        for together in standing.budgets.unlimited():
+            claimed += [dict.fromkeys(together, count) for count in (1, 2)]
+            claimed += [only(kind, 4) for kind in together if kind != "crashes" or "restarts" not in together]
         broken = [one.combination.faults for one in standing.breaks]
         for kind, count in itertools.product(frontier.kinds, (1, 2, 3)):
-            cell = {"crashes": count, kind: count} if kind == "restarts" else {kind: count}
             {"holds": claimed, "unused": claimed, "broken": broken, "unknown": []}[
                 cell_state(standing, kind, count)
-            ].append(cell)
+            ].append(only(kind, count))
+        for kind in columns(frontier):
+            number, result = cell(standing, kind)
+            if result is not LineKind.UNDECIDED:
+                (claimed if result is LineKind.PLAIN else broken).append(only(kind, min(number, 4)))
         for faults in claimed:
             assert single_check(model, faults)[0][name] is Outcome.HOLDS, (name, faults)
         for faults in broken:
@@ -165,8 +179,9 @@ SEEDS = [2, *(pytest.param(seed, marks=pytest.mark.slow) for seed in (1, 3, 4, 5
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_single_checks_confirm_the_frontier_of_a_generated_system(seed):
-    model = Generated(str(seed))
+@pytest.mark.parametrize("kind", [Generated, Asynchronous])
+def test_single_checks_confirm_the_frontier_of_a_generated_system(seed, kind):
+    model = kind(str(seed))
     verify(model, climb(model, within=math.inf, workers=1, on_progress=stop_after(60, 30_000)))
 
 

@@ -1,0 +1,91 @@
+"""Does plain `everyway check` decide every configuration that one explicit check decides cheaply?
+
+For each model, the configurations are: no faults, each single fault, a crash with restart, and each parameter one
+higher. The automatic search runs with the default budget until it has decided them, or turns to the novelty search.
+Each one that is left is then checked explicitly. It is an exception if that takes at most 4 CPU seconds.
+
+    python benchmarks/cheap_checks.py [MODEL ...]
+
+The exit code is 1 if there is an exception.
+"""
+
+from __future__ import annotations
+
+import argparse
+import math
+import sys
+import time
+from typing import Any
+
+from everyway import check, climb
+from everyway.explorer.frontier.climb import Climb
+from everyway.explorer.frontier.configurations import Configuration
+from everyway.explorer.frontier.extent import Extent
+from everyway.explorer.frontier.frontier import combination
+from everyway.explorer.frontier.targets import Tier, standard_targets
+from everyway.explorer.frontier.work import DEFAULT_WORK
+from everyway.language import EverywayError
+from everyway.models.catalogue import PLACES, model
+
+CHEAP_SECONDS = 4.0
+TIERS = (Tier.DEFAULT, Tier.ONE_FAULT, Tier.ONE_HIGHER)
+
+
+def undecided(search: Climb) -> list[Configuration]:
+    """Return the configurations of this benchmark in which a promise is still undecided."""
+    extent = Extent(search, ())
+    configs = [one.config for one in standard_targets(search.space) if one.tier in TIERS]
+    return [one for one in configs if not extent.is_decided(one) and search.open_promises(one)]
+
+
+def search_until_covered(name: str) -> Climb:
+    """Run the automatic search of a model until nothing is undecided, or it can afford no further target."""
+    searches: dict[int, Climb] = {}
+
+    def stop(search: Climb) -> None:
+        if search.checks not in searches:
+            searches[search.checks] = search
+            if search.checks and not (search.plan.has_affordable_targets and undecided(search)):
+                raise KeyboardInterrupt
+
+    climb(model(name), within=math.inf, max_work=DEFAULT_WORK, workers=1, on_progress=stop)
+    return searches[0]
+
+
+def explicit_seconds(search: Climb, config: Configuration) -> float:
+    """Return the CPU time of a single check; infinity if it is not cheap, or if the model rejects it."""
+    started = time.process_time()
+
+    def stop(*_: Any) -> None:
+        if time.process_time() - started > CHEAP_SECONDS:
+            raise KeyboardInterrupt
+
+    try:
+        report = check(search.check_at(config).system, on_progress=stop)
+    except (EverywayError, KeyboardInterrupt):
+        return math.inf
+    return time.process_time() - started if report.is_complete else math.inf
+
+
+def main() -> int:
+    """Print one line for each model."""
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("models", nargs="*", metavar="MODEL", help="default: the whole library")
+    exceptions = 0
+    for name in parser.parse_args().models or PLACES:
+        search, left = search_until_covered(name), []
+        for config in undecided(search):
+            seconds, words = explicit_seconds(search, config), combination(search, config).describe()
+            exceptions += seconds <= CHEAP_SECONDS
+            left.append(
+                f"EXCEPTION {words} in {seconds:.1f} s" if seconds <= CHEAP_SECONDS else f"not cheap: {words}"
+            )
+        print(f"{name:20} work {search.budget.used:5.1f}  {'; '.join(left) or 'all decided'}", flush=True)
+    print(f"exceptions: {exceptions}")
+    return 1 if exceptions else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,85 @@
+"""The table of an automatic search: the promises against the kinds of faults."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from everyway.explorer.frontier.axes import ANY
+from everyway.explorer.frontier.budgets import is_within, only
+from everyway.explorer.frontier.frontier import Break, Frontier, Standing
+from everyway.invariants.property import PropertyKind
+from everyway.language.faults import FAULTS
+
+from .frontier_wording import LineKind
+
+_HEADINGS = {"restarts": ("crash +", "restart")}
+
+
+class Cell(NamedTuple):
+    """What is known of one promise under one kind of fault."""
+
+    number: int
+    """For a bug or a known limit, the fewest faults that break it. Otherwise the most that it survives, or ``ANY``."""
+    kind: LineKind
+
+    @property
+    def text(self) -> str:
+        """The cell as it is shown: "any", a number, a number after the mark of a violation, or "?"."""
+        if self.kind is LineKind.UNDECIDED:
+            return "?"
+        mark = {LineKind.BUG: "✗ ", LineKind.KNOWN_LIMIT: "! "}.get(self.kind, "")
+        return f"{mark}{'any' if self.number == ANY else self.number}"
+
+
+def columns(frontier: Frontier) -> list[str]:
+    """Return the kinds of faults that have a column: those that can occur."""
+    return [kind for kind in frontier.kinds if kind not in frontier.impossible]
+
+
+def rows(frontier: Frontier) -> list[Standing]:
+    """Return the promises that have a row; none if the table would say nothing."""
+    found = [one for one in frontier.standings if one.property.kind is not PropertyKind.POSSIBLE]
+    cells = (cell(one, kind) for one in found for kind in columns(frontier))
+    return found if frontier.ended_by is None or any(one.number for one in cells) else []
+
+
+def heading(kind: str) -> tuple[str, str]:
+    """Return the heading of a column, in two lines."""
+    first, _, last = FAULTS[kind].singular.rpartition(" ")
+    return _HEADINGS.get(kind, (first, last))
+
+
+def cell(standing: Standing, kind: str) -> Cell:
+    """Return what a promise survives of one kind of fault alone, with the default parameters."""
+    if broken := violations_under(standing, kind, ANY):
+        number, is_bug = min(broken, key=lambda one: (not one[1], one[0]))
+        return Cell(number, LineKind.BUG if is_bug else LineKind.KNOWN_LIMIT)
+    most = standing.budgets.most(kind)
+    return Cell(most, LineKind.PLAIN if most else LineKind.UNDECIDED)
+
+
+def violations_under(standing: Standing, kind: str, count: int) -> list[tuple[int, bool]]:
+    """Return the violations that need at most some faults of one kind: how many each needs, and whether it is a bug."""
+
+    def applies(found: Break) -> bool:
+        faults = found.combination.faults
+        # Where restarts repair, a run that lacked one says nothing about a budget that has it.
+        lacks_restart = faults.get("restarts", 0) < faults.get("crashes", 0)
+        is_repaired = standing.budgets.restarts_repair and kind == "restarts" and lacks_restart
+        return not (found.combination.parameters or is_repaired) and is_within(faults, only(kind, count))
+
+    found = [(one.combination.fault_count, one.is_mistake) for one in standing.breaks if applies(one)]
+    despite = standing.broken_despite_restarts
+    return [*found, despite] if kind == "restarts" and despite and despite[0] <= count else found
+
+
+def legend(cells: list[Cell]) -> str:
+    """Explain the kinds of cells that a table has."""
+    meanings = {
+        LineKind.PLAIN: "faults of one kind survived",
+        LineKind.BUG: "✗ N: broken by N",
+        LineKind.KNOWN_LIMIT: "! N: known limit, broken by N",
+        LineKind.UNDECIDED: "?: not decided",
+    }
+    shown = {LineKind.PLAIN, *(one.kind for one in cells)}
+    return "; ".join(text for kind, text in meanings.items() if kind in shown)

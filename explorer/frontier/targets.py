@@ -1,0 +1,115 @@
+"""Targets: the configurations that the automatic search tries to decide completely, and what each is expected to cost.
+
+In the order of their importance: no faults, each single fault, a crash with restart, any number of each fault, any
+number of all faults together, each parameter one higher, and further levels of each axis.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from enum import IntEnum
+
+from attrs import define
+
+from .axes import ANY
+from .cached_checker import CheckResult
+from .configurations import Configuration, ConfigurationSpace
+from .inference import RELAXED_FAULTS
+from .work import work_of
+
+GROWTH = 1.5
+"""The least factor by which a raise of an axis is expected to increase the work."""
+REMAINING_EXPONENT = 2
+"""A search that has expanded a share ``p`` of the states it has found is expected to take ``p**-2`` times its work."""
+
+
+class Tier(IntEnum):
+    """The kinds of targets; the most important comes first."""
+
+    DEFAULT = 0
+    ONE_FAULT = 1
+    ANY_NUMBER = 2
+    ANY_COMBINATION = 3
+    ONE_HIGHER = 4
+    FURTHER = 5
+    GOAL = 6
+    """A configuration that the caller has named."""
+
+
+@define(eq=False)
+class Target:
+    """A configuration to decide, and the progress so far."""
+
+    config: Configuration
+    tier: Tier
+    below: Target | None = None
+    """A smaller configuration, which is decided first."""
+    kind: str = ""
+    """The axis that distinguishes it from that one."""
+    names: frozenset[str] | None = None
+    """The promises to check there; None for all."""
+    work: float = 0.0
+    """The work of its largest check so far, had no response of the model been cached."""
+    beam_work: float = 0.0
+    """The same for its first beam search."""
+    expected: float = 0.0
+    """The work that a complete check is expected to take, going by an unfinished one."""
+    failures: int = 0
+    """How many complete checks have hit their limit."""
+    last_limit: float = 0.0
+    is_repeated: bool = False
+    """Whether a check has ended before the implicit promises were decided."""
+    is_running: bool = False
+    is_closed: bool = False
+    """Whether it is decided, or cannot be."""
+
+    @property
+    def least_estimate(self) -> float:
+        """The work that a complete check is expected to take at least."""
+        if self.failures or self.below is None:
+            return self.expected or self.work
+        below, lower = self.below, self.below.below
+        growth = GROWTH
+        if self.tier is Tier.FURTHER and lower is not None and lower.work:
+            growth = max(growth, below.work / lower.work)
+        return max(self.work, growth * (below.work if below.is_closed and below.work else below.estimate))
+
+    @property
+    def estimate(self) -> float:
+        """The expected work of a complete check. It grows about as the square of that of a beam search."""
+        below = self.below
+        if self.failures or below is None or not below.beam_work:
+            return self.least_estimate
+        return max(self.least_estimate, below.work * (self.beam_work / below.beam_work) ** 2)
+
+    def record_unfinished(self, result: CheckResult) -> None:
+        """Record a complete check that has hit its limit."""
+        share = 1 - result.waiting / max(1, result.states)
+        self.failures, self.last_limit = self.failures + 1, result.max_work
+        self.expected = work_of(result.effort) / max(0.1, share) ** REMAINING_EXPONENT
+
+
+def standard_targets(space: ConfigurationSpace) -> Iterator[Target]:
+    """Yield the targets of a search without goals, except those that combine unlimited faults."""
+    yield (default := Target(space.default, Tier.DEFAULT))
+    firsts: dict[str, Target] = {}
+    for axis in space.axes:
+        below = firsts.get("crashes", default) if axis.name == "restarts" and axis.is_fault else default
+        tier = Tier.ONE_FAULT if axis.is_fault else Tier.ONE_HIGHER
+        for level in range(axis.usual + 1, len(axis.values)) if axis.kind != "narrows" else ():
+            yield (below := Target(space.alone(axis, level), tier, below, axis.name))
+            firsts.setdefault(axis.name, below)
+            tier = Tier.FURTHER
+        if (
+            axis.is_fault and axis.name == "duplicates"
+        ):  # counting them has no end; a set network often has few states
+            yield Target(space.with_any(RELAXED_FAULTS), Tier.ANY_NUMBER, None, axis.name)
+        elif axis.is_fault:
+            yield Target(space.alone(axis, ANY), Tier.ANY_NUMBER, firsts.get(axis.name, default), axis.name)
+
+
+def combined(parts: Sequence[Target]) -> Target:
+    """Return the target in which the unlimited faults of several others occur together."""
+    config = tuple(map(max, zip(*(one.config for one in parts), strict=True)))
+    largest = max(parts, key=lambda one: one.work)
+    return Target(config, Tier.ANY_COMBINATION, largest)

@@ -1,0 +1,230 @@
+"""The order of the checks, what is inferred instead of searched, and results under unlimited faults."""
+
+import json
+import math
+
+import pytest
+from attrs import frozen
+
+from everyway import (
+    Message,
+    Node,
+    Outcome,
+    Protocol,
+    Timeouts,
+    always,
+    assume,
+    choice,
+    climb,
+    durable,
+    on,
+    parameter,
+    possible,
+    restart,
+    timeout,
+)
+from everyway.api.frontier import trace_of
+from everyway.explorer.frontier import plan
+from everyway.explorer.frontier.frontier import combination
+from everyway.models.two_phase_commit import TwoPhaseCommit
+from everyway.reports.frontier_json import as_json
+from everyway.reports.frontier_wording import deciding_commands, describe_standing
+
+
+def search(model, *properties, max_work=5, **options):
+    return climb(model, properties or None, within=math.inf, max_work=max_work, workers=1, **options)
+
+
+@pytest.fixture
+def checked(monkeypatch):
+    """The configuration of each check that has run, in words."""
+    names, record = [], plan.Plan.record
+
+    def note(self, planned, *others):
+        names.append(combination(self._evidence, planned.config).describe())
+        record(self, planned, *others)
+
+    monkeypatch.setattr(plan.Plan, "record", note)
+    return names
+
+
+def cells(frontier, name):
+    (promise,) = [one for one in as_json(frontier)["promises"] if one["property"] == name]
+    return {kind: cell.get("survives", cell) for kind, cell in promise["by_fault"].items()}
+
+
+def lines(frontier, name):
+    return [line for line, _ in describe_standing(frontier, frontier[name])]
+
+
+@pytest.mark.slow
+def test_single_faults_come_first_and_agreement_survives_any_number(checked):
+    found = search(TwoPhaseCommit(), "agreement", max_work=1.5)
+    assert checked[:7] == [
+        "nothing failing",
+        *("1 loss", "1 duplicate", "1 crash", "1 crash with restart", "1 partition", "1 premature timeout"),
+    ]
+    assert checked.index("any number of losses") < checked.index("nothing failing (participants = 3)")
+    assert lines(found, "agreement") == ["survives any number of faults"]
+    json.dumps(as_json(found), allow_nan=False)
+
+
+class Ping(Message): ...
+
+
+@frozen
+class Sender(Node):
+    has_sent: bool = durable(False)
+
+    @choice
+    def start(self):
+        return None if self.has_sent else self.become(has_sent=True).send("R", Ping())
+
+
+@frozen
+class Receiver(Node):
+    has_heard: bool = durable(False)
+    has_given_up: bool = durable(False)
+
+    @on(Ping)
+    def hear(self):
+        return self.become(has_heard=True)
+
+    @timeout
+    def give_up(self):
+        return None if self.has_heard or self.has_given_up else self.become(has_given_up=True)
+
+
+class Late(Protocol):
+    def nodes(self):
+        return {"S": Sender(), "R": Receiver()}
+
+
+class Early(Late):
+    timeouts = Timeouts.EARLY
+
+
+def test_a_fault_that_only_delays_is_not_searched_beyond_the_first(checked):
+    found = search(Early(), always(lambda world: True, name="anything"), network="fifo")
+    assert cells(found, "anything")["partitions"] == "any"
+    assert [one for one in checked if "partition" in one] == ["1 partition"]
+
+
+def test_with_late_timeouts_a_delay_is_not_harmless():
+    found = search(Late(), always(lambda world: not world["R"].has_given_up, name="patient"))
+    assert cells(found, "patient")["partitions"] == cells(found, "patient")["losses"] == {"broken_by": 1}
+
+
+def test_nothing_is_inferred_for_a_promise_that_reads_a_partition_in_disguise():
+    def is_connected_or_up(world):
+        return all(world.up) or not getattr(world, "IS_PARTITIONED".lower())
+
+    found = search(Early(), always(is_connected_or_up, name="one at a time"), stop_at_bug=True)
+    assert [str(one.combination) for one in found.mistakes] == ["1 crash + 1 partition"]
+
+
+def test_no_budget_is_unlimited_for_a_promise_that_reads_it(checked):
+    search(Late(), always(lambda world: world.faults_left("losses") >= 0, name="counts"), max_work=0.3)
+    assert not [one for one in checked if "any number" in one]
+
+
+def test_a_violation_on_the_relaxed_network_alone_is_not_reported():
+    class Quiet(Late):
+        assumes = assume(losses=0, partitions=0, premature=0, crashes=0)
+
+    found = search(Quiet(), always(lambda world: not world["R"].has_given_up, name="patient"))
+    assert (found.outcome, cells(found, "patient")["duplicates"]) == (Outcome.HOLDS, 3)
+
+
+@frozen
+class Counter(Node):
+    most: int
+    starts: int = durable(0)
+
+    @restart
+    def count(self):
+        return self.become(starts=min(self.most, self.starts + 1))
+
+
+@frozen
+class Restarting(Protocol):
+    most: int = parameter(6, at_least=6, no_more_than=6)
+
+    def nodes(self):
+        return {"N": Counter(self.most)}
+
+
+def test_a_violation_under_unlimited_faults_is_reported_with_the_fewest():
+    found = search(Restarting(), always(lambda world: world["N"].starts < 5, name="few"))
+    (bug,) = found.mistakes
+    assert (bug.combination.describe(), len(trace_of(bug).steps)) == ("5 crashes with restart", 10)
+    assert cells(found, "few") == {"crashes": "any", "restarts": {"broken_by": 5}}
+
+
+@frozen
+class EndlessCounter(Counter):
+    @restart
+    def count(self):
+        return self.become(starts=self.starts + 1)
+
+
+class Endless(Protocol):
+    def nodes(self):
+        return {"N": EndlessCounter(0)}
+
+
+@pytest.mark.slow
+def test_numbers_remain_if_unlimited_faults_have_infinitely_many_states(monkeypatch):
+    monkeypatch.setattr(plan, "AFFORDABLE_WORK", plan.MIN_LIMIT)
+    found = search(Endless(), always(lambda world: True, name="anything"), max_work=None)
+    assert (found.is_done, cells(found, "anything")["restarts"]) == (True, 3)
+
+
+def test_a_goal_that_needs_a_fault_is_no_bug():
+    restarted = possible(lambda world: world["N"].starts == 1, name="restarted")
+    found = search(Restarting(), restarted, stop_at_bug=True)
+    assert (found.outcome, lines(found, "restarted")) == (
+        Outcome.HOLDS,
+        ["possible with 1 crash with restart"],
+    )
+    assert as_json(found)["promises"][0]["needs_faults"] == {"crashes": 1, "restarts": 1}
+
+
+def test_a_goal_that_no_fault_reaches_is_a_bug_once_the_faults_were_tried():
+    never = possible(lambda world: world["N"].starts == 7, name="seven")
+    assert search(Restarting(), never, stop_at_bug=True).outcome is Outcome.VIOLATED
+    found = search(Restarting(), never, max_work=0.01)
+    assert found.outcome is Outcome.UNKNOWN
+    assert list(deciding_commands(found, ["m.py"])) == ["everyway check m.py --max-work 100"]
+
+
+@frozen
+class Dial(Node):
+    can_fail = False
+    position: int = durable(0)
+
+    @choice
+    def turn(self):
+        return self.become(position=min(self.position + 1, 7))
+
+
+class Dials(Protocol):
+    def nodes(self):
+        return {f"D{number}": Dial() for number in range(6)}
+
+    def promises(self):
+        return [always(lambda world: world["D0"].position < 8, name="in range")]
+
+
+@pytest.mark.slow
+def test_a_check_that_hits_its_limit_is_continued(monkeypatch, checked, tmp_path):
+    monkeypatch.setattr(plan, "LIMIT_FACTOR", 1.5)
+    monkeypatch.setattr(plan, "MIN_LIMIT", 0.01)
+    monkeypatch.setattr(plan, "SAMPLE_SHARE", 0)
+    stopped = search(Dials(), max_work=0.4, checkpoints=tmp_path)
+    assert stopped.outcome is Outcome.UNKNOWN
+    assert list(deciding_commands(stopped, ["m.py"])) == [
+        "everyway check m.py --reduce --max-states 200000000"
+    ]
+    assert len(checked) >= 2
+    assert search(Dials(), checkpoints=tmp_path, resumes=True).outcome is Outcome.HOLDS
