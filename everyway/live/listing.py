@@ -9,8 +9,8 @@ from collections.abc import Iterator
 from everyway.counterexamples.requests import RequestLog, RequestStep, StepFold
 from everyway.support.naming import counted
 
-WIDTH = 72
-"""pytest indents the message of an exception by up to 8 columns."""
+WIDTH = 70
+"""pytest indents the message of an exception by 10 columns."""
 MAX_LEAD_LINES = 20
 """With the failure above it, the conflict has at most 25 lines, unless the conditions of its statements need more."""
 _INDENT = " " * 7
@@ -21,11 +21,11 @@ _CLAUSE_START = re.compile(
 
 def wrap(text: str, first: str = "", indent: str = "") -> list[str]:
     """Return text in lines. Paths and values are not broken at a hyphen or an equals sign."""
-    glued = text.replace(" = ", "\0=\0")
+    glued = re.sub(r"(?<=step) (?=\d)", "\0", text.replace(" = ", "\0=\0"))
     lines = textwrap.wrap(
         glued, WIDTH, initial_indent=first, subsequent_indent=indent, break_on_hyphens=False
     )
-    return [line.replace("\0=\0", " = ").replace("\0", " ") for line in lines]
+    return [line.replace("\0", " ") for line in lines]
 
 
 def _append(lines: list[str], request: str, gap: str) -> list[str]:

@@ -169,7 +169,8 @@ class LiveReport:
         lines = [describe_failure(failure), *details[:MAX_MESSAGE_LINES], ""]
         if conflict := format_conflict(self._log):
             lines += [*conflict, ""]
-        lines += [*format_schedule(self._log), ""]
+        if self.steps:
+            lines += [*format_schedule(self._log), ""]
         if len(details) > MAX_MESSAGE_LINES:
             lines += ["The whole assertion:", *failure.message.splitlines(), ""]
         if failure.traceback and failure.exception != "AssertionError":

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import zlib
+
 from everyway.support.naming import truncate
 
 MAX_VALUE_CHARACTERS = 120
+MAX_COMPARED_CHARACTERS = 4000
+"""The length of values that the analysis of a counterexample compares, and shortens itself."""
 
 
 def common_length(first: str, second: str) -> int:
@@ -13,7 +17,7 @@ def common_length(first: str, second: str) -> int:
     return next(differences, min(len(first), len(second)))
 
 
-def format_bytes(data: bytes, *, quote: bool = False) -> str:
+def format_bytes(data: bytes, *, quote: bool = False, length: int = MAX_VALUE_CHARACTERS) -> str:
     """Return a value as text on one line, or its size if it is not text."""
     try:
         text = data.decode()
@@ -22,5 +26,11 @@ def format_bytes(data: bytes, *, quote: bool = False) -> str:
     line = " ".join(text.split())
     if not line.isprintable():
         return f"<{len(data)} bytes>"
-    line = truncate(line, MAX_VALUE_CHARACTERS)
+    line = truncate(line, length)
     return "'" + line.replace("'", "''") + "'" if quote or not line else line
+
+
+def format_comparable(data: bytes) -> str:
+    """Return a value as ``format_bytes`` does, but with a checksum in place of what that would leave out."""
+    text = format_bytes(data, length=MAX_COMPARED_CHARACTERS)
+    return f"<{len(data)} bytes, CRC {zlib.crc32(data):08x}>" if text.endswith((" bytes>", "…")) else text

@@ -58,7 +58,7 @@ def test_the_terminal_output_is_the_snapshot_and_leads_with_the_conflict(output)
         text = snapshot(output / f"{name}.txt")
         assert text == (FOLDER / f"{name}.txt").read_text(encoding="utf-8")
         assert len(text.partition("\nThe schedule (")[0].splitlines()) <= 25
-        assert max(map(len, text.splitlines()[1:])) <= 72
+        assert max(map(len, text.splitlines()[1:])) <= 70
 
         report = json.loads((output / f"{name}.json").read_text(encoding="utf-8"))
         conflict = report["conflicts"][0]
@@ -70,6 +70,8 @@ def test_the_terminal_output_is_the_snapshot_and_leads_with_the_conflict(output)
         servers = {step["server"] for step in report["steps"]} - {None}
         assert [one for one in [*servers, "cause"] if f">{one}</text>" not in picture] == []
 
+    lead = snapshot(output / "checkout.txt").partition("\n\nThe check reads")[0]
+    assert lead.partition("\n")[2] in (DOCS / "live.md").read_text(encoding="utf-8")
     assert (output / "checkout.auto.svg").read_bytes() == PICTURE.read_bytes()
 
 

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import pickle
 import re
 from contextlib import suppress
 from functools import partial
@@ -18,7 +19,6 @@ def explore(live, actors, check=None, **options):
         actors if isinstance(actors, dict) else dict.fromkeys("ab", actors), check, on=1, **options
     )
     assert report.failure is not None
-    print(report)
     return report
 
 
@@ -207,6 +207,26 @@ def test_lost_updates_in_redis(live):
 
     conflict = explore(live, award, lambda: store.hget("user", "points") == b"20").conflicts[0]
     assert (conflict.pattern, conflict.columns, conflict.read) == ("lost update", ("points",), "10")
+
+
+def test_lost_updates_of_long_documents_and_pickles(live):
+    store, document = connect_redis(), {"text": "x" * 300, "views": 0}
+    sql("CREATE TABLE page (id int, body jsonb)")
+    sql("INSERT INTO page VALUES (1, %s)", json.dumps(document))
+    store.set("page", pickle.dumps(document))
+
+    def load():
+        return sql("SELECT body FROM page WHERE id = 1")[0][0]
+
+    def view():
+        sql("UPDATE page SET body = %s WHERE id = 1", json.dumps(document | {"views": load()["views"] + 1}))
+
+    def view_cached():
+        store.set("page", pickle.dumps(document | {"views": pickle.loads(store.get("page"))["views"] + 1}))
+
+    assert patterns(explore(live, view, lambda: load()["views"] == 2)) == ["lost update"]
+    report = explore(live, view_cached, lambda: pickle.loads(store.get("page"))["views"] == 2)
+    assert patterns(report) == ["lost update"]
 
 
 def test_check_then_insert_in_redis(live):

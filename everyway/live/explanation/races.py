@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import re
 from collections.abc import Iterator, Sequence
 
 from .conditions import equal, fixed_values, is_literal, is_number, satisfies
@@ -11,6 +12,8 @@ from .operations import POSTGRES, REDIS, VALUE, Operation, brief
 
 MAX_MISSES = 200
 """Only this many missed writes are analysed, those nearest to their reads, since pairs of them are compared."""
+_STATUS = re.compile(r"'?[\w -]+'?")
+"""A word or a truth value, as opposed to a document that both actors may have derived from the old one."""
 Miss = tuple[Operation, Operation]
 """A read, and another actor's write that it did not see, but that may have changed its answer."""
 
@@ -166,10 +169,10 @@ def _lost_update(read: Operation, other: Operation, own: Operation) -> Iterator[
         pattern, end = Pattern.LOST_UPDATE, f"overwrites that with {brief(new)}."
         if column not in own.changes:
             end = f"writes the old {brief(new)} back."
-        elif equal(new, lost) and not is_number(new):
+        elif equal(new, lost) and not is_number(new) and (old == "NULL" or _STATUS.fullmatch(new)):
             pattern, end = Pattern.CHECK_THEN_UPDATE, "makes the same change again."
         elif equal(new, lost):
-            end = f"writes {new} too, so one of the two changes is lost."
+            end = f"writes {brief(new)} too, so one of the two changes is lost."
         steps = (read.step, other.step, own.step)
         yield Conflict.on(
             own, pattern, start + end, steps, columns, culprit=own.step, read=old, written=(lost, new)
@@ -241,7 +244,7 @@ def _write_skew(first: Miss, second: Miss) -> Iterator[Conflict]:
         f"{read.actor} {_finds(read, missed)} in step {read.step}, then {_does_at(own)} in step {own.step}."
         for read, missed, own in ((read_a, write_b, write_a), (read_b, write_a, write_b))
     )
-    last = max(write_a, write_b, key=lambda one: one.committed)
+    last = max(write_a, write_b, key=lambda one: one.step)
     yield Conflict.on(
         last,
         Pattern.WRITE_SKEW,

@@ -230,6 +230,11 @@ def _folds(
         parts = [
             f"{counted(count, 'step')} of {enumerated(names)}{' on ' * bool(targets)}{enumerated(targets)}"
         ]
+        if not targets:
+            verbs = dict.fromkeys(
+                truncate(events[n - 1].summary, 20) for n in numbers if events[n - 1].summary
+            )
+            parts[0] += f": {', '.join(list(verbs)[:MAX_FOLD_TARGETS])}" * bool(verbs)
         waits = [events[n - 1].request for n in numbers if events[n - 1].option.actor == CLOCK]
         seconds = sum(float(one.removesuffix(" s")) for one in waits)
         yield StepFold(first, last, "; ".join(parts * bool(names) + [f"{seconds:.4g} s pass"] * bool(waits)))

@@ -8,7 +8,7 @@ from datetime import date, datetime, timedelta
 from decimal import Decimal
 from uuid import UUID
 
-from ..text import format_bytes
+from ..text import MAX_COMPARED_CHARACTERS, format_bytes
 
 _ORIGIN = datetime(2000, 1, 1)
 _BOOLEAN = 16
@@ -55,7 +55,7 @@ _DECODERS: dict[int, Callable[[bytes], object]] = {
     1186: lambda data: f"'{_interval(data)}'",
     1700: _numeric,
     2950: lambda data: f"'{UUID(bytes=data)}'",
-    3802: lambda data: format_bytes(data[1:], quote=True),
+    3802: lambda data: format_bytes(data[1:], quote=True, length=MAX_COMPARED_CHARACTERS),
     **dict.fromkeys(_ARRAYS, _array),
 }
 """By the type's OID."""
@@ -72,4 +72,4 @@ def format_value(data: bytes | None, type_oid: int, *, is_binary: bool) -> str:
             pass
     if type_oid == _BOOLEAN and data in (b"t", b"f"):
         return "true" if data == b"t" else "false"
-    return format_bytes(data, quote=type_oid not in _NUMBERS)
+    return format_bytes(data, quote=type_oid not in _NUMBERS, length=MAX_COMPARED_CHARACTERS)

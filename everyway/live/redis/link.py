@@ -12,7 +12,7 @@ from ..errors import UnsupportedError
 from ..events import RedisCall
 from ..link import Client, Context, Job, Link, LinkStep
 from ..search.footprint import Access, Mode
-from ..text import format_bytes
+from ..text import format_bytes, format_comparable
 from .blocking import Blocking
 from .expiry import remove_expired_keys
 from .resp import Command, Connection, Frame, encode, format_reply, split_frames
@@ -51,6 +51,10 @@ def _is_about_scripts(name: str) -> bool:
 
 def _describe(commands: Iterable[Command]) -> str:
     return "; ".join(" ".join(map(format_bytes, command)) for command in commands)
+
+
+def _format_item(value: Any) -> str:
+    return format_comparable(value) if isinstance(value, bytes) else format_reply(value)
 
 
 class RedisLink(Link):
@@ -162,13 +166,13 @@ class RedisLink(Link):
             accesses = self._footprint(command)
             keys = [word for word in command[1:] if {key_access(word, mode) for mode in Mode} & accesses]
             may_write = any(access.mode is not Mode.READ for access in accesses)
-            words = (_name(command), *map(format_bytes, command[1:]))
+            words = (_name(command), *map(format_comparable, command[1:]))
             return RedisCall(words, tuple(map(format_bytes, dict.fromkeys(keys))), may_write, reply)
 
         if event := self.execution.event:
             event.calls = (
                 *(
-                    call(command, tuple(map(format_reply, value if isinstance(value, list) else [value])))
+                    call(command, tuple(map(_format_item, value if isinstance(value, list) else [value])))
                     for command, value in replies
                 ),
                 *(call(command, None) for command in scripted),

@@ -17,7 +17,9 @@ from everyway.counterexamples.svg import to_svg
 
 
 @pytest.fixture
-def explore(live, request):
+def explore(live, request, monkeypatch):
+    monkeypatch.setattr("everyway.live.exploration.SHRINK_SECONDS", 600)  # so that load changes no snapshot
+
     def explore(actors, check=None, **options):
         report = live.explore(actors, check, on=1, within=300, **options)
         path = Path(os.environ["OUTPUT_FOLDER"], request.node.name.removeprefix("test_"))
