@@ -6,6 +6,8 @@ import re
 import textwrap
 from collections.abc import Iterator
 
+from attrs import evolve
+
 from everyway.counterexamples.requests import RequestLog, RequestStep, StepFold
 from everyway.support.naming import counted
 
@@ -46,7 +48,10 @@ def format_conflict(log: RequestLog) -> list[str]:
     lines = []
     if log.conflict:
         lines = [*wrap(f"{log.conflict}: {log.description}"), ""]
-        lines += [line for number in log.conflicting for line in _format_step(log.steps[number - 1], log)]
+        steps = [log.steps[number - 1] for number in log.conflicting]
+        if len(lines) + sum(len(_format_step(step, log)) for step in steps) > MAX_LEAD_LINES:
+            steps = [evolve(step, answer="") for step in steps]  # the description has their values
+        lines += [line for step in steps for line in _format_step(step, log)]
     notes: list[str] = []
     for note in log.notes:
         more = wrap(note.replace("→", "->"), indent="  ")

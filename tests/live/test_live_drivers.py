@@ -9,6 +9,8 @@ from pathlib import Path
 import pytest
 from live_support import ACCOUNTS, balance, outcomes, psycopg, sql
 
+from everyway.live.actors.source_lines import short_path
+
 SELECT = "SELECT cents FROM account WHERE id = 1"
 
 
@@ -95,7 +97,7 @@ def test_a_lost_update_is_shown_with_its_values_and_lines(live, make):
     writes = [step for step in report.steps if step.request.startswith("UPDATE")]
     assert [step.answer.endswith("0)") for step in reads] == [True, True]
     assert ["cents=1" in step.request.replace(" ", "") for step in writes] == [True, True]
-    assert {step.source.partition(":")[0] for step in reads + writes} == {Path(__file__).name}
+    assert {step.source.partition(":")[0] for step in reads + writes} == {short_path(__file__)}
 
 
 def test_an_inherited_connection_keeps_its_settings_and_prepared_statements(live):
