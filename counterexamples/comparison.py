@@ -32,6 +32,16 @@ MAX_REPEATED_CHARS = 32
 MAX_ITEMS = 8
 _REDUCERS = (len, sum, min, max)
 """Functions whose argument is shown beside their result."""
+_OPPOSITES = (
+    (ast.Eq, ast.NotEq),
+    (ast.Lt, ast.GtE),
+    (ast.Gt, ast.LtE),
+    (ast.Is, ast.IsNot),
+    (ast.In, ast.NotIn),
+)
+_NEGATIONS: dict[type[ast.cmpop], type[ast.cmpop]] = {
+    one: other for pair in _OPPOSITES for one, other in (pair, pair[::-1])
+}
 _OPAQUE_MODULES = ("everyway.language", "everyway.code", "collections")
 """Modules whose functions are not followed."""
 
@@ -50,6 +60,8 @@ class Operand:
     """For a slice: the sequence that it is taken from."""
 
     def __str__(self) -> str:
+        if (self.source, self.value) in (("in_flight()", "()"), ("list(in_flight())", "()")):
+            return "no message is in flight"
         return f"{self.source} = {shorten_value(self.value)}" + (f" ({self.items})" if self.items else "")
 
     @property
@@ -236,9 +248,19 @@ def _condition(expression: ast.expr, scope: Scope, is_true: bool) -> tuple[Condi
             return (Condition(values, operands),)
         case ast.Compare(ops=ops) if sum(len(one.source) for one in operands) > MAX_REPEATED_CHARS:
             first, *others = (_with_values(side, scope) for side in sides)
-            values = ast.unparse(ast.Compare(first, ops, others))
+            actual = ops if is_true else _negated(ops, [scope.evaluate(side) for side in sides])
+            values = ast.unparse(ast.Compare(first, actual, others)) if actual else values
     outcome = f"{source} {'is true' if is_true else 'failed'}"
     return (Condition(f"{outcome}: {values}" if values else outcome, operands, not is_true),)
+
+
+def _negated(operators: Sequence[ast.cmpop], values: Sequence[Any]) -> list[ast.cmpop]:
+    """Return the operator that does hold between the values of a failed comparison; nothing if there is none."""
+    kind = type(operators[0])
+    is_partial_order = kind in (ast.Lt, ast.LtE, ast.Gt, ast.GtE) and not all(
+        isinstance(one, (int, float, str, tuple)) for one in values
+    )
+    return [] if len(operators) > 1 or is_partial_order else [_NEGATIONS[kind]()]
 
 
 def _contrast_sides(comparison: ast.Compare, scope: Scope) -> str:
@@ -286,7 +308,12 @@ def _operands(expression: ast.expr, scope: Scope) -> Iterator[Operand]:
         case ast.Subscript(value=whole, slice=ast.Slice()):
             operand = evolve(operand, whole=next(_operands(whole, scope), None))
         case ast.Call(func=func, args=[argument]) if scope.evaluate(func) in _REDUCERS:
-            items = sorted(map(format_value, scope.evaluate(argument)))
+            reduced = scope.evaluate(argument)
+            items = (
+                [format_value(reduced)]
+                if isinstance(reduced, Mapping)
+                else sorted(map(format_value, reduced))
+            )
             more = [f"{len(items) - MAX_ITEMS} more"] if len(items) > MAX_ITEMS else []
             if "query(" not in operand.source and items != [
                 operand.value

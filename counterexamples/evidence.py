@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Iterator, Sequence
+import re
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -14,12 +15,14 @@ from everyway.invariants.property import Broken, Property, PropertyKind
 from everyway.invariants.state_constraint import stated_premise
 from everyway.invariants.temporal import held_predicate
 from everyway.language.world import World
+from everyway.support.naming import enumerated, truncate
 
 from .causes.dataflow import locations_read
 from .comparison import Comparison, Condition, Operand, compare
 from .expressions import format_value, shorten_value
 from .invocation import Query, invoke
-from .parts import Location
+from .labels import describe_values, is_built_in
+from .parts import Location, values_of
 from .scope import UnknownValue
 from .trace import Cause, TraceStep
 
@@ -28,8 +31,11 @@ MAX_HEADLINE_CHARS = 100
 """Conditions that would make a headline longer go into a note."""
 MAX_OPERANDS = 6
 """The maximum number of operands whose writers are searched."""
+MAX_VALUES = 4
+"""The maximum number of fields in a headline that lists them in place of a condition."""
 MAX_QUERIES = 4
 MAX_ROWS = 6
+_SAFETY_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER)
 
 
 @frozen
@@ -101,8 +107,56 @@ def find_evidence(
     for operand in (one.whole or one for one in operands[:MAX_OPERANDS]):
         if write := _last_write(operand, states[: position + 1], steps):
             found.append(evolve(write, is_lasting=loop is not None and _lasts(operand, states[position:])))
+    if prop.kind in _SAFETY_KINDS and headline and not queries and not is_built_in(predicate):
+        written = _last_writes(read, states)
+        if _hides_values(headline, operands, written, len(steps)):
+            notes.insert(0, f"Condition: {headline}.")
+            headline, fields = _describe_fields(written[:MAX_VALUES], states)
+            found = [*(one for one in found if not one.step), *fields]
     again = (_last_rewrite(one, steps[:position]) for one in found)
     return Evidence(headline, (*notes, *queries), (*found, *filter(None, again)), read)
+
+
+def _last_writes(read: Collection[Location], states: Sequence[Any]) -> list[tuple[int, Location]]:
+    """Return the last step that changed each of some locations, the latest first."""
+    found: dict[Location, int] = {}
+    before = values_of(states[0])
+    for number, after in enumerate(map(values_of, states[1:]), 1):
+        found |= {one: number for one in read if before.get(one) != after.get(one)}
+        before = after
+    return sorted(((number, one) for one, number in found.items()), key=lambda pair: (-pair[0], pair[1]))
+
+
+def _hides_values(
+    headline: str, operands: Sequence[Operand], written: Sequence[tuple[int, Location]], last: int
+) -> bool:
+    """Return whether a condition names none of the fields that the last step changed, or a local variable instead."""
+    words = set(re.findall(r"\w+", headline))
+    names = {name.partition("[")[0] for _, (_, name) in written}
+    final = [location for number, location in written if number == last]
+    is_named = any(name.partition("[")[0] in words and node in headline for node, name in final)
+    is_named |= all(one.source in names for one in operands)
+    has_local = any(one.origin and one.source.isidentifier() and one.source not in names for one in operands)
+    return bool(final and not is_named) or (has_local and not names <= words)
+
+
+def _describe_fields(
+    written: Sequence[tuple[int, Location]], states: Sequence[Any]
+) -> tuple[str, list[Cause]]:
+    """Return a headline with the final values of some locations, and their last writes."""
+    start, end = values_of(states[0]), values_of(states[-1])
+    texts, writes = [], []
+    for number, location in written:
+        node, name = location
+        value, name = end[location], f"{node}.{name}" if node else name
+        whole = f"{name} = {format_value(value)}"
+        texts.append(
+            truncate(
+                min(describe_values(name, value, start.get(location)), whole, key=len), MAX_HEADLINE_CHARS
+            )
+        )
+        writes.append(Cause(number, node, name, shorten_value(format_value(value)), is_compared=True))
+    return enumerated(texts), writes
 
 
 def _split(conditions: Sequence[Condition]) -> tuple[str, str]:

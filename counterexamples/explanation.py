@@ -120,14 +120,19 @@ def causes_and_writes(trace: Trace) -> tuple[list[tuple[int, str]], list[tuple[i
     return sorted(causes.items()), writes
 
 
+def innocent_writers(trace: Trace) -> set[int]:
+    """Return the steps that only last wrote a value of the promise, in a run whose steps list their changes."""
+    causes, writes = causes_and_writes(trace)
+    return {number for number, _ in writes} if causes and any(step.edits for step in trace.steps) else set()
+
+
 def blamed_steps(trace: Trace) -> Iterator[tuple[int, str]]:
     """Yield the number of each blamed step, with the values that it wrote or else its description. 0 is the start."""
     steps = sorted({cause.step for cause in trace.blame})
     for number in steps[-MAX_CAUSES:]:
         found = [cause for cause in trace.blame if cause.step == number and cause.value]
-        if (
-            number and trace.steps[number - 1].edits
-        ):  # a field says more than an expression that it is part of
+        if number and trace.steps[number - 1].edits:
+            # A field says more than an expression that it is part of.
             found = [cause for cause in found if "(" not in cause.field] or found
         wrote = [describe_write(cause) for cause in found]
         story = trace.steps[number - 1].description if number else ""

@@ -103,6 +103,19 @@ def describe_change(name: str, old: Any, new: Any) -> str:
     return f"{name} {format_value(old)} → {format_value(new)}"
 
 
+def describe_values(name: str, value: Any, other: Any) -> str:
+    """Return a field with its value. Of a mapping, only the entries are shown in which it differs from ``other``.
+
+    >>> describe_values("log", (1,), ()), describe_values("votes", {"a": 1, "b": 2}, {"a": 1})
+    ('log = (1,)', 'votes[b] = 2')
+    """
+    if isinstance(value, Mapping) and isinstance(other, Mapping) and set(other) <= set(value):
+        keys = [key for key in sorted(value, key=order_key) if key not in other or other[key] != value[key]]
+        if keys:
+            return ", ".join(f"{name}[{format_value(key)}] = {format_value(value[key])}" for key in keys)
+    return f"{name} = {format_value(value)}"
+
+
 def describe_changes(action: Any, before: Any, after: Any, first: Collection[str] = ()) -> tuple[str, ...]:
     """Return what a step changed, one text for each field; those named in ``first`` come first.
 

@@ -23,7 +23,7 @@ from everyway.support.naming import enumerated
 from .explanation import HEADINGS, cause_sections
 from .folding import folds
 from .labels import describe_change
-from .metrics import common_prefix, shorten, text_width, wrapped
+from .metrics import common_prefix, shorten, text_width, without_fields, wrapped
 from .parts import parts_of
 from .story import calm
 from .trace import Fate, Kind, Tone, Trace, TraceMessage, TraceStep
@@ -53,7 +53,9 @@ MIN_WIDTH = 560.0
 LINE_HEIGHT = 14.0
 """The height of a line of small text."""
 _MAX_ROW_LINES = 6
-"""The maximum number of lines that describe a step, or the initial state."""
+"""The maximum number of lines that describe a step."""
+_MAX_START_VALUES = 16
+"""The maximum number of initial values that are listed; the rest are counted."""
 _MAX_UNDELIVERED = 6
 """The maximum number of undelivered messages that are listed; the rest are counted."""
 
@@ -169,7 +171,7 @@ class Layout:
     @cached_property
     def _edges(self) -> tuple[float, ...]:
         """The distance from the top to the upper edge of each row, from the start's to the one after the last."""
-        heights = [ROW_HEIGHT]
+        heights = [max(ROW_HEIGHT, LINE_HEIGHT * len(self.changes[0]) + 16 if self.changes else 0)]
         is_spacious = any(self.sources) or any(step.edits for step in self.trace.steps)
         for step in self.shown():
             at = 0 if isinstance(step, range) else step.number
@@ -335,6 +337,9 @@ def _with_labels(found: Sequence[Route]) -> Iterator[Route]:
         words = route.message.short_label or route.message.label
         others = (common_prefix(words, other) for other in labels if other != words)
         shared_prefix = max(others, key=len, default="")
+        words = without_fields(
+            words, lambda text: text_width(text, LABEL_SIZE) <= MAX_LABEL_WIDTH, shared_prefix
+        )
         words = shorten(words, LABEL_SIZE, MAX_LABEL_WIDTH, beside=shared_prefix)
         if route.is_lost:
             words += f" {route.message.fate.value}"
@@ -485,10 +490,25 @@ def _times(trace: Trace) -> Iterator[str]:
         before = step.time
 
 
-def _changes(trace: Trace) -> Iterator[tuple[str, ...]]:
+def start_values(trace: Trace) -> list[str]:
+    """Return the initial values of a system without nodes, first those that the promise reads; in one text if short."""
     parts = sorted(parts_of(trace.states[0]), key=lambda part: part[0] not in trace.read)
-    start = ", ".join(f"{name} {value}".strip() for name, value in parts)
-    yield _lines(start, CHANGES_WIDTH - 10)
+    line = ", ".join(f"{name} {value}".strip() for name, value in parts)
+    if text_width(line, STORY_SIZE) <= CHANGES_WIDTH - 10:
+        return [line]
+    values = [f"{name} = {value}" if name else value for name, value in parts]
+    more = len(values) - _MAX_START_VALUES
+    return [*values[:_MAX_START_VALUES], f"and {more} more"] if more > 1 else values
+
+
+def _changes(trace: Trace) -> Iterator[tuple[str, ...]]:
+    start: list[str] = []
+    for value in start_values(trace):
+        if start and text_width(f"{start[-1]}, {value}", STORY_SIZE) <= CHANGES_WIDTH - 10:
+            start[-1] += f", {value}"
+        else:
+            start += _lines(value, CHANGES_WIDTH - 10)
+    yield tuple(start)
     for step in trace.steps:
         words = step.edits or [describe_change(one.field, one.before, one.after) for one in step.changes]
         lines = wrapped(", ".join(words) or "nothing changes", STORY_SIZE, CHANGES_WIDTH - 10, bold=True)

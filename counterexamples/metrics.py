@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import re
 from collections.abc import Callable
 
 from everyway.support.printable import printable, printable_lines
@@ -73,6 +74,19 @@ def cut(text: str, fits: Callable[[str], bool], beside: str = "", ellipsis: str 
     return text.rstrip() + ellipsis
 
 
+def without_fields(label: str, fits: Callable[[str], bool], beside: str = "") -> str:
+    """Drop whole fields from a message's label until it fits: first those that are in ``beside``, then the last ones.
+
+    >>> without_fields("put key=a value=1", lambda text: len(text) < 16, "put key=a value=")
+    'put value=1 …'
+    """
+    name, *fields = re.split(r" (?=\w+=)", label)
+    while fields and not fits(label):
+        fields.remove(next((one for one in fields if f" {one} " in beside), fields[-1]))
+        label = " ".join([name, *fields, "…"])
+    return label
+
+
 def common_prefix(text: str, other: str) -> str:
     """Return the longest common prefix of two texts."""
     pairs = itertools.takewhile(lambda pair: pair[0] == pair[1], zip(text, other, strict=False))
@@ -96,10 +110,15 @@ def wrapped(text: str, size: float, width: float, *, bold: bool = False) -> list
 
 
 def pieces(word: str, fits: Callable[[str], bool]) -> list[str]:
-    """Split a word that is too long for a line. The last of ``MAX_WORD_LINES`` pieces may still be too long."""
+    """Split a word that is too long for a line, if possible at punctuation, or else after an underscore.
+
+    The last of ``MAX_WORD_LINES`` pieces may still be too long.
+    """
     found: list[str] = []
     while not fits(word) and len(found) < MAX_WORD_LINES - 1:
         end = max(next(size for size in itertools.count(1) if not fits(word[:size])) - 1, 1)
+        joints = [one.end() for one in re.finditer(r"[\[(,=.]|_(?=\w)", word[:end]) if one.end() > end // 3]
+        end = max((at for at in joints if word[at - 1] != "_"), default=max(joints, default=end))
         found.append(word[:end])
         word = word[end:]
     return [*found, word]

@@ -135,7 +135,7 @@ def replayed(
     if is_violation:
         is_stuck = prop.kind in _PROGRESS_KINDS
         roots = root_causes(
-            fresh, states, recording, blame, evidence.read, is_stuck=is_stuck, is_shortest=is_shortest
+            fresh, prop, states, recording, blame, evidence.read, is_stuck=is_stuck, is_shortest=is_shortest
         )
         trace = evolve(trace, root_causes=roots)
         is_short = is_built_in(type(getattr(fresh, "protocol", fresh))) and len(states) <= MAX_UNFOLDED_STEPS

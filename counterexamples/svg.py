@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 
 from .canvas import Anchor, Canvas, escaped
+from .explanation import innocent_writers
 from .folding import describe_fold
 from .layout import (
     CHIP_HEIGHT,
@@ -30,6 +31,8 @@ from .request_svg import requests_to_svg
 from .theme import THEMES, ThemeName
 from .trace import Trace
 
+_HANGING_INDENT = 12.0
+"""The indentation of the further lines of a change."""
 _BEND_RADIUS = 7.0
 """The radius with which an arrow turns from its track."""
 
@@ -55,6 +58,7 @@ class _Painter:
         self.theme_name: ThemeName = theme
         self.theme = THEMES[theme]
         self.canvas = Canvas(self.theme)
+        self.innocent = innocent_writers(self.trace)
         self.half_width = {mark.row: mark.half_width for mark in layout.marks if mark.row}
 
     def paint(self) -> str:
@@ -120,6 +124,7 @@ class _Painter:
 
     def _story(self) -> None:
         canvas, theme, layout = self.canvas, self.theme, self.layout
+        has_edits = any(step.edits for step in self.trace.steps)
         if layout.changes:
             self._lines(PAD + 34, layout.y(0), ("Start",), theme.soft)
             self._lines(PAD + STORY_WIDTH, layout.y(0), layout.changes[0], theme.soft)
@@ -129,11 +134,12 @@ class _Painter:
                 self._lines(PAD + 34, layout.y(step[0]), tuple(words[:3]), theme.soft)
                 continue
             lines, time = layout.story[step.number - 1], layout.times[step.number - 1]
-            y, colour = layout.y(step.number), theme.fault if step.is_fault else theme.soft
+            is_cause = has_edits and step.number in self.trace.blamed - self.innocent
+            y, colour = layout.y(step.number), theme.fault if step.is_fault or is_cause else theme.soft
             lift = 6 if time else 0
             canvas.add(
                 f'<circle cx="{PAD + 12:.1f}" cy="{y - lift:.1f}" r="10.5" fill="{theme.background}" '
-                f'stroke="{theme.fault if step.is_fault else theme.line}"/>'
+                f'stroke="{theme.fault if step.is_fault or is_cause else theme.line}"/>'
             )
             canvas.text(PAD + 12, y + 3.8 - lift, str(step.number), SMALL_SIZE, colour, bold=True)
             if time:
@@ -149,11 +155,22 @@ class _Painter:
     def _changes(self, number: int) -> None:
         """Paint the changes of a step in a system without nodes; in red the lines with a blamed one."""
         lines, blamed = self.layout.changes[number], self.trace.blamed_edits(number)
+        starts = {one.partition(" ")[0] for one in self.trace.steps[number - 1].edits}
         for at, line in enumerate(lines):
             has_blamed = not blamed or any(line in one or one in line for one in blamed)
-            ink = self.theme.fault if number in self.trace.blamed and has_blamed else self.theme.ink
+            ink = (
+                self._blame_colours(number)[0]
+                if number in self.trace.blamed and has_blamed
+                else self.theme.ink
+            )
             y = self.layout.y(number) + LINE_HEIGHT * (at - (len(lines) - 1) / 2)
-            self._lines(PAD + STORY_WIDTH, y, (line,), ink, bold=True)
+            indent = _HANGING_INDENT if at and starts and line.partition(" ")[0] not in starts else 0
+            self._lines(PAD + STORY_WIDTH + indent, y, (line,), ink, bold=True)
+
+    def _blame_colours(self, number: int) -> tuple[str, str]:
+        """Return the ink and the background of a step's blamed changes: red for a cause, amber for a last write."""
+        amber = self.theme.tones["near"]
+        return (amber.ink, amber.fill) if number in self.innocent else (self.theme.fault, self.theme.glow)
 
     def _lines(
         self, x: float, y: float, lines: tuple[str, ...], colour: str, *, who: str = "", bold: bool = False
@@ -179,11 +196,21 @@ class _Painter:
                 continue
             lines = layout.writes[step.number - 1]
             blamed = (*self.trace.blamed_edits(step.number), *self.trace.blamed_writes(step.number))
+            continued = {line for one in (*step.edits, *step.writes) for line in write_lines(one)[1:]}
             for number, line in enumerate(lines):
                 y = layout.y(step.number) + 4.3 + LINE_HEIGHT * (number - (len(lines) - 1) / 2)
                 is_blamed = any(line in write_lines(one) for one in blamed)
-                ink, plate = (theme.fault, theme.glow) if is_blamed else (theme.ink, None)
-                canvas.text(x, y, line, STORY_SIZE, ink, "start", bold=is_blamed, plate=plate)
+                ink, plate = self._blame_colours(step.number) if is_blamed else (theme.ink, None)
+                canvas.text(
+                    x + _HANGING_INDENT * (line in continued),
+                    y,
+                    line,
+                    STORY_SIZE,
+                    ink,
+                    "start",
+                    bold=is_blamed,
+                    plate=plate,
+                )
 
     def _specification(self) -> None:
         """Paint the states of the specification, in a column of their own."""
@@ -338,7 +365,7 @@ class _Painter:
         colour = self.theme.fault if route.is_lost else self.theme.ink
         self.canvas.text(
             near,
-            y - 6,
+            y - (10 if route.is_lost else 6),  # above the cross
             words,
             LABEL_SIZE,
             colour,

@@ -21,10 +21,10 @@ from everyway.support.deprecation import accept_old_keywords, alias_attribute, d
 from everyway.support.naming import enumerated
 from everyway.support.printable import printable
 
-from .explanation import HEADINGS, Explanation, cause_sections
+from .explanation import HEADINGS, Explanation, cause_sections, innocent_writers
 from .folding import describe_fold
 from .labels import repeats_label
-from .layout import WRITES_HEADING, Mark, Route, lay_out
+from .layout import WRITES_HEADING, Mark, Route, lay_out, start_values
 from .metrics import cut, pieces
 from .narration import format_steps
 from .story import calm
@@ -50,6 +50,10 @@ _MAX_COMPACT_TRACKS = 3
 _MAX_COMPACT_SHARE = 0.4
 """The largest share of the width that the lifelines of a compact diagram take."""
 _BLAMED_STYLE = "bold reverse red"
+_WRITTEN_STYLE = "bold yellow"
+"""For the last write of a value of the promise, in a step that is not a cause."""
+_MAX_LIST_INDENT = 24
+"""In a list, changes go below their action if they need several lines beside a wider one."""
 _SOURCE_STYLE = "cyan"
 _STYLES: dict[Tone, str] = {
     "idle": "",
@@ -254,6 +258,7 @@ class _Painter:
         self.trace, self.glyphs, self.explanation = trace, glyphs, explanation
         self.layout = layout = lay_out(trace)
         self.page = max(width, 20)
+        self.blame_styles = dict.fromkeys(innocent_writers(trace), _WRITTEN_STYLE)
         self.is_compact = False
         times = max((cell_len(glyphs.written(time)) for time in layout.times), default=0)
         self.margin = _MARGIN + (times + 1 if times else 0)
@@ -615,9 +620,8 @@ class _Painter:
             *step.writes,
             *([f"[{calm(step.label, self.trace.initial)}]"] if is_new else []),
         ]
-        styled = [
-            (one, _BLAMED_STYLE if one in blamed else "dim" if is_unrelated else "cyan") for one in changes
-        ]
+        marked = self.blame_styles.get(step.number, _BLAMED_STYLE)
+        styled = [(one, marked if one in blamed else "dim" if is_unrelated else "cyan") for one in changes]
         whole = Text(", ").join(Text(self.glyphs.written(one), style) for one, style in styled)
         if len(texts) == 1 and texts[0].cell_len + 3 + whole.cell_len <= room:
             texts[0] = Text.assemble(texts[0], "   ", whole)
@@ -658,12 +662,12 @@ class _Painter:
     def _list(self) -> Iterator[Text]:
         """Yield each step as a sentence, beside its node's new state or, without nodes, the changed fields."""
         changes = [" ".join(lines) for lines in self.layout.changes]
-        rows = {0: ("start", changes[0], "bold")} if changes else {}
+        rows = {0: ("start", ", ".join(start_values(self.trace)), "bold")} if changes else {}
         for step in self.trace.steps:
             chip = f"[{step.mark or calm(step.label, self.trace.initial)}]" if step.label else ""
             blamed = step.number in self.trace.blamed
             beside = changes[step.number] if changes else chip
-            style = _BLAMED_STYLE if blamed and beside else "bold"
+            style = self.blame_styles.get(step.number, _BLAMED_STYLE) if blamed and beside else "bold"
             source = f" ({step.source})" if step.source else ""
             rows[step.number] = (f"{step.description}{source}", beside, style)
         width = self.page - self.margin - self.variables
@@ -672,9 +676,16 @@ class _Painter:
             for column in (0, 1)
         )
         right = min(right, max(width // 2, width - left - 2))
+        edited = (cell_len(self.glyphs.written(one)) for step in self.trace.steps for one in step.edits)
+        is_stacked = bool(changes) and left > _MAX_LIST_INDENT and max(edited, default=0) >= right
         left = min(left, width - right - 2)
 
         def lines(story: str, beside: str, style: str, edits: Sequence[str] = ()) -> Iterator[Text]:
+            if is_stacked:
+                yield from (Text(line, end="") for line in self.glyphs.wrapped(story, width, "", "  "))
+                for text in self._filled([(one, style) for one in edits or [beside]], width - 4):
+                    yield Text.assemble("    ", text, end="")
+                return
             texts = [Text(line, style) for line in self.glyphs.wrapped(beside, right)]
             if edits and len(texts) > 1:
                 texts = self._filled([(one, style) for one in edits], right)
@@ -682,7 +693,8 @@ class _Painter:
                 yield Text.assemble((a or "") + " " * (left + 2 - cell_len(a or "")), b or "", end="")
 
         if changes:
-            yield from self._row(0, lines(*rows[0]))
+            values = start_values(self.trace)
+            yield from self._row(0, lines(*rows[0], values if len(values) > 1 else ()))
         elif self.variables:
             yield from self._row(0, iter(()))
         for shown in self.layout.shown():

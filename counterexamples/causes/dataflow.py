@@ -26,6 +26,8 @@ from everyway.language.world import World
 
 Outcome = tuple[Any, dict[Location, Any]]
 """One alternative of a step: the messages that it sends, and the values that it leaves."""
+Input = tuple[int, Location | None]
+"""An earlier step, and the location in which it left a value; None if it sent a message."""
 
 
 class Dataflow:
@@ -36,9 +38,10 @@ class Dataflow:
         self.values = [values_of(state) for state in states]
         """The value of each location, before the first step and after each one."""
         self._outcomes = cache(self._run)
-        self._direct_sources = cache(self.direct_sources)
+        self._inputs = cache(self._find_inputs)
+        self.writers = cache(self._find_writers)
 
-    def writers(self, location: Location) -> list[int]:
+    def _find_writers(self, location: Location) -> list[int]:
         """Return the steps that changed a location."""
         history = [values.get(location) for values in self.values]
         return [number for number in range(1, len(history)) if history[number] != history[number - 1]]
@@ -54,35 +57,47 @@ class Dataflow:
         others = self._outcomes(number, location, value)
         return left != value and any(values.get(location, value) == left for _, values in others)
 
-    def sources(self, number: int, location: Location) -> set[int]:
-        """Return the steps from which the value that a step left in a location is derived."""
-        found = set(self.direct_sources(number, location))
-        waiting = list(found)
-        while waiting:
-            new = set(self._direct_sources(waiting.pop())) - found
-            found |= new
-            waiting += new
+    def results(
+        self, number: int, carrier: Location | None, location: Location | None = None, value: Any = None
+    ) -> list[Any]:
+        """Return what each alternative of a step leaves in ``carrier``, or else sends; see ``_run``."""
+        found = self._outcomes(number) if location is None else self._outcomes(number, location, value)
+        return [sent if carrier is None else values.get(carrier) for sent, values in found]
+
+    def sources(self, number: int, result: Location | None = None) -> set[int]:
+        """Return the steps from which a step, or the value that it left in one location, is derived."""
+        return {source for source, _ in self.carriers(number, result)}
+
+    def carriers(self, number: int, result: Location | None = None) -> list[Input]:
+        """Return the ``sources``, each with the location through which it had its effect; None for a message."""
+        found = list(self._inputs(number, result))
+        seen = set(found)
+        for source, _ in found:  # the list grows
+            found += [one for one in self._inputs(source, None) if one not in seen]
+            seen.update(self._inputs(source, None))
         return found
 
-    def direct_sources(self, number: int, result: Location | None = None) -> list[int]:
+    def _find_inputs(self, number: int, result: Location | None) -> list[Input]:
         """Return the sender of a step's message, and the writers of the values that it, or one result, depends on."""
         step, before = self._recording.steps[number - 1], self.values[number - 1]
-        found = [] if step.message is None else [self._recording.messages[step.message].sent_by]
-        for location, value in before.items():
-            if location[0] not in ("", step.node) or location == result:
+        found: list[Input] = []
+        if step.message is not None and (sender := self._recording.messages[step.message].sent_by):
+            found.append((sender, None))
+        for location in before:
+            if location[0] not in ("", step.node):
                 continue
-            last = next((at for at in range(number)[::-1] if self.values[at].get(location) != value), None)
-            if last is None:
+            writer = max((one for one in self.writers(location) if one < number), default=0)
+            if not writer:
                 continue
-            old = self.values[last].get(location)
+            old = self.values[writer - 1].get(location)
             if result is None:
                 is_source = self.depends(number, location, old)
+            elif location == result:  # only as a guard, such as a program counter
+                is_source = bool(self._outcomes(number)) and not self._outcomes(number, location, old)
             else:
-                both = self._outcomes(number), self._outcomes(number, location, old)
-                actual, other = ([values.get(result) for _, values in one] for one in both)
-                is_source = actual != other
-            found += [last + 1] * is_source
-        return [one for one in found if one]
+                is_source = self.results(number, result) != self.results(number, result, location, old)
+            found += [(writer, location)] * is_source
+        return found
 
     def _run(self, number: int, location: Location | None = None, value: Any = None) -> list[Outcome]:
         """Return the alternatives of a step's handler or action, optionally with another value in one location."""

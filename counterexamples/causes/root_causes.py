@@ -1,7 +1,8 @@
 """Root causes: follows the values that violate a promise back to the faults and races of the run.
 
 ``blame.py`` finds the last writes of those values, which are often correct steps with wrong input. The causes here are
-the faults that they depend on, and three races: a lost update, something granted twice, and a message overtaken.
+the faults and timeouts that they depend on, and races: a stale read (or its special case, a lost update), something
+granted twice, and a message overtaken. Stale reads and overtaking count only if the other order avoids the violation.
 """
 
 from __future__ import annotations
@@ -11,28 +12,34 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 from typing import Any
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from everyway.counterexamples.expressions import format_value
 from everyway.counterexamples.folding import causal_past
-from everyway.counterexamples.labels import describe_change
+from everyway.counterexamples.labels import describe_change, describe_values
 from everyway.counterexamples.parts import Location
 from everyway.counterexamples.recording import Recording
 from everyway.counterexamples.trace import Cause, Kind, RootCause, TraceMessage, TraceStep
+from everyway.invariants.property import Property
 from everyway.support.naming import enumerated
 
 from .dataflow import Dataflow
+from .reordering import Reordering, delivery_of
+from .stale_reads import StaleRead, stale_reads, with_fresh_read
 
 MAX_FAULTS = 4
 """Of more faults, only the last ones are named."""
 MAX_WRITES = 4
 """The number of last writes of each value that are examined for a lost update."""
+MAX_REORDERINGS = 4
+"""The number of candidates for each kind of race that are tested by running the steps in another order."""
 MAX_STEPS = 500
 """Longer runs are not examined, because the work grows with the square of the length."""
 
 
 def root_causes(
     system: Any,
+    prop: Property,
     states: Sequence[Any],
     recording: Recording,
     blame: Sequence[Cause],
@@ -45,6 +52,7 @@ def root_causes(
 
     Args:
         system: the system of the run.
+        prop: the violated promise.
         states: the states of the run.
         recording: its steps and messages.
         blame: the last writes of the wrong values.
@@ -54,27 +62,36 @@ def root_causes(
     """
     if not 0 < len(recording.steps) <= MAX_STEPS:
         return ()
-    run = _Run(recording.steps, recording.messages, Dataflow(system, states, recording), blame, read)
+    run = _Run(recording, Dataflow(system, states, recording), Reordering(system, prop, states), blame, read)
     found = list(run.faults(are_all_needed=is_stuck or is_shortest))[-MAX_FAULTS:]
     found += run.early_timeouts()[-1:]
     if is_stuck:
         found += run.unanswered()[-1:]
     else:
-        found += itertools.islice(run.lost_updates(), 1)
-        found += run.second_grant()
-        if all(one.is_fault for one in found):
-            found += itertools.islice(run.overtaken(), 1)
+        races = [*itertools.islice(run.lost_updates(), 1), *run.second_grant()]
+        races = races or run.reordered(has_faults=bool(found))
+        found += races
+        if any(one.is_fault for one in found) or not races:
+            found += run.decisive_timeout(after=min((one.step for one in found), default=1))
     first = {one.step: one for one in reversed(found)}
     return tuple(first[number] for number in sorted(first))
 
 
 @frozen(eq=False)
 class _Run:
-    steps: Sequence[TraceStep]
-    messages: Sequence[TraceMessage]
+    recording: Recording
     flow: Dataflow
+    reordering: Reordering
     blame: Sequence[Cause]
     read: Collection[Location]
+
+    @property
+    def steps(self) -> Sequence[TraceStep]:
+        return self.recording.steps
+
+    @property
+    def messages(self) -> Sequence[TraceMessage]:
+        return self.recording.messages
 
     @property
     def _nodes(self) -> set[str]:
@@ -145,9 +162,24 @@ class _Run:
             awaited = re.split(r", | and ", step.note.partition("nothing from ")[2])
             for one in (one for one in self.messages if one.to == step.node and one.sender in awaited):
                 if one.sent_by < step.number < (one.delivered_by or one.lost_by or len(self.steps) + 1):
-                    text = f"{step.description}, while {one.short_label or one.label} from {one.sender} is in flight"
+                    text = f"{step.description}, while {_name(one)} from {one.sender} is in flight"
                     found.append(RootCause(step.number, text, True))
         return found
+
+    def decisive_timeout(self, after: int) -> list[RootCause]:
+        """Return the last timeout or suspicion after a step from which the wrong values are derived."""
+        results = {len(self.steps), *(cause.step for cause in self.blame if cause.step)}
+        for number in sorted(results.union(*map(self.flow.sources, results)), reverse=True):
+            step = self.steps[number - 1]
+            if number > after and step.kind in (Kind.TIMEOUT, Kind.SUSPICION):
+                sent = dict.fromkeys(
+                    f"{_name(self.messages[one])} to {self.messages[one].to}" for one in step.sent
+                )
+                text = step.description + (
+                    f", and sends {enumerated(list(sent))}" if 0 < len(sent) <= 2 else ""
+                )
+                return [RootCause(number, text, True)] if number < len(self.steps) else []
+        return []
 
     def unanswered(self) -> list[RootCause]:
         """Return the deliveries to or from a waiting node that had no effect, and that nothing made up for."""
@@ -192,9 +224,13 @@ class _Run:
         if readers and max(readers) < lost:
             name, stale = location[1], self.flow.values[max(readers) - 1][location]
             step = self.steps[number - 1]
+            message = self._message(number)
+            origin = f" for {message.sender}" if message else ""
+            erased = "the value" if new == overwritten else describe_values(name, overwritten, old)
             text = (
-                f"{step.node or step.description} writes {name} = {format_value(new)} over the value from step {lost}, "
-                f"based on {name} = {format_value(stale)} as read in step {max(readers)} (a lost update)"
+                f"{step.node or step.description} writes {describe_values(name, new, overwritten)}{origin} over "
+                f"{erased} from step {lost}, based on {describe_values(name, stale, overwritten)} as read in step "
+                f"{max(readers)} (a lost update)"
             )
             rewrite = describe_change(name, new, new) if new == overwritten else ""
             yield RootCause(number, text, fields=(name,), rewrite=rewrite)
@@ -215,8 +251,8 @@ class _Run:
             yield from self._release(first.sent_by, second.sent_by)
             yield RootCause(
                 second.sent_by,
-                f"{second.sender} sends {second.short_label or second.label} to {second.to}, although it sent "
-                f"{first.short_label or first.label} to {first.to} in step {first.sent_by}",
+                f"{second.sender} sends {_name(second)} to {second.to}, although it sent "
+                f"{_name(first)} to {first.to} in step {first.sent_by}",
             )
             return
 
@@ -248,21 +284,68 @@ class _Run:
                     )
                     return
 
-    def overtaken(self) -> Iterator[RootCause]:
-        """Yield the deliveries that led to the last step and replaced a value from a newer message, last first."""
-        number = len(self.steps)
-        while number and (message := self._message(number)):
-            for other in self.messages:
-                earlier = other.delivered_by or number
-                if earlier >= number or other.sent_by <= message.sent_by:
-                    continue
-                if (other.sender, other.to) != (message.sender, message.to):
-                    continue
-                common = [one for one in self._changed(number) if one in self._changed(earlier)]
-                if self._message_class(other) is self._message_class(message) and common:
-                    yield RootCause(
-                        number,
-                        f"{message.to} receives {message.short_label or message.label} (sent in step "
-                        f"{message.sent_by}) after {other.short_label or other.label} (sent in step {other.sent_by})",
-                    )
-            number = message.sent_by
+    def reordered(self, *, has_faults: bool) -> list[RootCause]:
+        """Return a stale read and an overtaken message. Indirect stale reads count only if nothing else is a cause."""
+        pair = next(self._overtakings(), None)
+        overtaken = [] if pair is None else [_describe_overtaking(*pair)]
+        candidates = stale_reads(self.flow, self.recording, self.read)[:MAX_REORDERINGS]
+        for race in (one for one in candidates if one.is_direct or not (has_faults or overtaken)):
+            order = with_fresh_read(self.flow, race, range(race.reader, len(self.steps) + 1))
+            if self.reordering.avoids_violation(race.reader - 1, self._actions(order)):
+                read, act = self._stale_read(race)
+                if pair and pair[0].delivered_by == act.step:
+                    newer = f"the newer {_name(pair[1])} (step {pair[1].delivered_by})"
+                    return [read, evolve(act, text=f"{act.text}; it comes after {newer}")]
+                return [read, act, *overtaken]
+        return overtaken
+
+    def _actions(self, numbers: Sequence[int]) -> list[Any]:
+        return [self.steps[number - 1].action for number in numbers]
+
+    def _stale_read(self, race: StaleRead) -> tuple[RootCause, RootCause]:
+        """Describe the step that read a value, and the step that acted on it after it had changed."""
+        (node, name), reader, actor = race.location, self.steps[race.reader - 1], self.steps[race.actor - 1]
+        old, new = (self.flow.values[at].get(race.location) for at in (race.reader - 1, race.writer))
+        owned = f"{node}.{name}" if node else name
+        text = (
+            f"{actor.description}, acting on {describe_values(owned, old, new)} as read in step {race.reader}, "
+            f"although step {race.writer} has written {describe_values(name, new, old)} (a stale read)"
+        )
+        fields = tuple(one[1] for one in self._changed(race.actor) if one in self.read)
+        return (
+            RootCause(race.reader, f"{reader.description} (reads {describe_values(name, old, new)})"),
+            RootCause(race.actor, text, fields=fields),
+        )
+
+    def _overtakings(self) -> Iterator[tuple[TraceMessage, TraceMessage]]:
+        """Yield each message with a newer one that overtook it, if the order of sending avoids the violation."""
+        last, past = len(self.steps), {step.number for step in self._past()}
+        originals = [one for one in self.messages if one.sent_by and one.copy_of is None and not one.lost_by]
+        pairs = [
+            (older, newer, newer.delivered_by)
+            for older, newer in itertools.combinations(originals, 2)
+            if (older.sender, older.to) == (newer.sender, newer.to)
+            and newer.delivered_by in past
+            and newer.delivered_by is not None
+            and newer.delivered_by < (older.delivered_by or last + 1)
+        ]
+        pairs.sort(key=lambda pair: (-(pair[0].delivered_by or 0), -pair[2]))
+        for older, newer, number in pairs[:MAX_REORDERINGS]:
+            sender = self.steps[older.sent_by - 1]
+            first = delivery_of(sender.action, sender.sent.index(older.number))
+            rest = self._actions([one for one in range(number, last + 1) if one != older.delivered_by])
+            if self.reordering.avoids_violation(number - 1, [first, *rest]):
+                yield older, newer
+
+
+def _describe_overtaking(older: TraceMessage, newer: TraceMessage) -> RootCause:
+    old, new = (f"{_name(one)} (sent in step {one.sent_by})" for one in (older, newer))
+    if older.delivered_by:
+        return RootCause(older.delivered_by, f"{older.to} receives {old} after {new}")
+    return RootCause(
+        newer.delivered_by or 0, f"{older.to} receives {new} before {old}, which is still in flight"
+    )
+
+
+def _name(message: TraceMessage) -> str:
+    return message.short_label or message.label

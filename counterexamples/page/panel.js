@@ -30,13 +30,14 @@ function drawStory(visited, steps) {
     const changes = names.length ? [] : changesOf(step).sort((a, b) => read.includes(b[1]) - read.includes(a[1]))
     // A write of the value that was there already is listed only where it is blamed.
     const blamed = (isFound && promise().blamedWrites[at]) || []
+    const isInnocent = isFound && promise().innocentWriters?.includes(step.number)
     const writes = names.length ? [...blamed.filter((write) => !step.writes.includes(write)), ...step.writes] : []
     const classes = ['row', isNow && 'now', step.number > position && 'later', step.isFault && 'fault', step.source && 'code', !names.length && isFound && promise().rings.some(([row]) => row === step.number) && 'blamed'].filter(Boolean)
     return el('li', { class: classes.join(' ') },
       el('button', { class: 'pick', 'aria-current': isNow && 'step', onclick: () => go(step.number) },
         el('span', { class: 'number' }, String(step.number), isFound && times[at] && el('small', {}, times[at])),
         el('span', { class: 'text' }, el('span', { class: 'say' }, storyOf(step)), step.source !== '' && el('code', { class: 'source' }, step.source)),
-        writes.length > 0 && el('span', { class: 'writes' }, writes.map((write) => el('span', { class: blamed.includes(write) && 'blamed' }, write))),
+        writes.length > 0 && el('span', { class: 'writes' }, writes.map((write) => el('span', { class: blamed.includes(write) && (isInnocent ? 'written' : 'blamed') }, write))),
         !names.length && el('span', { class: 'changes' }, changes.map(([, field, then, now]) => el('span', {}, field, ' ', el('s', {}, then), ' ', el('b', {}, now))))),
       ways > 0 && el('button', {
         class: exit && exit[0] === step.number && isFound ? 'ways last' : 'ways', onclick: () => go(at, true),
@@ -123,6 +124,19 @@ function drawOptions(here) {
   return parts
 }
 
+/** Return a step's changes below the name of their node. Of a mapping, only the changed entries are shown. */
+function diffOf(step, changes) {
+  return el('div', { class: 'diff' }, changes.map(([node, field, then, now], at) => {
+    const entries = then.startsWith('{') ? step.writes.filter((write) => write.startsWith(`${field}[`)) : []
+    return [
+      names.length > 0 && node !== changes[at - 1]?.[0] && el('h4', {}, node),
+      entries.length
+        ? entries.map((entry) => el('p', {}, el('span', { class: 'field' }, field), el('mark', {}, entry.slice(field.length))))
+        : el('p', {}, el('span', { class: 'field' }, field), ' ', el('s', {}, then), ' ', el('mark', {}, now)),
+    ]
+  }))
+}
+
 function drawDetail(visited, steps) {
   const here = visited[position], step = steps[position - 1]
   const parts = [el('h2', {}, step ? storyOf(step) : 'The start'), statusOf(here)]
@@ -134,7 +148,7 @@ function drawDetail(visited, steps) {
   if (step) {
     const changes = changesOf(step)
     parts.push(el('h3', {}, 'What changed'), changes.length
-      ? el('table', { class: 'diff' }, changes.map(([node, field, then, now]) => el('tr', {}, names.length > 0 && el('th', { scope: 'row' }, node), el('td', { class: 'field' }, field), el('td', {}, el('s', {}, then), ' ', el('mark', {}, now)))))
+      ? diffOf(step, changes)
       : el('p', { class: 'small' }, names.length ? 'No field or variable.' : 'Nothing.'))
     const isRepeated = promise().loop !== null && !isOffTrace() && position > promise().loop
     const sent = messagesIn(steps).filter((item) => item.sent === position && !item.isCopy)
@@ -165,9 +179,11 @@ function tableOf(here, step) {
     const now = localOf(here, at).values, then = step ? localOf(step.before, at).values : now
     const varied = fields.map((field, column) => [field, column]).filter(([, column]) => states.some((one) => one[2][column] !== states[0][2][column]))
     const isDown = names.length && here.up[at] === '0'
-    return varied.map(([field, column], row) => el('tr', {},
-      names.length > 0 && row === 0 && el('th', { rowspan: varied.length, scope: 'rowgroup' }, names[at] ?? 'shared', isDown && el('span', { class: 'tag' }, 'down')),
-      el('td', { class: 'field' }, field), el('td', {}, now[column] !== then[column] ? el('mark', {}, now[column]) : now[column])))
+    return [
+      names.length > 0 && varied.length > 0 && el('tr', {}, el('th', { colspan: 2, scope: 'rowgroup' }, names[at] ?? 'shared', isDown && el('span', { class: 'tag' }, 'down'))),
+      varied.map(([field, column]) => el('tr', {},
+        el('td', { class: 'field' }, field), el('td', {}, now[column] !== then[column] ? el('mark', {}, now[column]) : now[column]))),
+    ]
   }))
 }
 

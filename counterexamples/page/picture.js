@@ -40,6 +40,13 @@ function shorten(words, width, size, weight) {
   return words.length > 4 ? `${words.slice(0, 3)}…` : words
 }
 
+/** Drop the last fields of a message's label until it fits a width in pixels. The step's description has them all. */
+function withoutFields(words, width, size) {
+  const parts = words.split(/ (?=\w+=)/)
+  while (parts.length > 1 && widthOf(parts.join(' '), size) > width) parts.pop()
+  return parts.join(' ')
+}
+
 /** Set the widths of the columns for the current screen, and return them. */
 function placeColumns(visited, steps) {
   const hasWaysOut = steps.some((_, at) => waysOut(visited, at).length > 0)
@@ -50,7 +57,8 @@ function placeColumns(visited, steps) {
   const variables = written.length ? Math.min(Math.max(narrow ? 70 : 110, ...written), available * 0.26) : 0
   const right = margin + specification + variables + (promise().loop !== null && !isOffTrace() ? 16 : 0)
   // With many nodes, shrink the step descriptions first, and then scroll horizontally.
-  const least = narrow ? 47 : 82, wanted = Math.min(330, available * 0.36)
+  const widestName = Math.max(1, ...names.map((one) => widthOf(one, 100, 700)))
+  const least = narrow ? 47 : Math.max(82, widestName * 0.11 + 12), wanted = Math.min(330, available * 0.36)
   const text = narrow ? 34 : Math.max(200, Math.min(wanted, available - right - least * names.length))
   const column = Math.max((available - text - right) / Math.max(names.length, 1), least)
   const grid = {
@@ -58,8 +66,7 @@ function placeColumns(visited, steps) {
     width: text + right + column * names.length,
     x: (at) => text + column * (at + 0.5),
   }
-  const widestName = Math.max(1, ...names.map((one) => widthOf(one, 100, 700)))
-  const name = Math.max(10, Math.min(narrow ? 14 : 16, (100 * (column - 6)) / widestName))
+  const name = Math.max(10, Math.min(narrow ? 14 : 16, (100 * (column - (narrow ? 6 : 12))) / widestName))
   const sizes = { name, row: narrow ? 56 : steps.length > 12 ? 46 : 48, text, chip: grid.size, ways: margin, variables, beyond: margin + specification }
   for (const [key, pixels] of Object.entries(sizes)) document.documentElement.style.setProperty(`--${key}`, `${pixels}px`)
   $('run').classList.toggle('scrolls', grid.width > $('run').clientWidth + 1)
@@ -228,7 +235,9 @@ function messagesOf(steps, grid, reach) {
       item.isLost
         ? el('path', { class: 'stop', d: `M${stop - 5} ${y - 5}l10 10m0-10l-10 10` })
         : el('path', { class: 'tip', d: `M${stop} ${y}l${-turn * 9} -4.5v9z` }))
-    labels.push(labelOf(item.isLate ? `${words} too late` : item.isLost ? `${words} lost` : words, item, near - turn * 12, turn, grid))
+    const fate = item.isLate ? ' too late' : item.isLost ? ' lost' : ''
+    const label = grid.narrow ? words : withoutFields(words, Math.abs(near - x) - 16 - widthOf(fate, 12, 600), 12)
+    labels.push(labelOf(label + fate, item, near - turn * 12, turn, grid))
   }
   return [...lines, ...labels]
 }
@@ -240,7 +249,7 @@ function labelOf(whole, item, near, turn, grid) {
   const width = widthOf(words, size, weight), y = grid.y(item.end)
   const kind = item.isLost ? 'label lost' : 'label'
   const room = grid.column - Math.abs(grid.x(place[data.messages[item.message][1]]) - near) - 8
-  if (width < room) return el('text', { class: kind, x: near, y: y - 6, 'text-anchor': turn > 0 ? 'end' : 'start' }, words)
+  if (width < room) return el('text', { class: kind, x: near, y: y - (item.isLost ? 10 : 6), 'text-anchor': turn > 0 ? 'end' : 'start' }, words)
   const middle = near - turn * Math.min(width / 2, grid.column / 2)
   return el('text', { class: kind, x: within(grid, middle, width), y: y - (isBlamed({ number: item.end, node: data.messages[item.message][1] }) ? 20 : 16), 'text-anchor': 'middle' }, words)
 }

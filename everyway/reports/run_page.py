@@ -15,7 +15,7 @@ from attrs import frozen
 from everyway.api.explanation import fault_margins, is_broken_by
 from everyway.api.report import Report
 from everyway.counterexamples.abbreviations import abbreviate
-from everyway.counterexamples.explanation import Explanation, Need, causes_and_writes
+from everyway.counterexamples.explanation import Explanation, Need, causes_and_writes, innocent_writers
 from everyway.counterexamples.folding import describe_fold, folds
 from everyway.counterexamples.layout import writes_heading
 from everyway.counterexamples.page import Space, as_html
@@ -225,6 +225,7 @@ class _Run:
             "blamedWrites": [
                 trace.blamed_edits(step.number) + trace.blamed_writes(step.number) for step in trace.steps
             ],
+            "innocentWriters": sorted(innocent_writers(trace)),
             "read": sorted(trace.read),
             "folds": [[fold[0], fold[-1], describe_fold(trace, fold)] for fold in folds(trace)],
             "times": _times(trace),

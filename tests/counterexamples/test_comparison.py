@@ -91,20 +91,20 @@ def with_a_limit(limit, world):
         (lambda w: all(is_idle(n) for n in w.nodes(Receiver)), "B.pings == 0 failed: B.pings = 1."),
         (lambda w: not any(w[name].pings for name in "CB"), "B.pings = 1."),
         (lambda w: not w["A"].sent or w["B"].pings < 1, "B.pings < 1 failed: B.pings = 1."),
-        (lambda w: is_below(w["B"].pings, limit=1), "value < limit failed: value = 1, limit = 1."),
+        (lambda w: is_below(w["B"].pings, limit=1), "B.pings = 1."),
         (
             lambda w: w["B"].pings in (None, w["C"].pings),
             "B.pings in (None, C.pings) failed: B.pings = 1, C.pings = 0.",
         ),
         (
             lambda w: sum(n.pings for n in w.nodes(Receiver)) + max(n.seen for n in w.nodes(Receiver)) < 2,
-            "sum(n.pings for …) + max(n.seen for …) < 2 failed: 1 + 1 < 2.",
+            "B.pings = 1 and B.seen = 1.",
         ),
         (lambda w: all([w["C"].pings == 0, w["B"].pings == 0]), "B.pings == 0 failed: B.pings = 1."),
         (lambda w: not any(n is not w["C"] and n.pings for n in w.nodes(Receiver)), "B.pings = 1."),
-        (with_locals, "total < 1 failed: total = 1."),
+        (with_locals, "B.pings = 1 and A.sent = yes."),
         (with_a_loop, "B.pings > 0 is true: B.pings = 1."),
-        (with_an_accumulator, "pinged = (B,)."),
+        (with_an_accumulator, "B.pings = 1."),
         (with_a_flag, "B.pings < LIMIT failed: B.pings = 1, LIMIT = 1."),
         (with_an_assertion, "B.pings < 1 failed: B.pings = 1."),
         (with_an_asserting_helper, "B.pings < 1 failed: B.pings = 1."),
@@ -116,6 +116,22 @@ def test_the_headline_has_the_compared_values(predicate, sentence):
     trace = trace_to(predicate, kind=always)
     assert trace.sentence == sentence
     assert (2, "B") in trace.rings
+
+
+@pytest.mark.parametrize(
+    ("predicate", "condition"),
+    [
+        (lambda w: is_below(w["B"].pings, limit=1), "value < limit failed: value = 1, limit = 1"),
+        (
+            lambda w: sum(n.pings for n in w.nodes(Receiver)) + max(n.seen for n in w.nodes(Receiver)) < 2,
+            "sum(n.pings for …) + max(n.seen for …) < 2 failed: 1 + 1 >= 2",
+        ),
+        (with_locals, "total < 1 failed: total = 1"),
+        (with_an_accumulator, "pinged = (B,)"),
+    ],
+)
+def test_a_condition_that_hides_the_fields_goes_into_a_note(predicate, condition):
+    assert trace_to(predicate, kind=always).notes[0] == f"Condition: {condition}."
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,80 @@
+"""Stale reads: a value was read, carried in messages or fields, and overwritten before a step acted on it.
+
+This covers check-then-act, write skew, a stale cache fill and an outdated token alike.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+
+from attrs import frozen
+
+from everyway.counterexamples.parts import Location
+from everyway.counterexamples.recording import Recording
+
+from .dataflow import Dataflow
+
+
+@frozen
+class StaleRead:
+    """Step ``reader`` read a location, step ``writer`` changed it, and step ``actor`` then relied on the old value."""
+
+    location: Location
+    reader: int
+    writer: int
+    actor: int
+    is_direct: bool
+    """Whether the promise reads the location too, and the reader left it unchanged."""
+
+
+def stale_reads(flow: Dataflow, recording: Recording, read: Collection[Location]) -> list[StaleRead]:
+    """Return the stale reads behind the last step and the last writes of ``read``, the most relevant one first."""
+    results: list[tuple[int, Location | None]] = [
+        (number, location) for location in sorted(read) for number in flow.writers(location)[-1:]
+    ]
+    if all(number != len(recording.steps) for number, _ in results):
+        results.append((len(recording.steps), None))
+    found = [
+        StaleRead(location, reader, writer, actor, location in read and reader not in flow.writers(location))
+        for actor, result in results
+        for reader, carrier in flow.carriers(actor, result)
+        for location, writer in _overwritten(flow, recording, reader, carrier, actor)
+    ]
+    # If the actor depends on the write too, the old value is usually mere history, such as an earlier epoch.
+    found = [one for one in found if one.is_direct or one.writer not in flow.sources(one.actor)]
+    return sorted(
+        dict.fromkeys(found), key=lambda one: (not one.is_direct, -one.actor, -one.reader, one.writer)
+    )
+
+
+def _overwritten(
+    flow: Dataflow, recording: Recording, reader: int, carrier: Location | None, actor: int
+) -> Iterator[tuple[Location, int]]:
+    """Yield each location on which a step's ``carrier`` depends, with the first independent step that changed it."""
+    actual = flow.results(reader, carrier)
+    for location, value in flow.values[reader].items():
+        if location == carrier or location[0] not in ("", recording.steps[reader - 1].node):
+            continue
+        is_own_write = value != flow.values[reader - 1].get(location)
+        for writer in (one for one in flow.writers(location) if reader < one < actor):
+            other = flow.results(reader, carrier, location, flow.values[writer].get(location))
+            if other == actual or (
+                is_own_write and not other
+            ):  # the latter is a guard against repeating the step
+                continue
+            if not recording.steps[writer - 1].is_fault and reader not in _triggers(flow, recording, writer):
+                yield location, writer
+            break
+
+
+def _triggers(flow: Dataflow, recording: Recording, number: int) -> set[int]:
+    """Return the steps that led to a step: to the sending of its message, or else to the values that it depends on."""
+    message = recording.steps[number - 1].message
+    origin = number if message is None else recording.messages[message].sent_by
+    return {origin, *flow.sources(origin)} if origin else set()
+
+
+def with_fresh_read(flow: Dataflow, race: StaleRead, numbers: Sequence[int]) -> list[int]:
+    """Return step numbers in an order in which the writer, and the steps that it needs, precede the reader."""
+    early = {race.writer, *flow.sources(race.writer)} - {race.reader}
+    return sorted(numbers, key=lambda number: number not in early)
