@@ -50,6 +50,7 @@ class ProtocolTables(ProtocolParts):
         """The symmetry reduction in use, if any."""
         self.encodings = 0
         self._memo: dict[Hashable, int] = {}
+        self._known_variants: dict[Hashable, list[TableMove]] = {}
         self._contents: dict[tuple[int, int], tuple[Envelope, ...]] = {}
         self.awaited: list[tuple[frozenset[int], frozenset[int], frozenset[int]]] = [(frozenset(),) * 3]
         """What timeouts wait for, as triples: the reachable awaited nodes; the nodes whose messages and writes delay
@@ -543,15 +544,7 @@ class ProtocolTables(ProtocolParts):
         move = TableMove(outcome.action, [(part, value, after)], puts, awaits=awaits)
         if not (outcome.interrupted and self._strikes("crashes", i)):
             return move, None
-        variants: list[TableMove] = []
-
-        def cuts(left: int) -> int:
-            if not self.model.parts[self.left].values[left][FAULT_KINDS.index("crashes")]:
-                return 0
-            variants[:] = variants or self._cuts(i, value, outcome, spends, awaits)
-            return self.model.add_moves(*variants)
-
-        return move, cuts
+        return move, partial(self._cuts, i, value, outcome, spends, awaits)
 
     def _with_cuts(self, move: TableMove, cuts: Callable[[int], int] | None) -> list[TableMove]:
         return [move] if cuts is None else [move, TableMove(then=self.model.add_lookup(self.left, cuts))]
@@ -582,7 +575,7 @@ class ProtocolTables(ProtocolParts):
                 return continue_with(self._resend(i, value, outcome, spends, unheard, others, known))
             if is_there not in steps:
                 fresh = outcome.without(known)
-                steps[is_there] = fresh and self._step(i, value, fresh, spends, unheard)
+                steps[is_there] = self._step(i, value, fresh, spends, unheard) if fresh else None
             # Each entry gets moves and lookups of its own, because checkpoints refer to their numbers.
             return self.model.add_moves(*self._with_cuts(*step)) if (step := steps[is_there]) else 0
 
@@ -595,6 +588,17 @@ class ProtocolTables(ProtocolParts):
         return found
 
     def _cuts(
+        self, i: int, value: int, outcome: HandlerOutcome, spends: Sequence[int], awaits: int, left: int
+    ) -> int:
+        """Return the entry for the variants of a step that a crash interrupts, if the crash budget allows one."""
+        if not self.model.parts[self.left].values[left][FAULT_KINDS.index("crashes")]:
+            return 0
+        key = i, value, id(outcome), tuple(spends), awaits  # its lookup keeps the outcome alive
+        if key not in self._known_variants:
+            self._known_variants[key] = self._variants(i, value, outcome, spends, awaits)
+        return self.model.add_moves(*self._known_variants[key])
+
+    def _variants(
         self, i: int, value: int, outcome: HandlerOutcome, spends: Sequence[int], awaits: int
     ) -> list[TableMove]:
         """Return the variants of a step that a crash interrupts."""

@@ -14,7 +14,7 @@ from decimal import Decimal
 from enum import Enum
 from functools import cache
 from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
-from typing import Any
+from typing import Any, cast
 
 import attrs
 
@@ -139,7 +139,7 @@ def difference_of(one: Any, other: Any) -> tuple[str, Any, Any] | None:
         return None
     if isinstance(one, _COMPARED_BY_REPR):
         return None if repr(one) == repr(other) else ("", one, other)
-    if field_names(kind) is None and isinstance(one, Mapping):
+    if field_names(cast(Any, kind)) is None and isinstance(one, Mapping):
         values = (
             difference_of(one[key], other[key]) for key in one if key in other and one[key] == other[key]
         )
