@@ -338,6 +338,30 @@ void everyway_sort(const Tables *tables, int64_t *rows, int64_t count, int64_t *
   }
 }
 
+/* A part of some rows, and what each of its values adds to the signatures of the nodes. */
+typedef struct {
+  int64_t word, shift, mask;
+  const int64_t *terms; /* For each value, a term for each node; -1 if they have not been computed. */
+} Summand;
+
+INLINE void sum(const Summand *summands, int64_t parts, const int64_t *rows, int64_t count, int64_t words,
+                int64_t *restrict sums, _Bool *restrict is_missing, int64_t nodes) {
+  for (int64_t at = 0; at < count; at++, rows += words, sums += nodes)
+    for (int64_t part = 0; part < parts; part++) {
+      Summand one = summands[part];
+      const int64_t *terms = one.terms + (rows[one.word] >> one.shift & one.mask) * nodes;
+      if (__builtin_expect(terms[0] < 0, 0)) is_missing[part] = 1;
+      for (int64_t node = 0; node < nodes; node++) sums[node] += terms[node];
+    }
+}
+
+/* Add up the signature of each node in each row, and flag the parts for which terms are missing. */
+void everyway_signatures(const Summand *summands, int64_t parts, const int64_t *rows, int64_t count, int64_t words,
+                         int64_t *sums, _Bool *is_missing, int64_t nodes) {
+  if (nodes == 3) sum(summands, parts, rows, count, words, sums, is_missing, 3); /* The most common group. */
+  else sum(summands, parts, rows, count, words, sums, is_missing, nodes);
+}
+
 /* Cache keys of properties. */
 
 /* One field of a key: the projection of one part of some rows. */

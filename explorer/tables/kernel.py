@@ -113,6 +113,29 @@ def fill(row_set: HashedRows) -> None:
     call(library.everyway_fill, row_set_struct(row_set))
 
 
+# Symmetry.
+
+
+def signatures(
+    rows: Rows, places: Sequence[tuple[int, int, int]], terms: Sequence[Array], nodes: int
+) -> tuple[Numbers, list[int]]:
+    """Return each node's sum of terms in each row, and the parts for which terms are missing.
+
+    Args:
+        rows: the states.
+        places: the word, shift and mask of each part.
+        terms: for each part, a line for each value, with a term for each node; -1 if it has not been computed.
+        nodes: the number of nodes.
+    """
+    sums, is_missing = np.zeros((len(rows), nodes), np.int64), np.zeros(len(places), np.bool_)
+    summands = np.array(
+        [(*place, _as_int(some)) for place, some in zip(places, terms, strict=True)], np.int64
+    )
+    rows = np.ascontiguousarray(rows)
+    call(library.everyway_signatures, summands, len(places), rows, *rows.shape, sums, is_missing, nodes)
+    return sums, is_missing.nonzero()[0].tolist()
+
+
 # Cache keys of properties.
 
 

@@ -16,7 +16,7 @@ from typing import Any
 import numpy as np
 
 from everyway.explorer.renaming import CachingSerializer, digest, serialize
-from everyway.explorer.tables import loops
+from everyway.explorer.tables import kernel, loops
 from everyway.explorer.tables.arrays import NONE, SLICE_SIZE, GrowingArray, distinct, slices
 from everyway.explorer.tables.kernel import Numbers, Rows
 
@@ -108,23 +108,23 @@ class Canonicalizer:
 
     def _signatures(self, rows: Rows) -> Numbers:
         """Return the signature of each interchangeable node in each row."""
-        nodes = len(self._columns)
-        found = np.zeros((len(rows), nodes), np.int64)
-        for part, held in enumerate(self._model.parts):
-            if part == len(self._contributions):
-                self._contributions.append(GrowingArray(np.int64, nodes))
-            contributions, values = self._contributions[part], self._model.layout.column(rows, part)
+        nodes, parts, layout = len(self._columns), self._model.parts, self._model.layout
+        self._contributions += [GrowingArray(np.int64, nodes) for _ in parts[len(self._contributions) :]]
+        for contributions, held in zip(self._contributions, parts, strict=True):
             if contributions.count < len(held.values):
                 contributions.add(np.full((len(held.values) - contributions.count, nodes), NONE))
-            views = contributions.read(values)
-            if new := list(set(values[views[:, 0] == NONE].tolist())):
-                listed = self._listed_contributions
-                contributions.items[new] = [
-                    listed.get((part, value)) or self._views(part, held.values[value]) for value in new
-                ]
-                views = contributions.read(values)
-            found += views
-        return found
+        places, terms = list(map(layout.place, range(len(parts)))), [one.items for one in self._contributions]
+        found, missing = kernel.signatures(rows, places, terms, nodes)
+        for part in missing:
+            values, listed = (
+                np.flatnonzero(np.bincount(layout.column(rows, part))),
+                self._listed_contributions,
+            )
+            new = values[terms[part][values, 0] == NONE].tolist()
+            terms[part][new] = [
+                listed.get((part, value)) or self._views(part, parts[part].values[value]) for value in new
+            ]
+        return kernel.signatures(rows, places, terms, nodes)[0] if missing else found
 
     def _contribution(self, part: int, value: int) -> list[int]:
         if (part, value) not in self._listed_contributions:
