@@ -40,6 +40,8 @@ class Network(Enum):
     - ``AT_LEAST_ONCE``: like ``BAG``, but the requests of calls can be duplicated too.
     """
 
+    __hash__ = object.__hash__  # Enum.__hash__ is Python code, and every step looks up an empty link
+
     BAG = "bag"
     SET = "set"
     FIFO = "fifo"
@@ -401,7 +403,10 @@ class Mailbox:
 
     def link(self, sender: NodeId, network: Network) -> Link:
         """Return the link from ``sender``, or an empty link of the kind ``network`` if nothing is in flight."""
-        return dict(self.links).get(sender, network.empty_link)
+        for name, link in self.links:
+            if name == sender:
+                return link
+        return network.empty_link
 
     def with_link(self, sender: NodeId, link: Link, network: Network) -> Mailbox:
         """Return a copy in which the link from ``sender`` is replaced."""
@@ -415,6 +420,10 @@ class Mailbox:
 
     def deliverable(self) -> tuple[Envelope, ...]:
         """Return the messages that can be delivered next."""
+        return self._deliverable
+
+    @cached_property
+    def _deliverable(self) -> tuple[Envelope, ...]:
         return tuple(envelope for link in self._in_order() for envelope in link.deliverable())
 
     def content(self) -> tuple[Envelope, ...]:

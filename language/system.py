@@ -676,8 +676,10 @@ class System:
         return world.mailboxes[self.roster.position[to]].link(sender, self.network_between(sender, to))
 
     def _with_link(self, world: World, sender: NodeId, to: NodeId, link: Link) -> World:
-        position = self.roster.position[to]
-        mailbox = world.mailboxes[position].with_link(sender, link, self.network_between(sender, to))
+        position, network = self.roster.position[to], self.network_between(sender, to)
+        if link is world.mailboxes[position].link(sender, network):  # as after most steps on a set network
+            return world
+        mailbox = world.mailboxes[position].with_link(sender, link, network)
         return evolve(world, mailboxes=_replaced(world.mailboxes, position, mailbox))
 
     def with_messages(self, world: World, envelopes: Iterable[Envelope]) -> World:
