@@ -19,10 +19,10 @@ from everyway.language.fairness import fairness_classes
 from everyway.language.system import System
 from everyway.language.time.timed_system import TimedSystem
 from everyway.language.time.timing import Timing
-from everyway.language.world import is_progress
 from everyway.support.errors import EverywayError
 
 from .causes.blame import causes, merge_causes
+from .causes.reordering import has_progress
 from .causes.root_causes import root_causes
 from .evidence import Evidence, find_evidence
 from .folding import unrelated_steps
@@ -194,7 +194,7 @@ def _confirm_violation(system: Any, prop: Property, run: Schedule, loop: int | N
         return None
     if violation is None:
         raise ReplayError(f"the reported counterexample does not violate '{prop.name}'")
-    if prop.kind is PropertyKind.NO_DEADLOCK and not _is_stuck(system, end):
+    if prop.kind is PropertyKind.NO_DEADLOCK and has_progress(system, end):
         raise ReplayError(f"the reported deadlock has an enabled step: {end}")
     if prop.kind is PropertyKind.RECOVERABLE and not prop.is_premise_met(end):
         raise ReplayError(f"the premise of '{prop.name}' is false in {end}")
@@ -214,10 +214,6 @@ def _confirm_lasso(system: Any, prop: Property, run: Schedule, loop: int) -> Bro
     return min(
         violations, key=lambda violation: (not violation.reason, len(violation.nodes)), default=Broken()
     )
-
-
-def _is_stuck(system: Any, state: Any) -> bool:
-    return not any(is_progress(state, *step) for step in system.steps(state))
 
 
 def _lasting_violation(system: Any, prop: Property, state: Any) -> tuple[Broken | None, Sequence[Any]]:

@@ -10,16 +10,19 @@ from attrs import frozen
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.action import Action, Kind
 from everyway.language.shared import Act
+from everyway.language.world import is_progress
 from everyway.support.errors import EverywayError
 
 
 @frozen(eq=False)
 class Reordering:
-    """Runs variations of one counterexample of a safety promise."""
+    """Runs variations of one counterexample."""
 
     system: Any
     prop: Property
     states: Sequence[Any]
+    is_stuck: bool
+    """Whether the violation is that something never happens."""
 
     def avoids_violation(self, position: int, actions: Iterable[Any]) -> bool:
         """Return whether the promise holds if the run continues with these actions after ``position`` steps.
@@ -33,17 +36,28 @@ class Reordering:
                 similar = [one for one in self.system.steps(state) if _event(one[0]) == _event(wanted)]
                 if similar:
                     action, after = max(similar, key=lambda one: _similarity(one[0], wanted))
-                    if self._is_violated(state, action, after):
+                    if not self.is_stuck and self._is_violated(state, action, after):
                         return False
                     state = after
+            return not self.is_stuck or self._is_unblocked(state)
         except EverywayError:  # the model fails in a state that the search had not reached yet
             return False
-        return True
+
+    def _is_unblocked(self, state: Any) -> bool:
+        """Return whether a state has the goal that the counterexample's last one lacks, or can go on unlike it."""
+        end = self.states[-1]
+        has_goal = self.prop.judge(state) is None and self.prop.judge(end) is not None
+        return has_goal or (has_progress(self.system, state) and not has_progress(self.system, end))
 
     def _is_violated(self, before: Any, action: Any, after: Any) -> bool:
         if self.prop.kind is PropertyKind.EVERY_STEP:
             return self.prop.judge(before, action, after) is not None
         return self.prop.is_premise_met(after) and self.prop.judge(after) is not None
+
+
+def has_progress(system: Any, state: Any) -> bool:
+    """Return whether a state has a step that counts as progress, so that it is no deadlock."""
+    return any(is_progress(state, *step) for step in system.steps(state))
 
 
 def delivery_of(sender: Action, index: int) -> Action:

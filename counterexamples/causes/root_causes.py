@@ -62,10 +62,17 @@ def root_causes(
     """
     if not 0 < len(recording.steps) <= MAX_STEPS:
         return ()
-    run = _Run(recording, Dataflow(system, states, recording), Reordering(system, prop, states), blame, read)
+    run = _Run(
+        recording,
+        Dataflow(system, states, recording),
+        Reordering(system, prop, states, is_stuck),
+        blame,
+        read,
+    )
     found = list(run.faults(are_all_needed=is_stuck or is_shortest))[-MAX_FAULTS:]
     found += run.early_timeouts()[-1:]
     if is_stuck:
+        found = found or run.reordered(has_faults=False)
         found += run.unanswered()[-1:]
     else:
         races = [*itertools.islice(run.lost_updates(), 1), *run.second_grant()]

@@ -15,6 +15,7 @@ from everyway import (
     choice,
     durable,
     each,
+    eventually,
     on,
     timeout,
 )
@@ -98,6 +99,40 @@ def test_a_stale_guard_is_found_although_the_promise_does_not_read_it():
     assert causes(counterexample(SpinLock())) == [
         "step 2: look(b) (reads is_locked = no)",
         "step 4: enter(b), acting on is_locked = no as read in step 2, although step 3 has written is_locked = yes "
+        "(a stale read)",
+    ]
+
+
+@frozen
+class Wakeup(Shared):
+    def variables(self):
+        return {"has_job": False, "worker": "running"}
+
+    @action
+    def poll(self, now):
+        if now.worker == "running":
+            now.worker = "done" if now.has_job else "drowsy"
+
+    @action
+    def submit(self, now):
+        if not now.has_job:
+            now.has_job = True
+            if now.worker == "asleep":
+                now.worker = "running"
+
+    @action
+    def sleep(self, now):
+        if now.worker == "drowsy":
+            now.worker = "asleep"
+
+    def promises(self):
+        return [eventually(lambda state: state.worker == "done", name="served")]
+
+
+def test_a_lost_wakeup_is_a_stale_read():
+    assert causes(counterexample(Wakeup())) == [
+        "step 1: poll (reads has_job = no)",
+        "step 3: sleep, acting on has_job = no as read in step 1, although step 2 has written has_job = yes "
         "(a stale read)",
     ]
 
