@@ -194,7 +194,7 @@ def test_actors_that_cannot_race_get_a_notice(live):
     [
         (
             lambda: sql("SELECT %s::int8", time.process_time_ns()),
-            r'after the same answers, a first sent "SELECT \d+::int8" and then "SELECT \d+::int8" at live_support',
+            r'after the same answers, a first sent "SELECT \d+::int8" and then "SELECT \d+::int8" at \S*live_support',
         ),
         (
             lambda: connect_redis().set("id", read_client_id()),
