@@ -39,10 +39,12 @@ from everyway.language.faults import FAULTS, NO_FAULTS
 
 from .coverage import Coverage, measure_coverage, with_budgets
 from .inference import delaying_faults, is_node_invariant
-from .work import Effort, work_of
+from .work import WORK_AFTER_BUG, Effort, work_of
 
 UNLIMITED_WIDTH = 1 << 40
 """A beam width that no level reaches."""
+WORK_FACTOR_AFTER_VIOLATION = 2
+"""A check with a work limit stops at this multiple of the work up to its first violation, so that this is reported."""
 MIN_AUDIT_WORK = 60
 """The least work of the audit of one check. The final claims get a larger one; see ``final_audit.py``."""
 
@@ -162,8 +164,12 @@ class _Search(TableSearch):
 
     def _must_stop(self, frontier: int = 0) -> bool:
         is_limited = self.max_work < math.inf and not self.stopped_by and self.order.passed < self.store.count
-        if is_limited and work_of(self.effort, self.known_moves) > self.max_work:
-            self.stopped_by = StopReason.MAX_STATES
+        if is_limited:
+            work = work_of(self.effort, self.known_moves)
+            if self._has_counterexample():
+                self.max_work = min(self.max_work, WORK_FACTOR_AFTER_VIOLATION * max(work, WORK_AFTER_BUG))
+            if work > self.max_work:
+                self.stopped_by = StopReason.MAX_STATES
         return super()._must_stop(frontier)
 
     def _expand_narrow_levels(self) -> bool:
@@ -299,7 +305,7 @@ class CachedChecker:
             effort=search.effort,
             is_reduced=is_reduced,
             harmless={name: delaying_faults(system) for name in invariants if name in held},
-            max_work=max_work if is_at_limit and max_work < math.inf else 0,
+            max_work=search.max_work if is_at_limit and max_work < math.inf else 0,
             waiting=search.store.count - search.order.passed,
             lacks_dead_messages=isinstance(search, _ReducedSearch)
             and search.is_complete

@@ -172,6 +172,10 @@ class Plan:
     def _needs_beam(self, target: Target) -> bool:
         return target.config not in self._started and not is_unlimited(target.config)
 
+    def _is_fault_beam(self, target: Target) -> bool:
+        """Return whether the next check of a target is a beam search on the tables of the default parameters."""
+        return self._needs_beam(target) and self._evidence.space.has_default_parameters(target.config)
+
     def _ready(self) -> list[Target]:
         """Return the targets that can be checked now."""
         return [
@@ -195,6 +199,8 @@ class Plan:
             return target.tier is Tier.DEFAULT or evidence.checks > 0
         if self._needs_beam(target) and target.tier is not Tier.FURTHER:
             return evidence.checks > 0
+        if self._is_fault_beam(target):
+            return below.is_closed or below.beam_work > 0
         # A search in breadth-first order may find a bug even if it cannot finish.
         return below.is_closed or (self._is_restart(target) and not self._is_pending(self._default))
 
@@ -218,7 +224,7 @@ class Plan:
         limit = self._max_limit(target)
         if target.tier is Tier.GOAL or self._least_limit(target) > limit:
             return False
-        if target.tier is Tier.DEFAULT or self._is_restart(target):
+        if target.tier is Tier.DEFAULT or self._is_restart(target) or self._is_fault_beam(target):
             return True
         is_first = target.tier is not Tier.FURTHER and not target.failures
         return (target.least_estimate if is_first else self._expected(target)) <= limit
@@ -231,9 +237,8 @@ class Plan:
     def _rank(self, target: Target) -> tuple[float, int]:
         """Return the weighted work of the next check of a target, and its importance."""
         is_further = target.tier is Tier.FURTHER
-        if self._needs_beam(target) and not is_further:
-            return CHEAP_WORK, target.tier
-        weighted = TIER_WEIGHTS.get(target.tier, 1) * self._expected(target)
+        is_cheap_beam = self._is_fault_beam(target) or (self._needs_beam(target) and not is_further)
+        weighted = 0 if is_cheap_beam else TIER_WEIGHTS.get(target.tier, 1) * self._expected(target)
         return max((2 if is_further else 1) * CHEAP_WORK, weighted), target.tier
 
     def _expected(self, target: Target) -> float:
