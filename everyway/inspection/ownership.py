@@ -52,7 +52,8 @@ def owner_of_class(kind: type) -> Owner:
 def owner_of_file(file: str, module: str = "") -> Owner:
     """Return the owner of a file. The module's name, if known, identifies code that has no source file."""
     package = module.partition(".")[0]
-    if package == "everyway" or file.startswith(("<frozen ", "<attrs ")):
+    # A rewritten assert refers to _pytest, and so to every plugin and its callbacks, wherever pytest is installed.
+    if package in ("everyway", "_pytest") or file.startswith(("<frozen ", "<attrs ")):
         return Owner.RUNTIME
     if not file:
         is_runtime = (

@@ -25,6 +25,7 @@ from everyway.language import node
         ("/project/.venv/lib/python3.12/site-packages/redis/lock.py", "redis.lock", Owner.LIBRARY),
         ("/usr/lib/python3/dist-packages/six.py", "", Owner.LIBRARY),
         (attrs.__file__, "", Owner.RUNTIME),
+        ("/project/vendor/_pytest/assertion/rewrite.py", "_pytest.assertion.rewrite", Owner.RUNTIME),
         (json.__file__, "", Owner.RUNTIME),
         (getattr(math, "__file__", ""), "math", Owner.RUNTIME),
         ("<frozen os>", "", Owner.RUNTIME),
