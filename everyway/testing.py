@@ -318,7 +318,7 @@ def assert_explained(
     except EverywayError as error:
         raise error.with_traceback(None)  # noqa: B904
     if account.reader.unreadable:
-        raise UsageError(f"{account.reader.unreadable[0]}. See docs/logs.md.")
+        raise UsageError(f"{account.reader.unreadable[0]}. See docs/logs.md.".replace("?. ", "? "))
     if account.obstacle is not None:
         trace = account.trace()
         raise CounterexampleFound(f"{trace.sentence}: {account.obstacle.line.text}", trace)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from enum import Enum
 from functools import cache
 from pathlib import Path
 
@@ -307,6 +308,11 @@ def _describe_uninterpreted(lines: Iterable[Line]) -> list[str]:
     return [
         f"{line.place}: cannot interpret {json.dumps(logged, ensure_ascii=False):.60} as {name}; the model has "
         f"values such as {json.dumps(str(value) if name == 'state' else plain(value), ensure_ascii=False):.60}"
+        + (
+            ". Log the name: programs number enums differently"
+            if isinstance(value, Enum) and str(logged).isdigit()
+            else ""
+        )
         for line in sorted(lines, key=lambda line: line.when)
         for name, (logged, value) in line.uninterpreted.items()
     ] or ["some values could not be interpreted"]

@@ -15,7 +15,7 @@ from typing import Any
 
 import attrs
 
-from everyway.language import Message, Node, NodeId
+from everyway.language import Map, Message, Node, NodeId
 from everyway.language.node import is_managed_field
 from everyway.language.plain import TYPE, plain
 
@@ -120,6 +120,8 @@ class Comparison:
                 case Printed(name, [inner]) if name in _OPTIONALS:
                     return self.compare(self._rename(inner), value)
             is_null = data in NULLS or _GO_NIL.fullmatch(data)
+            if is_null and data.startswith(("[]", "map[")) and isinstance(value, (tuple, frozenset, Mapping)):
+                return not value  # a nil slice or map is empty
             data = None if is_null and data != getattr(value, "name", None) else data
         if isinstance(value, Enum):
             return self._compare_member(data, value)
@@ -204,6 +206,15 @@ class Comparison:
             by_key = {str(plain(key)): one for key, one in value.items()}
             if data.keys() == by_key.keys():
                 return _all(self.compare(data[key], by_key[key]) for key in data)
+            if isinstance(value, Map):  # a program may list the default entries, which a Map omits
+                absent = (key for key in data if key not in by_key and self._is_absent(key, value))
+                is_default = {key: self.compare(data[key], value.default) for key in absent}
+                if None in is_default.values():
+                    return None
+                if any(is_default.values()):
+                    return self._compare_collection(
+                        {key: data[key] for key in data if not is_default.get(key)}, value
+                    )
             if self._may_be_a_wrapper(data, value):
                 return None
             return self._compare_unordered([list(pair) for pair in data.items()], list(value.items()))
@@ -220,6 +231,9 @@ class Comparison:
         if len(data) != len(value):
             return False if self._are_items(data, value) else None
         return _all(map(self.compare, data, value))
+
+    def _is_absent(self, key: str, keys: Iterable[Any]) -> bool:
+        return all(self.compare(key, one) is False for one in keys)
 
     def _are_items(self, data: Iterable[Any], values: Collection[Any]) -> bool:
         """Return whether each part of the data can be interpreted as an item, so that their number is evidence."""

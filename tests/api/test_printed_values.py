@@ -12,7 +12,7 @@ from attrs import frozen
 from logged_runs import CORRECT, FAULTY, json_lines, outcome_of, save, with_loguru, with_structlog, without
 from recorded import random_run
 
-from everyway import Outcome
+from everyway import Map, Outcome
 from everyway.api.trace_validation import explain_logs
 from everyway.explorer.implementations.comparison import Comparison
 from everyway.language.plain import plain_fields
@@ -144,7 +144,10 @@ def test_fields_beside_a_label_are_checked(tmp_path):
 def test_the_report_names_the_value(tmp_path):
     log = json_lines([CORRECT[0] | {"state": {"phase": 1}}])
     (reason,) = explain_logs(TwoPhaseCommit(), [save(log, tmp_path)]).reader.unreadable
-    assert reason.endswith('line 1: cannot interpret 1 as phase; the model has values such as "WAITING"')
+    assert reason.endswith(
+        'line 1: cannot interpret 1 as phase; the model has values such as "WAITING". '
+        "Log the name: programs number enums differently"
+    )
 
 
 def test_a_violation_elsewhere_is_still_found(tmp_path):
@@ -251,7 +254,21 @@ PEERS = frozenset({"P1", "P2"})
                 "Counter(2)",
             ],
         ),
-        (frozenset(), [], [{"P1": True}], ["dict_keys([])", "[]string(nil)", "[REDACTED]", {"empty": True}]),
+        (frozenset(), ["[]string(nil)"], [{"P1": True}], ["dict_keys([])", "[REDACTED]", {"empty": True}]),
+        (
+            Map({"P1": 2}, default=0),
+            [{"P1": 2, "P2": 0}, "map[P1:2 P2:0]", {"p1": 2, "p2": 0}],
+            [{"P1": 0, "P2": 0}, {"P1": 2, "P2": 1}, {"P2": 0}, "map[string]int(nil)"],
+            [{"P1": 2, "P2": "?"}, {"size": 0}, {"data": {"P1": 2}}],
+        ),
+        (Map(default=0), [{"P1": 0, "P2": 0}, "map[string]int(nil)"], [{"P1": 0, "P2": 1}], [None]),
+        (
+            Map({1: "a"}),
+            [{"1": "a", "2": None}, "{1=a, 2=null}"],
+            [{"1": "a", "2": "b"}],
+            [{"1": "a", "2": ""}],
+        ),
+        (Map(default=Map(default=0)), [{"P1": {"P2": 0}}], [{"P1": {"P2": 1}}], []),
         ({"x": 1, "y": 2}, [], [{"x": 1}], ["Table(size=2)", {"data": {"x": 1, "y": 2}}]),
         ({}, [], [{"x": 1}, {"P1": 0}], [{"data": {}}, {"type": "Map", "entries": []}]),
         (

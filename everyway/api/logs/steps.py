@@ -214,8 +214,9 @@ class StepReader:
         self.other_orders = [other for other in self.other_orders if other != logs]
         if not any(logs.values()):
             reasons = [*self.unreadable, *(reason for reason, _ in self.left_out.most_common(2))][:2]
+            problem = "; ".join([f"no line is a step of {self._system.protocol.title()}", *reasons])
             raise UsageError(
-                f"no line is a step of {self._system.protocol.title()}{''.join(f'; {r}' for r in reasons)}.\n"
+                f"{problem}{'' if problem.endswith('?') else '.'}\n"
                 f"Its events are {', '.join(EVENTS)}, and the names of handlers and messages. See docs/logs.md."
             )
         return logs
