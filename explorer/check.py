@@ -32,9 +32,9 @@ from everyway.language import (
 )
 from everyway.language.assumption import check_assumptions
 from everyway.language.declaration import call_declaration, check_arguments, check_not_hidden
-from everyway.language.fairness import describe_fairness
+from everyway.language.fairness import check_exemptions, describe_fairness
 from everyway.language.faults import FaultKeywords
-from everyway.language.shared import State
+from everyway.language.shared import State, inherited_action_names
 from everyway.language.time.timing import Timing
 from everyway.support.deprecation import warn
 from everyway.support.naming import enumerated, shown
@@ -283,6 +283,11 @@ def as_system(subject: Any, **options: Unpack[SystemOptions]) -> Any:
         )
     check_arguments(subject, "initial")
     check_arguments(subject, "steps", "state")
+    if isinstance(subject, Shared):
+        check_exemptions(subject, inherited_action_names(type(subject)))
+        for method in ("is_final", "state_constraint", "within_boundary"):
+            if callable(getattr(cls, method, None)):
+                check_arguments(subject, method, "state")
     if issubclass(cls, Shared) and cls.initial is not Shared.initial and cls.steps is Shared.steps:
         states = subject.initial()
         if not isinstance(states, Iterable) or not all(isinstance(one, State) for one in islice(states, 1)):
@@ -372,6 +377,8 @@ def _as_list(properties: Any) -> list[Any]:
 def _require_property(given: Any) -> Property:
     if not isinstance(given, Property):
         name = getattr(given, "__name__", repr(given))
+        if (maker := getattr(given, "__qualname__", "").partition(".<")[0]) in ("leads_to", "until"):
+            raise UsageError(f"{maker} lacks its second predicate. Write {maker}(p, q).")
         raise UsageError(
             f"{name} is not a property. Decorate its predicate with @always, @never, @every_step, @possible or "
             f"@recoverable."

@@ -10,7 +10,7 @@ from typing import Any
 from everyway.language.handler import handlers_of, message_types
 from everyway.language.message import Message
 from everyway.language.node import Node
-from everyway.language.shared import Shared, action_names
+from everyway.language.shared import Shared, inherited_action_names
 from everyway.language.system import System
 from everyway.support.errors import ModelError, did_you_mean
 
@@ -40,8 +40,7 @@ def declared_unused(system: Any) -> list[type | str]:
 def _known_names(system: System | Shared) -> Iterator[str]:
     """Yield the names that may be listed, including those that only other parameters or variants use."""
     if isinstance(system, Shared):
-        for kind in type(system).__mro__:
-            yield from action_names(kind) if issubclass(kind, Shared) else ()
+        yield from inherited_action_names(type(system))
         return
     yield "timeouts"
     messages = message_types(system.node_classes)

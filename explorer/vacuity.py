@@ -20,7 +20,7 @@ from everyway.language.system import System
 from everyway.support.naming import counted, enumerated, hyphenated, spaced
 
 from .implicit import is_implicit
-from .slips import unknown_promises_in_assumptions
+from .slips import misspelt_declarations, unknown_promises_in_assumptions
 from .statistics import Statistics
 from .unused_names import declared_unused
 
@@ -66,6 +66,7 @@ def vacuity(
     found = [
         *_assumptions(system, statistics),
         *unused_promises(system, properties),
+        *misspelt_declarations(system),
         *unknown_promises_in_assumptions(system, properties),
         *_premises(statistics, properties),
     ]

@@ -7,7 +7,7 @@ section 5; Manna & Pnueli 1992).
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator
+from collections.abc import Collection, Hashable, Iterator
 from enum import Enum
 from typing import Any, assert_never
 
@@ -45,9 +45,8 @@ def _strength(value: Any) -> Strength:
 
 def _names(value: Any) -> frozenset[str]:
     """Return the names of handlers or actions, which may also be given as the methods themselves."""
-    return frozenset(
-        [value] if isinstance(value, str) else (getattr(one, "__name__", str(one)) for one in value)
-    )
+    listed = [value] if isinstance(value, str) or callable(value) else value
+    return frozenset(getattr(one, "__name__", str(one)) for one in listed)
 
 
 def _fairness_unit(value: Any) -> str:
@@ -192,6 +191,9 @@ class Fairness:
                 yield f"{strength.value} fairness of {enumerated(kinds)}"
         if not fair:
             yield "no fairness"
+        yield from self._exceptions()
+
+    def _exceptions(self) -> Iterator[str]:
         if self.per == "process":
             yield "all choices of a process count as one"
         if self.exempt:
@@ -243,9 +245,18 @@ def describe_fairness(system: Any) -> str:
         return str(system.fairness)
     if not hasattr(system, "fair"):
         return "no fairness"
-    strength = _declared_fairness(system).choices
-    return (
-        "no fairness"
-        if strength is Strength.NONE
-        else f"{strength.value} fairness, as declared by the system"
+    fairness = _declared_fairness(system)
+    if fairness.choices is Strength.NONE:
+        return "no fairness"
+    return "; ".join(
+        [f"{fairness.choices.value} fairness, as declared by the system", *fairness._exceptions()]
     )
+
+
+def check_exemptions(system: Any, actions: Collection[str]) -> None:
+    """Raise ``ModelError`` if the fairness of a system exempts something other than these actions."""
+    for name in sorted(_declared_fairness(system).exempt.difference(actions)):
+        raise ModelError(
+            f"{type(system).__name__}.fairness exempts '{name}', but no action has that name."
+            f"{did_you_mean(name, actions)} Known: {', '.join(sorted(actions)) or 'none'}."
+        )

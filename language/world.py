@@ -118,6 +118,8 @@ class World:
         """
         if name not in self.roster.observers:
             known = ", ".join(self.roster.observers) or "it has none"
+            if not isinstance(name, str):
+                raise UsageError(f"world.observer takes a name from observers() ({known}), not {name!r}.")
             raise UsageError(f"the protocol has no observer '{name}' ({known}).")
         return self.memory[self.roster.observers.index(name)]
 

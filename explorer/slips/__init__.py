@@ -8,5 +8,6 @@ expression, a field's annotation, or what the model's code may store (``stored.p
 
 from .assumptions import unknown_promises_in_assumptions
 from .detection import SLIP, find_slips
+from .misspellings import misspelt_declarations
 
-__all__ = ["SLIP", "find_slips", "unknown_promises_in_assumptions"]
+__all__ = ["SLIP", "find_slips", "misspelt_declarations", "unknown_promises_in_assumptions"]

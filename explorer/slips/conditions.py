@@ -18,6 +18,7 @@ from everyway.language.world import World
 
 from .kinds import UNKNOWN, kind_of
 from .mismatches import class_mismatch, value_mismatch
+from .misspellings import misspelt_name
 from .operands import Operand, Operands
 from .probes import CLASS_METHODS, LOOKUP_METHODS, SET_METHODS, Record, Site
 from .stored import UNRESOLVED, StoredValues
@@ -69,6 +70,11 @@ class _Judge:
         )
         if ast.dump(left) == ast.dump(right) and not operands.are_all(left, float):  # a test for NaN
             return "compares a value with itself. Check the names on both sides"
+        for read, written in ((left, right), (right, left)):
+            if text := misspelt_name(
+                getattr(read, "attr", ""), operands.owners(read), written, self._stored.system
+            ):
+                return text
         match left, operator, right:
             case ast.Call(ast.Name("len")), ast.GtE() | ast.Lt(), ast.Constant(0):
                 return "never changes: a length is never negative. Compare with > 0 or == 0"

@@ -122,7 +122,7 @@ class Operands:
     def _values(self, node: ast.expr) -> list[Any]:
         return _distinct(self._record.values.get(node, ()))
 
-    def _owners(self, node: ast.expr) -> list[type]:
+    def owners(self, node: ast.expr) -> list[type]:
         """Return the classes of the objects that an attribute, an item or the result of a method was taken from."""
         match node:
             case ast.Attribute(owner) | ast.Subscript(owner) | ast.Call(ast.Attribute(owner)):
@@ -132,7 +132,7 @@ class Operands:
     def _slots(self, node: ast.expr) -> tuple[Slot, ...]:
         match node:
             case ast.Attribute(_, name) if not self.are_all(node, Cells):
-                owners = [one for one in self._owners(node) if not (one is World and hasattr(World, name))]
+                owners = [one for one in self.owners(node) if not (one is World and hasattr(World, name))]
                 return tuple((None if one in (State, World) else one, name) for one in owners)
             case ast.Subscript(ast.Attribute(_, name) as variable) if self.are_all(variable, Cells):
                 return ((None, name),)
@@ -141,7 +141,7 @@ class Operands:
     def _annotations(self, node: ast.expr) -> list[Any]:
         if not isinstance(node, ast.Attribute):
             return []
-        return [annotation_of(owner, node.attr) for owner in self._owners(node)]
+        return [annotation_of(owner, node.attr) for owner in self.owners(node)]
 
     def _is_constant(self, node: ast.expr) -> bool:
         constant = self.resolve(node)
@@ -156,7 +156,7 @@ class Operands:
             function = self.resolve(node.func)
             if isinstance(function, type) or any(function is one for one in _BUILTINS_OF_FIXED_TYPE):
                 return True
-        return isinstance(node, (ast.Call, ast.Subscript)) and self._owners(node) == [World]
+        return isinstance(node, (ast.Call, ast.Subscript)) and self.owners(node) == [World]
 
 
 @lru_cache(maxsize=256)

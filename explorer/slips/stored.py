@@ -40,7 +40,7 @@ class _Fragment(str):
 
 
 class _Cleared(str):
-    """The name of a keyword argument that is given None."""
+    """The name of a keyword argument or a variable that is given None."""
 
     __slots__ = ()
 
@@ -58,17 +58,15 @@ class StoredValues:
     def __init__(
         self, system: Any, functions: Collection[FunctionType], states: Sequence[Any], record: Record
     ) -> None:
-        self._system, self._functions, self._states, self._record = system, functions, states, record
+        self.system, self._functions, self._states, self._record = system, functions, states, record
 
     def may_store(self, value: Any, slots: Collection[Slot] = ()) -> bool:
         """Return whether the model may store a value, or an instance of its class, in these slots or else anywhere."""
-        if isinstance(self._system, System) and any(node._runs() for node in self._system.start.values()):
+        if isinstance(self.system, System) and any(node._runs() for node in self.system.start.values()):
             return True  # production code computes its results in any way
         if value is None:
-            fields = {name for owner, name in self._kinds_by_slot if owner and issubclass(owner, Node)}
-            others = (
-                fields - {name for _, name in slots} if slots and all(owner for owner, _ in slots) else ()
-            )
+            fields = {name for owner, name in self._kinds_by_slot if not owner or issubclass(owner, Node)}
+            others = fields - {name for _, name in slots} if slots else ()
             if any(isinstance(one, _Cleared) and one not in others for one in self._constants):
                 return True
         if isinstance(value, str) and any(
@@ -129,7 +127,7 @@ class StoredValues:
         promises = {site.function for site in self._record.sites()}
         found: list[Any] = []
         # Code reads parameters, the configuration of nodes and class attributes through self.
-        system = self._system
+        system = self.system
         for owner in [system.protocol, *system.start.values()] if isinstance(system, System) else [system]:
             classes = [one for one in type(owner).__mro__ if one.__module__ != "builtins"]
             shared = [
@@ -140,7 +138,8 @@ class StoredValues:
             code = function.__code__
             for node in _functions_by_line(source_of(code.co_filename)).get(code.co_firstlineno, ()):
                 if node not in promises and code.co_name not in _DECLARATIONS:
-                    found += _constants_in(node, function.__globals__)
+                    hidden = dict.fromkeys(code.co_varnames[: code.co_argcount], UNRESOLVED)
+                    found += _constants_in(node, function.__globals__ | hidden)
                     found += closure_of(function).values()
         return [one for one in _parts(found) if one is not UNRESOLVED]
 
@@ -171,7 +170,9 @@ def _constants_in(node: ast.AST, names: Mapping[str, Any]) -> Iterator[Any]:
     match node:
         case ast.Compare() | ast.pattern() | ast.arg() | ast.Return(ast.Constant(None)):
             return
-        case ast.keyword(str(name), ast.Constant(None)):
+        case ast.keyword(str(name), ast.Constant(None)) | ast.Assign(
+            [ast.Attribute(_, name) | ast.Subscript(ast.Attribute(_, name))], ast.Constant(None)
+        ):
             yield _Cleared(name)
             return
         case ast.JoinedStr(parts):

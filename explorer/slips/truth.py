@@ -58,6 +58,10 @@ def truth_slip_in_items(node: ast.expr, operands: Operands) -> str:
             return f"tests the keys, not the values. Write {ast.unparse(node)}.values()"
     items = operands.items_of(node)
     match node:
+        case ast.Call(ast.Attribute(owner, "items")) if operands.are_all(owner, (Cells, Map, dict)):
+            return f"tests pairs, which are always true. Write {ast.unparse(owner)}.values()"
+        case ast.Call(ast.Name(name)) if operands.are_all(node, (zip, enumerate)):
+            return f"tests the tuples of {name}, which are always true. Test their parts in a comprehension"
         case ast.Call(ast.Attribute(owner, "nodes")):
             are_nodes = operands.are_all(owner, World)
         case _:
@@ -93,7 +97,7 @@ def _is_true_by_class(operand: Operand, stored: StoredValues) -> bool:
     is_closed = (
         operand.is_fixed
         or operand.declared
-        or (operand.is_variable and are_true and not stored.may_store(None))
+        or (operand.is_variable and are_true and not stored.may_store(None, operand.slots))
     )
     return bool(are_true and is_closed) and stored.kinds_in(operand.slots) <= operand.kinds
 

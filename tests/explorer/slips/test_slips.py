@@ -132,6 +132,7 @@ class Flags(Shared):
             now.last = Phase.INSIDE
         if now.turn == 7:
             now.turn = f"error {now.turn}"
+            now.last = None
             now.step, now.owner, now.place["p"] = DONE, "p", -1
 
 
@@ -345,12 +346,25 @@ OF_VARIABLES = [
     (lambda s: "0" in s.queue, "compares a string with an int"),
     (lambda s: s.wants["p"] == "yes", "compares a bool with a string"),
     (lambda s: all(s.wants), "tests the keys, not the values. Write s.wants.values()"),
+    (lambda s: all(s.wants.items()), "tests pairs, which are always true. Write s.wants.values()"),
+    (lambda s: all(zip(s.wants.values(), s.pc, strict=True)), "tests the tuples of zip"),
+    (lambda s: bool(s.pc[0]), "it is a Phase"),
     (lambda s: not s.wants, "a variable with one value per key"),
     (lambda s: not s.wants.values(), "Apply any(...) or all(...)"),
     (lambda s: not s.pc[0], "it is a Phase"),
     (lambda s: s.turn is None, "compares an int with None"),
 ]
 OF_STEPS = [
+    (Lock, lambda before, action, after: action.handler == "entter", "Write 'enter'"),
+    (Lock, lambda before, action, after: action.node in ("a", "sever"), "Write 'server'"),
+    (Lock, lambda before, action, after: ("a", "B") in after.cut_links, "Write 'b'"),
+    (Lock, lambda before, action, after: any(one.id != "A" for one in after), "Write 'a'"),
+    (
+        Lock,
+        lambda before, action, after: any(one.to == "Server" for one in after.in_flight()),
+        "Write 'server'",
+    ),
+    (Flags, lambda before, action, after: action.name == "Enter", "Write 'enter'"),
     (Lock, lambda before, action, after: action.kind == "crash", "Write Kind.CRASH"),
     (Lock, lambda before, action, after: action == "enter", "An action has .kind"),
     (Lock, lambda before, action, after: isinstance(action, Grant), "An action has .kind"),
@@ -397,6 +411,7 @@ def test_a_slip_in_a_helper_is_reported_at_its_own_line(condition, function, off
 
 
 SOUND_OF_NODES = [
+    lambda w: any(one.id in ("c", "server2") for one in w),
     lambda w: w["a"].vote is Vote.NO or w["a"].vote is None or w["a"].vote,
     lambda w: w["a"].vote == w["b"].vote and w["server"].holder == "c",
     lambda w: w["a"].result == "overflow" or w["a"].result == "other" or isinstance(w["a"].result, str),
@@ -594,3 +609,44 @@ def test_a_promise_that_compares_nodes_by_identity_is_a_model_error(search):
     )
     with pytest.raises(ModelError, match="Compare nodes and messages with == or !="):
         search(Lock(), one_changes)
+
+
+def misspellings_in(model):
+    report = ew.check(model, ew.always(lambda state: True, name="safe"))
+    return [one.text for one in report.notices if one.code == "misspelt-name"]
+
+
+def test_a_misspelt_declaration_gets_a_notice():
+    class Store(Server):
+        can_fial = False
+
+    class Typed(Lock):
+        netwrok = ew.Network.SET
+
+        def nodes(self):
+            return {"server": Store()}
+
+    class Done(Flags):
+        def is_finale(self, state):
+            return False
+
+    assert misspellings_in(Typed()) + misspellings_in(Done()) == [
+        "the name netwrok in Typed has no effect. Rename it to 'network'",
+        "the name can_fial in Store has no effect. Rename it to 'can_fail'",
+        "the name is_finale in Done has no effect. Rename it to 'is_final'",
+    ]
+
+
+def test_a_similar_name_that_is_used_gets_no_notice():
+    @frozen
+    class Slow(Flags):
+        variable: int = 3
+
+        def is_finals(self):
+            return True
+
+        @ew.action
+        def promise(self, now):
+            now.owner = self.is_finals()
+
+    assert misspellings_in(Slow()) == []

@@ -1,0 +1,98 @@
+"""Finds misspelt names that would otherwise be ignored.
+
+Only near misses count, because any other name may exist with other parameters or in a variant.
+"""
+
+from __future__ import annotations
+
+import ast
+import difflib
+import re
+from collections.abc import Collection, Iterable, Iterator
+from typing import Any
+
+import attrs
+
+from everyway.inspection.ownership import Owner, namespace_of, owner_of_class
+from everyway.language.action import Action
+from everyway.language.finding import Finding
+from everyway.language.handler import handlers_of
+from everyway.language.message import Envelope
+from everyway.language.node import Node
+from everyway.language.shared import Act, Shared, inherited_action_names
+from everyway.language.system import System
+from everyway.language.world import World
+
+from .probes import source_of
+
+MIN_SIMILARITY = 0.85
+_OF_ALL_MODELS = (
+    "fairness",
+    "promises",
+    "variables",
+    "interchangeable",
+    "is_final",
+    "state_constraint",
+    "within_boundary",
+    "may_be_unused",
+)
+_OF_PROTOCOLS = ("network", "links", "timeouts", "assumes", "tones", "in_flight", "observers")
+_NODE_NAMES = {
+    (Envelope, "sender"),
+    (Envelope, "to"),
+    (Action, "node"),
+    (World, "cut_links"),
+    (World, "cut_off"),
+}
+
+
+def misspelt_declarations(system: Any) -> Iterator[Finding]:
+    """Yield a notice for each unused attribute of a model or a node that resembles one that everyway reads."""
+    classes: dict[type, Collection[str]] = {}
+    if isinstance(system, System):
+        classes[type(system.protocol)] = _OF_ALL_MODELS + _OF_PROTOCOLS
+        classes.update(dict.fromkeys(system.node_classes, ("can_fail",)))
+    elif isinstance(system, Shared):
+        classes[type(system)] = _OF_ALL_MODELS
+    bases = {
+        base: classes[cls] for cls in classes for base in cls.__mro__ if owner_of_class(base) is Owner.USER
+    }
+    for base, known in bases.items():
+        used = set(attrs.fields_dict(base)) if attrs.has(base) else set()
+        used |= inherited_action_names(base) if issubclass(base, Shared) else set()
+        for name in vars(base):
+            if name not in used and not name.startswith("_") and (meant := _near_miss(name, known)):
+                sources = (source_of(namespace_of(one).get("__file__") or "") for one in bases)
+                if meant not in vars(base) and not any(re.search(rf"[.'\"]{name}\b", one) for one in sources):
+                    yield Finding(
+                        "misspelt-name",
+                        f"the name {name} in {base.__name__} has no effect. Rename it to '{meant}'",
+                    )
+
+
+def misspelt_name(field: str, owners: Iterable[type], written: ast.expr, system: Any) -> str:
+    """Return what is wrong with the names of nodes or actions that a field is compared with; may be empty."""
+    known: set[str] = set()
+    for owner in owners:
+        if isinstance(system, Shared) and (owner, field) == (Act, "name"):
+            known |= inherited_action_names(type(system))
+        elif isinstance(system, System):
+            if (owner, field) == (Action, "handler"):
+                known.update(handler.name for cls in system.node_classes for handler in handlers_of(cls))
+            elif (owner, field) in _NODE_NAMES or (issubclass(owner, Node) and field == "id"):
+                known.update(system.roster.names)
+    for part in getattr(written, "elts", [written]) if known else ():
+        match part:
+            case ast.Constant(str(name)) if meant := _near_miss(name, known):
+                return f"names '{name}', which does not exist. Write '{meant}'"
+    return ""
+
+
+def _near_miss(name: str, known: Collection[str]) -> str:
+    """Return the known name that a name is a misspelling of, or an empty string. Another number is no misspelling."""
+    if re.sub(r"\d+", "", name) in {re.sub(r"\d+", "", one) for one in known}:
+        return ""
+    by_key = {one.lower(): one for one in sorted(known)}
+    return next(
+        (by_key[key] for key in difflib.get_close_matches(name.lower(), by_key, 1, MIN_SIMILARITY)), ""
+    )
