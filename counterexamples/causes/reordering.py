@@ -33,15 +33,27 @@ class Reordering:
         state = self.states[position]
         try:
             for wanted in actions:
-                similar = [one for one in self.system.steps(state) if _event(one[0]) == _event(wanted)]
-                if similar:
-                    action, after = max(similar, key=lambda one: _similarity(one[0], wanted))
+                if step := self._similar_step(state, wanted):
+                    action, after = step
                     if not self.is_stuck and self._is_violated(state, action, after):
                         return False
                     state = after
             return not self.is_stuck or self._is_unblocked(state)
         except EverywayError:  # the model fails in a state that the search had not reached yet
             return False
+
+    def preempts(self, number: int, first: Action, second: Action) -> bool:
+        """Return whether a delivery would be ignored if another one came first, in place of step ``number``."""
+        try:
+            step = self._similar_step(self.states[number - 1], first)
+            step = step and self._similar_step(step[1], second)
+        except EverywayError:
+            return True
+        return step is None or not step[0].handler
+
+    def _similar_step(self, state: Any, wanted: Any) -> tuple[Any, Any] | None:
+        similar = (one for one in self.system.steps(state) if _event(one[0]) == _event(wanted))
+        return max(similar, key=lambda one: _similarity(one[0], wanted), default=None)
 
     def _is_unblocked(self, state: Any) -> bool:
         """Return whether a state has the goal that the counterexample's last one lacks, or can go on unlike it."""

@@ -16,7 +16,7 @@ from attrs import evolve, frozen
 
 from everyway.counterexamples.expressions import format_value
 from everyway.counterexamples.folding import causal_past
-from everyway.counterexamples.labels import describe_change, describe_values
+from everyway.counterexamples.labels import describe_change, describe_values, is_built_in
 from everyway.counterexamples.parts import Location
 from everyway.counterexamples.recording import Recording
 from everyway.counterexamples.trace import Cause, Kind, RootCause, TraceMessage, TraceStep
@@ -78,7 +78,9 @@ def root_causes(
         races = [*itertools.islice(run.lost_updates(), 1), *run.second_grant()]
         races = races or run.reordered(has_faults=bool(found))
         found += races
-        if any(one.is_fault for one in found) or not races:
+        # The library's protocols run on timeouts, so there only one that follows a fault is remarkable.
+        is_library = is_built_in(type(getattr(system, "protocol", system)))
+        if any(one.is_fault for one in found) or not (races or is_library):
             found += run.decisive_timeout(after=min((one.step for one in found), default=1))
     first = {one.step: one for one in reversed(found)}
     return tuple(first[number] for number in sorted(first))
@@ -341,6 +343,10 @@ class _Run:
             sender = self.steps[older.sent_by - 1]
             first = delivery_of(sender.action, sender.sent.index(older.number))
             rest = self._actions([one for one in range(number, last + 1) if one != older.delivered_by])
+            if not older.delivered_by and self.reordering.preempts(
+                number, first, self.steps[number - 1].action
+            ):
+                continue  # any news that stops the receiver would avoid the violation
             if self.reordering.avoids_violation(number - 1, [first, *rest]):
                 yield older, newer
 

@@ -274,6 +274,23 @@ def test_a_message_that_overtakes_one_of_another_class_is_the_cause():
     ]
 
 
+@frozen
+class WaitingReplica(Replica):
+    @on(Commit)
+    def mark_committed(self):
+        if not self.has_data:
+            return self.become(is_committed=True)
+
+
+class Preempted(Replication):
+    def nodes(self):
+        return {"writer": Writer(), "replica": WaitingReplica()}
+
+
+def test_a_message_in_flight_that_would_only_disable_the_step_is_no_cause():
+    assert counterexample(Preempted()).root_causes == ()
+
+
 def test_a_timeout_between_the_fault_and_the_violation_is_a_cause():
     assert causes(counterexample(Replication(is_patient=True), losses=1, network=Network.FIFO)) == [
         "step 2: The network loses data from writer to replica",
