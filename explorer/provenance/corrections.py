@@ -7,6 +7,7 @@ that can make a stored result wrong must also be listed here, under a new ``REVI
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from itertools import chain
 from typing import Any
 
 from attrs import frozen
@@ -16,10 +17,11 @@ from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.faults import Faults
 from everyway.language.handler import Occasion, handlers_for
+from everyway.language.map import Map
 from everyway.language.network import Network
 from everyway.language.node import Process
 from everyway.language.purity.model_code import ModelCode
-from everyway.language.shared import Shared
+from everyway.language.shared import Shared, layout_of
 from everyway.language.system import System
 
 REVISION = 3
@@ -136,7 +138,13 @@ def _may_cache_shared_states(subject: Subject) -> bool:
 
 
 def _reads_entries(subject: Subject) -> bool:
-    return any("entries" in names_in(one.__code__) for one in _code_on_shared_state(subject).functions)
+    """Return whether a ``Shared`` model may read ``Map.entries``, rather than a parameter of that name."""
+    code = _code_on_shared_state(subject)
+    names = {name for function in code.functions for name in names_in(function.__code__)}
+    if "entries" not in names:
+        return False
+    values = [*(one.get() for one in code.variables.values()), *chain(*layout_of(subject.system)[1])]
+    return "Map" in names or any(isinstance(value, Map) for value in values)
 
 
 CORRECTIONS = (

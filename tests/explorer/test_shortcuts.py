@@ -1,9 +1,10 @@
 """The caches and reductions of the engines keep the verdicts of the reference. The audit is not involved."""
 
 import pytest
+from attrs import frozen
 from shortcut_models import Inboxes, Stream, Tank, is_above_floor
 
-from everyway import Outcome, always, every_step
+from everyway import Outcome, Shared, action, always, every_step
 from everyway.explorer import Check, explore
 from everyway.explorer.provenance.corrections import corrections_since
 from everyway.models.two_phase_commit import TwoPhaseCommit
@@ -40,6 +41,21 @@ def test_the_entries_of_a_split_map_of_sets_are_pairs():
     assert [verdict.length for verdict in search.verdicts()] == [8]
 
 
+@frozen
+class Log(Shared):
+    """Has a parameter that is named like the attribute of a ``Map``."""
+
+    entries: int = 2
+
+    def variables(self):
+        return {"length": 0}
+
+    @action
+    def append(self, state):
+        if state.length < self.entries:
+            state.length += 1
+
+
 @pytest.mark.parametrize(
     ("model", "reasons"),
     [
@@ -47,6 +63,7 @@ def test_the_entries_of_a_split_map_of_sets_are_pairs():
         (Inboxes(), ["the entries of a split Map were wrong if its values were sets"]),
         (Stream(), ["an observer that changed its class could miss dead messages"]),
         (TwoPhaseCommit(), []),
+        (Log(), []),
     ],
 )
 def test_results_that_an_earlier_version_stored_are_corrected(model, reasons):
