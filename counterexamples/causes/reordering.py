@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any
 
 from attrs import frozen
@@ -78,7 +78,7 @@ def delivery_of(sender: Action, index: int) -> Action:
     return Action(kind=Kind.DELIVERY, node=envelope.to, envelope=envelope)
 
 
-def _event(action: Any) -> Hashable:
+def _event(action: Any) -> object:
     """Return what identifies an action, apart from the data that it handles."""
     if isinstance(action, Act):
         return action.name, action.arguments

@@ -297,7 +297,8 @@ class _Run:
         """Return a stale read and an overtaken message. Indirect stale reads count only if nothing else is a cause."""
         pair = next(self._overtakings(), None)
         overtaken = [] if pair is None else [_describe_overtaking(*pair)]
-        candidates = stale_reads(self.flow, self.recording, self.read)[:MAX_REORDERINGS]
+        rewrites = [cause.step for cause in self.blame if cause.is_compared]
+        candidates = stale_reads(self.flow, self.recording, self.read, rewrites)[:MAX_REORDERINGS]
         for race in (one for one in candidates if one.is_direct or not (has_faults or overtaken)):
             order = with_fresh_read(self.flow, race, range(race.reader, len(self.steps) + 1))
             if self.reordering.avoids_violation(race.reader - 1, self._actions(order)):

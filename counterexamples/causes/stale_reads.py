@@ -27,24 +27,32 @@ class StaleRead:
     """Whether the promise reads the location too, and the reader left it unchanged."""
 
 
-def stale_reads(flow: Dataflow, recording: Recording, read: Collection[Location]) -> list[StaleRead]:
-    """Return the stale reads behind the last step and the last writes of ``read``, the most relevant one first."""
+def stale_reads(
+    flow: Dataflow, recording: Recording, read: Collection[Location], blamed: Collection[int]
+) -> list[StaleRead]:
+    """Return the stale reads behind the last step, ``blamed`` steps and the last writes of ``read``, best first."""
     results: list[tuple[int, Location | None]] = [
         (number, location) for location in sorted(read) for number in flow.writers(location)[-1:]
     ]
-    if all(number != len(recording.steps) for number, _ in results):
-        results.append((len(recording.steps), None))
+    others = {len(recording.steps), *blamed} - {0, *(number for number, _ in results)}
+    results += [(number, None) for number in sorted(others)]
     found = [
         StaleRead(location, reader, writer, actor, location in read and reader not in flow.writers(location))
         for actor, result in results
         for reader, carrier in flow.carriers(actor, result)
         for location, writer in _overwritten(flow, recording, reader, carrier, actor)
     ]
-    # If the actor depends on the write too, the old value is usually mere history, such as an earlier epoch.
-    found = [one for one in found if one.is_direct or one.writer not in flow.sources(one.actor)]
+    found = [one for one in found if one.is_direct or not _is_history(flow, one)]
     return sorted(
-        dict.fromkeys(found), key=lambda one: (not one.is_direct, -one.actor, -one.reader, one.writer)
+        dict.fromkeys(found), key=lambda one: (not one.is_direct, -one.reader, one.actor, one.writer)
     )
+
+
+def _is_history(flow: Dataflow, race: StaleRead) -> bool:
+    """Return whether the old value only enabled the reader, and the actor depends on its change, as with an epoch."""
+    new = flow.values[race.writer].get(race.location)
+    is_guard = not flow.results(race.reader, None, race.location, new)
+    return is_guard and race.writer in flow.sources(race.actor)
 
 
 def _overwritten(

@@ -1,6 +1,7 @@
 """Races without a pattern of their own are traced to the stale read, the reordering or the timeout behind them."""
 
 from attrs import frozen
+from faulty_models import Migration
 from test_root_causes import causes, counterexample
 
 from everyway import (
@@ -135,6 +136,10 @@ def test_a_lost_wakeup_is_a_stale_read():
         "step 3: sleep, acting on has_job = no as read in step 1, although step 2 has written has_job = yes "
         "(a stale read)",
     ]
+
+
+def test_a_step_that_writes_an_unchanged_value_can_act_on_a_stale_read():
+    assert [one.step for one in counterexample(Migration()).root_causes] == [1, 3]
 
 
 class Fetch(Message): ...
