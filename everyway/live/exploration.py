@@ -112,7 +112,7 @@ class Exploration:
                 if len(result.choices) == len(lines) and not result.last_options:
                     self._tally.add(result)
                     return self._report("replayed", "only the saved schedule was run")
-        return self.explore()
+        return evolve(self.explore(), replaces_replay=True)
 
     def _find_failure(self, poll: Callable[[], None]) -> bool:
         """Run the search. Returns True if it must start again, because fewer steps commute than it has assumed."""

@@ -163,6 +163,8 @@ class Live:
     ) -> LiveReport:
         """Assert that one saved schedule does not fail. If the code no longer allows it, this is ``verify``.
 
+        The fault budgets are raised to the faults in the schedule. A pause needs ``pause_for``.
+
         Args:
             schedule: the path of a ``.schedule`` file, or ``LiveReport.schedule``.
             actors: as for ``verify``, like the other arguments.
@@ -189,7 +191,7 @@ class Live:
         if self._session.page.refused and self._session.page.refused_role == Role.TEST:
             raise UsageError(self._session.take_refusal()[0])
         try:
-            scenario = Scenario.of(actors, check, self._services, options)
+            scenario = Scenario.of(actors, check, self._services, options, saved or ())
             with Runner(self._session, scenario, scenario.on or cores()) as runner:
                 exploration = Exploration(
                     runner, options.get("on_progress", self.on_progress), collects=collects
@@ -204,17 +206,17 @@ class Live:
 def _reject_hidden_failure(value: Any) -> None:
     """Object to a container of conditions, which is true even if they are false."""
     __tracebackhide__ = True
-    if type(value) not in (tuple, list) or not all(type(one) in (bool, str) for one in value):
+    if not isinstance(value, (tuple, list, set, frozenset, dict)):
         return
-    if False in value:
+    parts = value.values() if isinstance(value, dict) else value
+    if any(one is False for one in parts):
         message = (
             f"the check returned {reprlib.repr(value)}, which counts as true because it is not empty. Use assert "
             f"or all(). To collect such values, use live.explore()."
         )
-        if type(value) is tuple:
+        if all(type(one) in (bool, str) for one in parts):
             raise UsageError(message)
-        if len(value) > 1:  # a list of one value is the way to collect it
-            warnings.warn(NoticeWarning(message), stacklevel=4)
+        warnings.warn(NoticeWarning(message), stacklevel=4)  # it may be a row of data
 
 
 def _assert_passes(report: LiveReport, *, hunt: bool) -> LiveReport:

@@ -74,6 +74,7 @@ class LiveReport:
     """How many random schedules were run after the search, without the reduction and the cache."""
     _uses_time: bool = False
     _independent: tuple[str, ...] = ()
+    _replaces_replay: bool = False
 
     @property
     def outcome(self) -> Outcome:
@@ -157,7 +158,9 @@ class LiveReport:
             return printable_lines(f"Unknown after {count} without a failure: {self.why}.")
         faults = scenario.describe_faults()
         return printable_lines(
-            f"Holds for every order of the requests of {enumerated(list(scenario.actors))}, from this starting data, "
+            "The code no longer allows the saved schedule, so all schedules were searched. "
+            * self._replaces_replay
+            + f"Holds for every order of the requests of {enumerated(list(scenario.actors))}, from this starting data, "
             f"with {f'at most {faults}' if faults else 'no faults'} ({count})."
             + (f" After the last fault or return, {stopped}." if stopped else "")
             + f" Not explored: {'; '.join(self.not_explored)}."

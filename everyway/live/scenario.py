@@ -4,18 +4,19 @@ from __future__ import annotations
 
 import inspect
 import os
+import re
 import shutil
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any, TypedDict
 
 from attrs import frozen
 
-from everyway.language import Budget, Faults, UsageError
+from everyway.language import Budget, Faults, UsageError, at_most
 from everyway.support.errors import did_you_mean
 from everyway.support.naming import counted, enumerated
 from everyway.support.quantity import Count, Duration, parse_count, parse_duration
 
-from .search.schedule import CLOCK, Move
+from .search.schedule import CLOCK, Move, Option
 
 Code = Callable[[], Any] | Sequence[str | os.PathLike[str]]
 """An actor: a function or async function without arguments, or a command as a list of words."""
@@ -105,8 +106,9 @@ class Scenario:
         check: Check | None,
         services: Mapping[str, Callable[..., Any]],
         options: LiveOptions,
+        saved: Sequence[str] = (),
     ) -> Scenario:
-        """Validate the arguments. Raises ``UsageError`` for the first that is wrong."""
+        """Validate the arguments, and allow what a ``saved`` schedule does. Raises ``UsageError`` for a wrong one."""
         for name in options.keys() - LiveOptions.__annotations__.keys():
             raise UsageError(f"there is no option '{name}'.{did_you_mean(name, LiveOptions.__annotations__)}")
         if not isinstance(actors, Mapping) or not actors:
@@ -131,7 +133,7 @@ class Scenario:
             dict(actors),
             check,
             dict(services),
-            _parse_budgets(options, actors),
+            _parse_budgets(options, actors, saved),
             parse_duration(options.get("pause_for"), "pause_for") or 0,
             forever,
             parse_duration(options.get("run_for", 2), "run_for"),
@@ -140,7 +142,7 @@ class Scenario:
             parse_count(options.get("max_schedules"), "max_schedules"),
             parse_count(options.get("max_steps", 2000), "max_steps"),
             on,
-            options.get("interleave", False),
+            options.get("interleave", False) or any(re.search(r" \(connection \d+\)$", one) for one in saved),
             options.get("reduce", True),
             options.get("cache", True),
             check is not None and not _accepts(check, 0),
@@ -215,7 +217,17 @@ def _parse_names(names: Any, option: str) -> tuple[str, ...]:
     return tuple(names)
 
 
-def _parse_budgets(options: Mapping[str, Any], actors: Collection[str]) -> dict[Move, Budget]:
+def _widen_budget(budget: Budget, move: Move, actors: Collection[str], saved: Sequence[str]) -> Budget:
+    """Return a budget that also allows the faults of one kind in a saved schedule, whose actors may be renamed."""
+    pattern = re.compile(rf"({'|'.join(map(re.escape, actors))}|[^:]+) \[{move}\](: |$)")
+    struck = [found[1] for found in map(pattern.match, saved) if found]
+    only = (*budget.only, *(name for name in struck if name in actors)) if budget.only else ()
+    return at_most(max(budget.count, len(struck)), *dict.fromkeys(only)) if struck else budget
+
+
+def _parse_budgets(
+    options: Mapping[str, Any], actors: Collection[str], saved: Sequence[str]
+) -> dict[Move, Budget]:
     budgets = {}
     for option, (move, _, _) in _BUDGETS.items():
         try:
@@ -227,6 +239,11 @@ def _parse_budgets(options: Mapping[str, Any], actors: Collection[str]) -> dict[
                 f"{option} must be a number, at_most(1, 'actor') or '1:actor', not {options[option]!r}."
             ) from None
         _validate_names(option, budgets[move].only, actors)
+        budgets[move] = _widen_budget(budgets[move], move, actors, saved)
+    if str(Option(CLOCK, Move.PAUSE)) in saved and not options.get("pause_for"):
+        raise UsageError(
+            "the schedule has a pause, but not its length. Pass the pause_for= of the original search."
+        )
     if budgets[Move.RESTART] and not budgets[Move.CRASH]:
         raise UsageError("restarts has no effect without crashes. Add crashes=1.")
     if bool(budgets[Move.PAUSE]) != bool(options.get("pause_for")):

@@ -51,8 +51,8 @@ def outcomes(live, actors, check, **options):
 
     def wrapped(run):  # a false value would be a failure
         value = check(run) if takes_run else check()
-        return [asyncio.run(value) if inspect.iscoroutine(value) else value]
+        return [[asyncio.run(value) if inspect.iscoroutine(value) else value]]
 
     with warnings.catch_warnings(action="ignore", category=NoticeWarning):
         report = live.verify(actors, wrapped, **{"on": 1, "within": 300, **options})
-    return sorted((value for [value] in report.returned), key=repr)
+    return sorted((value for [[value]] in report.returned), key=repr)

@@ -49,6 +49,34 @@ def test_a_check_that_says_no_fails(live, check, complaint):
         live.verify({"a": increment}, check)
 
 
+@pytest.mark.parametrize("forever", [[], ["a"]])
+def test_an_actor_that_forgets_to_await_fails(live, forever):
+    def work():
+        increment()
+        is_correct()
+        while forever:
+            time.sleep(1)
+
+    with pytest.raises(CounterexampleFound, match=r"^a .*coroutine 'is_correct' was never awaited"):
+        live.verify({"a": work}, forever=forever)
+
+
+@pytest.mark.parametrize("answer", [[True, False], [False], {False}, {"ok": False, "why": "sold out"}])
+def test_only_explore_accepts_a_container_of_false_conditions(live, answer):
+    def check():
+        return increment() and answer
+
+    with pytest.raises(UsageError, match="counts as true because it is not empty"):
+        live.verify({"a": increment}, check)
+    report = live.explore({"a": increment}, check)
+    assert (report.outcome, report.returned) == (Outcome.HOLDS, [answer])
+
+
+def test_data_that_contains_false_gets_a_warning(live):
+    with pytest.warns(NoticeWarning, match="counts as true because it is not empty"):
+        live.verify({"a": increment}, lambda: {"ok": False, "count": increment()})
+
+
 def test_explore_collects_the_values_after_a_false_one(live):
     report = live.explore({"a": increment, "b": increment}, lambda run: run.results["a"] - 1, on=1)
     assert (report.outcome, report.returned) == (Outcome.VIOLATED, [0, 1])

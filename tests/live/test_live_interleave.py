@@ -50,7 +50,7 @@ def test_a_saved_schedule_distinguishes_tasks_with_the_same_request(live):
 
     schedule = live.explore(actors, check, interleave=True, on=1).schedule
     with pytest.raises(CounterexampleFound, match=r"Found in schedule 1\."):
-        live.replay(schedule, actors, check, interleave=True)
+        live.replay(schedule, actors, check)
 
 
 @pytest.mark.slow

@@ -100,6 +100,42 @@ def test_a_list_that_is_created_on_first_use(live):
     assert_refused(live, lambda: shop.outbox.append(1), lambda: count() and not shop.outbox, "shop.outbox")
 
 
+class Mailer:
+    def __init__(self):
+        self.sent, self.attempts, self.hosts = [], 0, ["mail"]
+
+    def __len__(self):
+        return len(self.sent)
+
+
+@pytest.mark.parametrize("is_filled", [False, True])
+@pytest.mark.parametrize("cache", [functools.cache, functools.lru_cache])
+def test_the_result_of_a_cached_function(live, cache, is_filled):
+    mailer, outbox = cache(lambda: Mailer()), cache(lambda name: [])
+    if is_filled:
+        mailer(), outbox("ann")
+    assert_refused(
+        live, lambda: mailer().sent.append(1), lambda: count() and not len(mailer()), "mailer.sent"
+    )
+    assert_refused(live, lambda: outbox("ann").append(1), lambda: count() and not outbox("ann"), "outbox")
+    assert verify(live, mailer, lambda: count() == 2 * len(mailer().hosts)) is Outcome.HOLDS
+
+
+def test_the_result_of_a_cached_property(live):
+    class Services:
+        @functools.cached_property
+        def mailer(self):
+            return Mailer()
+
+    services = Services()
+
+    def check():
+        assert (count(), services.mailer.attempts) == (2, 0)
+
+    assert_refused(live, lambda: setattr(services.mailer, "attempts", 1), check, "services.mailer.attempts")
+    assert verify(live, lambda: setattr(Services().mailer, "attempts", 1), check) is Outcome.HOLDS
+
+
 def test_an_object_that_the_check_uses_as_a_whole(live):
     shop = Shop(mail=None)
 

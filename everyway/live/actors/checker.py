@@ -5,7 +5,6 @@ from __future__ import annotations
 import gc
 import inspect
 import sys
-import warnings
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from types import FrameType
@@ -20,13 +19,14 @@ from ..http.apps import Response, call_fake
 from ..run import Run, unpack
 from ..scenario import Check, Scenario
 from . import source_lines
-from .endings import describe_error, describe_result, format_traceback, run_to_end
+from .endings import describe_error, describe_result, format_traceback, run_to_end, watch_coroutines
 from .messages import CallService, Ending, Exit, RunCheck
 
 
 def serve(scenario: Scenario, receive: Callable[[], Any], send: Callable[[Response], None]) -> Ending:
     """Answer the scheduler's orders until a fake fails or the check has run."""
-    forgotten = _watch_coroutines()
+    forgotten: list[Ending] = []
+    watch_coroutines(forgotten.append)
     while isinstance(order := receive(), CallService):
         answer = _call_fake(scenario, order)
         if isinstance(answer, Ending):
@@ -36,24 +36,8 @@ def serve(scenario: Scenario, receive: Callable[[], Any], send: Callable[[Respon
     ending = _run_check(scenario.check, order if scenario.check_takes_run else None)
     gc.collect()  # a coroutine reports itself when it is destroyed
     if forgotten and ending.exit is Exit.RETURNED:
-        return Ending(Exit.FAILED, forgotten[0])
+        return forgotten[0]
     return ending
-
-
-def _watch_coroutines() -> list[str]:
-    """Return a list that receives Python's warnings about coroutines that were never awaited."""
-    found: list[str] = []
-    previous = sys.unraisablehook
-
-    def note(unraisable: Any) -> None:
-        if isinstance(unraisable.exc_value, RuntimeWarning) and inspect.iscoroutine(unraisable.object):
-            found.append(str(unraisable.exc_value).partition("\n")[0])
-        else:
-            previous(unraisable)
-
-    warnings.filterwarnings("error", "coroutine .* was never awaited", RuntimeWarning)
-    sys.unraisablehook = note
-    return found
 
 
 def _call_fake(scenario: Scenario, order: CallService) -> Response | Ending:

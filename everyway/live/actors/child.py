@@ -20,7 +20,7 @@ from ..postgres.libraries import find_open_pools, restart_pool
 from ..scenario import CHECK, Scenario
 from ..shim import Callback, Page, Role, attach, load_shim, map_page
 from . import checker, messages, source_lines
-from .endings import describe_error, run_to_end
+from .endings import describe_error, run_to_end, watch_coroutines
 from .files import FileObserver
 from .messages import Ending, Exit, Launch
 from .probes import OUTPUT_NAME
@@ -210,6 +210,9 @@ class Child:
 
     def _act(self) -> Ending:
         code, pid = self._scenario.actors[self._launch.name], os.getpid()
+        forgotten: list[Ending] = []  # reported at the end, since an exception may be the cause
+        watch_coroutines(self._end if self._launch.name in self._scenario.forever else forgotten.append)
+        self._guard.watch_new_results()
         ending = run_to_end(
             code if callable(code) else lambda: self._run_command(code), self._scenario.raises
         )
@@ -217,6 +220,8 @@ class Child:
             os._exit(ending.exit is Exit.FAILED)
         if ending.exit is not Exit.FAILED:
             threading._shutdown()  # type: ignore[attr-defined]  # waits for its threads, as the interpreter would
+        if forgotten and ending.exit is Exit.RETURNED:
+            ending = forgotten[0]
         return self._shared_memory_misuse() or ending
 
     def _run_command(self, command: Sequence[str | os.PathLike[str]]) -> str:

@@ -5,7 +5,9 @@ from __future__ import annotations
 import asyncio
 import inspect
 import reprlib
+import sys
 import traceback
+import warnings
 from collections.abc import Callable
 from typing import Any
 
@@ -39,6 +41,20 @@ def run_to_end(
 
 async def _await(awaitable: Any) -> Any:
     return await awaitable
+
+
+def watch_coroutines(fail: Callable[[Ending], None]) -> None:
+    """Call ``fail`` whenever a coroutine is destroyed that was never awaited. Python would only warn."""
+    previous = sys.unraisablehook
+
+    def note(unraisable: Any) -> None:
+        if isinstance(unraisable.exc_value, RuntimeWarning) and inspect.iscoroutine(unraisable.object):
+            fail(Ending(Exit.FAILED, str(unraisable.exc_value).partition("\n")[0]))
+        else:
+            previous(unraisable)
+
+    warnings.filterwarnings("error", "coroutine .* was never awaited", RuntimeWarning)
+    sys.unraisablehook = note
 
 
 def describe_error(error: BaseException, declared: tuple[type[BaseException], ...] = ()) -> Ending:

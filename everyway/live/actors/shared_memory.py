@@ -12,14 +12,23 @@ import functools
 import inspect
 import itertools
 import sys
+import threading
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextvars import ContextVar
 from enum import Enum, auto
-from types import BuiltinMethodType, CodeType, FunctionType, MethodType, ModuleType, SimpleNamespace
+from types import (
+    BuiltinMethodType,
+    CodeType,
+    FrameType,
+    FunctionType,
+    MethodType,
+    ModuleType,
+    SimpleNamespace,
+)
 from typing import Any, NamedTuple
 
-from everyway.inspection.attributes import UNSET, CachedFunction, attributes_of, is_immutable
+from everyway.inspection.attributes import UNSET, CachedFunction, attributes_of, cache_entries, is_immutable
 from everyway.inspection.ownership import Owner, namespace_of, owner_of, owner_of_class, owner_of_file
 from everyway.inspection.references import cells_of, defaults_of, names_in, read_cell, references_of
 
@@ -65,6 +74,15 @@ class Change(NamedTuple):
     """A variable and attributes, such as ``app.state.sent``; empty for a SQLite connection."""
 
 
+class _Factory(NamedTuple):
+    """A function whose result will be cached where a reader finds it."""
+
+    code: CodeType
+    place: str
+    instance: Any
+    """The object that has it as a cached property; None for a cached function."""
+
+
 class SharedMemoryGuard:
     """Remembers the memory that some functions read.
 
@@ -76,19 +94,40 @@ class SharedMemoryGuard:
     def __init__(
         self, readers: Iterable[tuple[str, Callable[..., Any] | None]], ignored: Collection[str]
     ) -> None:
-        found = [("", "", probe) for probe in probes.database_probes()]
+        self._watched = [("", "", probe, probe()) for probe in probes.database_probes()]
+        self._factories: dict[int, list[tuple[str, _Walk, _Factory]]] = {}
+        """By the id of their code."""
+        self._ignored = ignored
         for reader, function in readers:
-            names: _Names = set()
-            # An object may be met before the code that reads it.
-            while (walk := _Walk(function, names, ignored)).names != names:
-                names = walk.names
-            found += [(reader, place, probe) for place, probe in walk.probes]
-        self._watched = [(reader, place, probe, probe()) for reader, place, probe in found]
+            self._add(reader, "self", function, set(), "")
+
+    def _add(self, reader: str, place: str, value: Any, names: _Names, file: str) -> None:
+        # An object may be met before the code that reads it.
+        while (walk := _Walk(place, value, names, file, self._ignored)).names != names:
+            names = walk.names
+        self._watched += [(reader, where, probe, probe()) for where, probe in walk.probes]
+        for factory in walk.factories:
+            known = self._factories.setdefault(id(factory.code), [])
+            if not any(one.instance is factory.instance for _, _, one in known):
+                known.append((reader, walk, factory))
+
+    def watch_new_results(self) -> None:
+        """From now on, also watch each value that is computed for a cache, starting when its function returns."""
+
+        def profile(frame: FrameType, event: str, result: Any) -> None:
+            if event == "return" and id(frame.f_code) in self._factories:
+                for reader, walk, (code, place, instance) in list(self._factories[id(frame.f_code)]):
+                    if instance is None or frame.f_locals.get(code.co_varnames[0]) is instance:
+                        self._add(reader, place, (result,), walk.names, walk.file)
+
+        if self._factories:
+            threading.setprofile(profile)
+            sys.setprofile(profile)
 
     @property
     def is_needed(self) -> bool:
         """Whether anything is watched."""
-        return bool(self._watched)
+        return bool(self._watched or self._factories)
 
     @property
     def watches_output(self) -> bool:
@@ -110,19 +149,21 @@ class _Walk:
     strictly: only mocks count, and plain data that no such function writes, which therefore is no cache.
     """
 
-    def __init__(self, check: Callable[..., Any] | None, names: _Names, ignored: Collection[str]) -> None:
+    def __init__(self, place: str, root: Any, names: _Names, file: str, ignored: Collection[str]) -> None:
         self.names, self._ignored = set(names), ignored
         self.probes: list[tuple[str, Probe]] = []
-        self._file = ""
+        self.factories: list[_Factory] = []
+        self.file = file
+        """The reader's source file; empty until the reader is visited."""
         self._seen: dict[tuple[int, bool], Any] = {}
-        self._pending: deque[tuple[str, Any, bool]] = deque([("self", check, True)])
+        self._pending: deque[tuple[str, Any, bool]] = deque([(place, root, True)])
         while self._pending and len(self._seen) < MAX_OBJECTS:
             name, value, is_strict = self._pending.popleft()
             if (id(value), is_strict) not in self._seen:
                 self._seen[id(value), is_strict] = value
                 self._visit(name, value, is_strict=is_strict)
         own = {name for name, use in self.names if use is _Use.STRICT}
-        if own & {"environ", "getenv"} and not self._is_ignored("os.environ"):
+        if own & {"environ", "getenv"} and not file and not self._is_ignored("os.environ"):
             variables = {one for one in own - SERVER_VARIABLES if not self._is_ignored(f"os.environ.{one}")}
             self._watch("os.environ", probes.environment_probe(variables))
 
@@ -132,6 +173,12 @@ class _Walk:
     def _watch(self, name: str, probe: Probe) -> None:
         if not self._is_ignored(name):
             self.probes.append((name, probe))
+
+    def _await_result(self, name: str, function: Any, instance: Any = None) -> None:
+        if type(function) is FunctionType and not self._is_ignored(name):
+            function = inspect.unwrap(function)
+            if type(function) is FunctionType and owner_of(function.__globals__) is Owner.USER:
+                self.factories.append(_Factory(function.__code__, name, instance))
 
     def _follow(self, name: str, values: Iterable[Any], *, is_strict: bool) -> None:
         for value in () if self._is_ignored(name) else itertools.islice(values, MAX_OBJECTS):
@@ -151,7 +198,11 @@ class _Walk:
         elif kind is CachedFunction:
             if is_strict and ("cache_info", _Use.STRICT) in self.names:
                 self._watch(name, lambda: list(value.cache_info()))
+            if is_strict and not (value.cache_info().currsize and _takes_no_arguments(value.__wrapped__)):
+                self._await_result(name, value.__wrapped__)
             self._follow(name, [value.__wrapped__], is_strict=is_strict)
+            if owner_of(namespace_of(value.__wrapped__)) is Owner.USER:
+                self._follow(name, cache_entries(value)[1::2], is_strict=is_strict)
         elif kind is ContextVar:
             if is_strict:
                 self._watch(name, lambda: [value.get(None)])
@@ -186,8 +237,8 @@ class _Walk:
         if owner_of(function.__globals__) is not Owner.USER:
             self._follow(place, [vars(function).get("__wrapped__")], is_strict=is_strict)
             return
-        is_check = not self._file
-        self._file = self._file or inspect.unwrap(function).__code__.co_filename
+        is_check = not self.file
+        self.file = self.file or inspect.unwrap(function).__code__.co_filename
         variables: list[tuple[str, Callable[[], Any], Owner]] = [
             (one.name, functools.partial(one.space.get, one.name, UNSET), owner_of(one.space))
             for one in references_of(function, _is_loaded_user_module)
@@ -195,7 +246,7 @@ class _Walk:
         for name, cell in cells_of(function).items():
             variables.append((name, functools.partial(read_cell, cell), Owner.USER))
         was_strict = is_strict
-        if function.__code__.co_filename != self._file and not is_check:
+        if function.__code__.co_filename != self.file and not is_check:
             is_strict &= not any(
                 owner is Owner.LIBRARY or _may_connect(read()) for _, read, owner in variables
             )
@@ -204,7 +255,7 @@ class _Walk:
         self.names.update((name, _Use.READ if only_reads else _strictness(is_strict)) for name in mentioned)
         if is_strict:
             self.names.update((name, _Use.WHOLE) for name in _used_as_a_whole(function.__code__))
-        if is_strict and function.__code__.co_filename == self._file:
+        if is_strict and function.__code__.co_filename == self.file:
             self.names.update((name, _Use.OWN) for name in mentioned)
         for name, read, owner in variables:
             value = read()
@@ -237,7 +288,7 @@ class _Walk:
                         f"{name}.{attribute}", functools.partial(_read_attribute, value, attribute)
                     )
         if owner_of_class(kind) is Owner.USER or kind is SimpleNamespace:
-            is_local = kind is SimpleNamespace or namespace_of(kind).get("__file__") == self._file
+            is_local = kind is SimpleNamespace or namespace_of(kind).get("__file__") == self.file
             if not any(map(is_client_class, kind.__mro__)) and (is_local or not _may_connect(value)):
                 is_whole = name != "self" and (name.rpartition(".")[2], _Use.WHOLE) in self.names
                 if is_local and is_strict and is_whole:
@@ -288,6 +339,14 @@ class _Walk:
             self._follow_attribute(name, attribute, value, is_strict=is_strict, use=use)
         if is_strict:
             self._watch(name, probe)
+            for attribute in watched - start.keys():
+                if is_computed_on_first_use(type(owner), attribute):
+                    descriptor = inspect.getattr_static(type(owner), attribute)
+                    self._await_result(f"{name}.{attribute}", getattr(descriptor, "func", None), owner)
+
+
+def _takes_no_arguments(function: Any) -> bool:
+    return type(function) is FunctionType and not any(inspect.getargs(function.__code__))
 
 
 def _is_loaded_user_module(name: str, file: str) -> bool:
