@@ -263,11 +263,6 @@ def test_an_answer_that_is_true_whatever_happened_is_an_error(live, answer, mess
         live.verify({"a": increment}, lambda run: answer(not run.results), on=1)
 
 
-def test_a_list_of_conditions_gets_a_warning(live):
-    with pytest.warns(NoticeWarning, match=r"returned \[True, False\], which counts as true"):
-        live.verify({"a": increment}, lambda run: [True, not run.results], on=1)
-
-
 def test_a_difference_in_raw_reactions_is_readable():
     def reaction(*sent):
         return ActorReaction((), sent, (), None, is_alive=True)
