@@ -22,6 +22,7 @@ FINDERS = (
     "vacuity.py",
     "purity.py",
     "audit.py",
+    "slips/misspellings.py",
     "slips/detection.py",
     "../everyway/api/check.py",
     "../invariants/unused.py",

@@ -58,7 +58,7 @@ from everyway.explorer.recording import recorded
         (lambda world: world.mailboxes[0].content(), BOXES),
         (lambda world: world.is_partitioned, "cut_off"),
         (lambda world: world.sides, "cut_off"),
-        (lambda world: world.can_reach("A", "B"), "cut_off"),
+        (lambda world: world.can_reach("A", "B"), "cut_off, cut_links"),
         (lambda world: world.cut_off, "cut_off"),
         (lambda world: world.faults_left("losses"), "left losses"),
         (lambda world: world.left, "left"),
@@ -122,7 +122,8 @@ def test_operations_on_a_whole_world_read_all_its_parts(question):
     parts = {(read.part, read.position) for read in reads}
     nodes = set(product(("node", "up", "messages"), range(4)))
     observers = {("observer", 0), ("observer", 1)}
-    assert parts == nodes | observers | {("cut_off", 0), ("left", 0), ("start", 0)}
+    cuts = set() if question is repr else {("cut_links", 0)}  # the repr leaves them out
+    assert parts == nodes | observers | cuts | {("cut_off", 0), ("left", 0), ("start", 0)}
     assert {text(read) for read in reads if read.part == "node"} == set(NODES.split(", "))
 
 
@@ -130,7 +131,7 @@ def test_equal_worlds_are_compared_part_by_part():
     dashed = ", ".join(f"{a}, {a}'" for a in NODES.split(", "))
     reads = seen(lambda world, other: world == other, WORLD, WORLD)
     assert reads.startswith(dashed)
-    assert reads.endswith("start, start'")
+    assert reads.endswith("start, start', cut_links, cut_links'")
     short = seen(lambda world, other: world == other, WORLD, AFTER)
     assert short == "A.peers, A.peers', A.vote, A.vote'"
 
@@ -144,7 +145,7 @@ def test_formatting_a_world_reads_what_it_prints():
 
 def test_a_world_derived_by_the_function_is_still_recorded():
     assert seen(lambda world: evolve(world, start=1)["A"].vote).endswith(
-        "log.__class__, book.__class__, A.vote"
+        "log.__class__, book.__class__, cut_links, A.vote"
     )
 
 

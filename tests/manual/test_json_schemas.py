@@ -64,6 +64,8 @@ KEYED_BY_THE_MODEL = {
         "initial",
         "grown",
         "cannot_occur",
+        "by_fault",
+        "needs_faults",
         "goals",
         "faults",
     ),
