@@ -77,7 +77,7 @@ CODES = {
     "unhashable": ("mutable-value", 23),
     "unknown field": ("unknown-field", 23),
     "unknown node": ("unknown-node", 23),
-    "promise raises": ("unknown-node", 28),
+    "promise raises": ("unknown-node", 31),
     "promise returns nonsense": ("model", 28),
     "no nodes": ("model", 38),
     "nodes of the wrong kind": ("model", 38),
