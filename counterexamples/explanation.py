@@ -9,7 +9,7 @@ from attrs import frozen
 from everyway.support.naming import counted, enumerated
 
 from .story import UNCHANGED, describe_write
-from .trace import Trace
+from .trace import Cause, Trace
 
 MAX_CAUSES = 6
 """The maximum number of blamed steps that are listed; the last ones are kept."""
@@ -134,6 +134,14 @@ def blamed_steps(trace: Trace) -> Iterator[tuple[int, str]]:
         if number and trace.steps[number - 1].edits:
             # A field says more than an expression that it is part of.
             found = [cause for cause in found if "(" not in cause.field] or found
-        wrote = [describe_write(cause) for cause in found]
+        wrote = [describe_write(cause) + _until(trace, cause) for cause in found]
         story = trace.steps[number - 1].description if number else ""
         yield number, enumerated(wrote) if wrote else story
+
+
+def _until(trace: Trace, cause: Cause) -> str:
+    """Return " (until step 7)" if a later step changed the field that a cause wrote; otherwise nothing."""
+    for step in () if cause.is_compared else trace.steps[cause.step :]:
+        if any((one.where, one.field) == (cause.node, cause.field) for one in step.changes):
+            return f" (until step {step.number})"
+    return ""

@@ -19,6 +19,7 @@ from everyway.language.fairness import fairness_classes
 from everyway.language.system import System
 from everyway.language.time.timed_system import TimedSystem
 from everyway.language.time.timing import Timing
+from everyway.language.world import World
 from everyway.support.errors import EverywayError
 
 from .causes.blame import causes, merge_causes
@@ -162,7 +163,12 @@ def _execute(system: Any, schedule: Schedule) -> list[tuple[Any, Any]]:
     if not schedule:
         raise ReplayError("the schedule is empty, but needs at least an initial state")
     start = schedule[0][1]
-    if start not in list(system.initial()):
+    if start not in (initial := list(system.initial())):
+        if initial and (name := _recreated_class(start, initial[0])):
+            raise ReplayError(
+                f"nodes() creates a new class {name} on each call, so the run cannot be replayed.\n"
+                "Define the class at the top level of its module, and pass what varies as fields."
+            )
         raise ReplayError(f"the schedule starts at {start}, which is not an initial state")
     run: list[tuple[Any, Any]] = [(None, start)]
     for number, (action, expected) in enumerate(schedule[1:], 1):
@@ -173,6 +179,15 @@ def _execute(system: Any, schedule: Schedule) -> list[tuple[Any, Any]]:
             )
         run.append((action, expected))
     return run
+
+
+def _recreated_class(first: Any, second: Any) -> str:
+    """Return the name of a node's class that was defined anew between two worlds; empty if there is none."""
+    if isinstance(first, World) and isinstance(second, World):
+        for old, new in zip(map(type, first), map(type, second), strict=False):
+            if old is not new and (old.__module__, old.__qualname__) == (new.__module__, new.__qualname__):
+                return old.__name__
+    return ""
 
 
 def _confirm_violation(system: Any, prop: Property, run: Schedule, loop: int | None = None) -> Broken | None:

@@ -7,6 +7,7 @@ the step that wrote the value is a but-for cause (Halpern & Pearl, "Causes and e
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import Any
@@ -117,13 +118,17 @@ def _decisive_writes(prop: Property, states: Sequence[Any], among: Iterable[str]
         if not any(_satisfies(prop, with_value(end, location, then)) for then in earlier):
             continue
         written = [number for number in range(1, len(values)) if values[number] != values[number - 1]]
-        for number in (one for one in written if one == written[-1] or _is_part(values[one], now)):
+        for number in (one for one in written if one == written[-1] or _adds_lasting_item(values, one)):
             yield Cause(number, *location, format_value(values[number]))
 
 
-def _is_part(earlier: Any, now: Any) -> bool:
-    """Return whether a collection still has all the items of an earlier value."""
-    return isinstance(now, (tuple, frozenset)) and type(earlier) is type(now) and set(earlier) <= set(now)
+def _adds_lasting_item(values: Sequence[Any], number: int) -> bool:
+    """Return whether a step added an item to a collection for good, and the last value has all that the step left."""
+    before, written, now = values[number - 1], values[number], values[-1]
+    if not isinstance(now, (tuple, frozenset)) or any(type(one) is not type(now) for one in values[number:]):
+        return False
+    added = Counter(written) - Counter(before if type(before) is type(now) else ())
+    return set(written) <= set(now) and bool(set(added).intersection(*values[number:]))
 
 
 def _last_change(states: Sequence[World], steps: Sequence[TraceStep], node: str) -> Cause:

@@ -46,6 +46,22 @@ class Dataflow:
         history = [values.get(location) for values in self.values]
         return [number for number in range(1, len(history)) if history[number] != history[number - 1]]
 
+    def before_crash(self, number: int) -> dict[Location, Any]:
+        """Return the values that a crash found, including those that the handler which it interrupted had written."""
+        action = self._recording.steps[number - 1].action
+        if not (isinstance(action, Action) and action.crashed and action.wrote):
+            return self.values[number - 1]
+        whole = evolve(action, crashed=False, sent=(), unsent=())
+        candidates = [
+            values_of(after)
+            for other, after in self._system.steps(self._states[number - 1])
+            if evolve(other, sent=()) == whole
+        ]
+        # Alternatives of a handler may share a label. A value on which they differ is unknown, so it counts as kept.
+        first = candidates[0] if candidates else {}
+        agreed = {at: value for at, value in first.items() if all(one.get(at) == value for one in candidates)}
+        return self.values[number] | agreed
+
     def depends(self, number: int, location: Location, value: Any) -> bool:
         """Return whether a step would have done something else, if it had found this value in a location."""
         actual, other = self._outcomes(number), self._outcomes(number, location, value)

@@ -144,9 +144,12 @@ class _Run:
 
     def _crash(self, step: TraceStep) -> RootCause:
         """Describe a crash, with the values that it erased and that a later step or the promise would have read."""
-        before, erased, reader = self.flow.values[step.number - 1], [], 0
-        for location in self._changed(step.number) if step.mark is None else ():
-            if self.flow.values[step.number][location] != self.flow.values[0][location]:
+        if step.mark is not None:
+            return RootCause(step.number, step.description, True)
+        before, after = self.flow.before_crash(step.number), self.flow.values[step.number]
+        erased, reader = [], 0
+        for location in (one for one in after if one in before and before[one] != after[one]):
+            if after[location] != self.flow.values[0].get(location):
                 continue  # written by the interrupted step
             until = next((one for one in self.flow.writers(location) if one > step.number), None)
             readers = (
@@ -160,7 +163,7 @@ class _Run:
         if not erased:
             return RootCause(step.number, step.description, True)
         values = enumerated([f"{name} = {format_value(before[node, name])}" for node, name in erased])
-        text = f"{step.description}, which erases {values}"
+        text = f"{step.description}{', which' if step.kind is Kind.CRASH else '; the crash'} erases {values}"
         text += f" before step {reader} reads it" if reader else ""
         return RootCause(step.number, text, True, tuple(name for _, name in erased))
 

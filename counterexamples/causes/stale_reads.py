@@ -63,6 +63,8 @@ def _overwritten(
     for location, value in flow.values[reader].items():
         if location == carrier or location[0] not in ("", recording.steps[reader - 1].node):
             continue
+        if flow.values[actor - 1].get(location) == value:  # unchanged, or restored as in the ABA problem
+            continue
         is_own_write = value != flow.values[reader - 1].get(location)
         for writer in (one for one in flow.writers(location) if reader < one < actor):
             other = flow.results(reader, carrier, location, flow.values[writer].get(location))
