@@ -53,6 +53,36 @@ def test_a_lost_update_has_its_row_values_and_steps(live):
     }
 
 
+def test_an_update_from_the_first_of_two_reads_is_described_without_a_name(live):
+    sql(ACCOUNTS)
+
+    def add(amount):
+        with psycopg.connect() as connection:
+            [(cents,)] = connection.execute("SELECT cents FROM account WHERE id = 1")
+            connection.execute("SELECT cents FROM account WHERE id = 1 FOR UPDATE")
+            connection.execute("UPDATE account SET cents = %s WHERE id = 1", [cents + amount])
+
+    report = explore(live, {"a": partial(add, 1), "b": partial(add, 2)}, lambda: balance() == 3)
+    assert first(report) == (None, "account", "id = 1")
+    assert re.findall(r"(reads|writes) cents = (\d)", report.conflicts[0].description) in (
+        [("reads", "0"), ("writes", one), ("reads", one), ("writes", other)] for one, other in ("12", "21")
+    )
+
+
+def test_a_read_without_rows_locks_nothing_and_marks_its_omitted_conditions(live):
+    sql("CREATE TABLE booking (room int, starts int)")
+
+    def book():
+        if not sql("SELECT starts FROM booking WHERE room = 1 AND starts < 12 FOR UPDATE"):
+            sql("INSERT INTO booking (room, starts) VALUES (1, 10)")
+
+    report = explore(live, book, lambda: count("booking") == 1)
+    assert "finds no row in booking (room = 1, …) in step" in report.conflicts[0].description
+    picture = report.trace._repr_html_()
+    assert ">reads" in picture
+    assert ">locks" not in picture
+
+
 def test_the_race_on_what_the_check_reads_comes_before_a_harmless_one(live):
     sql(f"{ACCOUNTS}; CREATE TABLE tag (name text)")
 

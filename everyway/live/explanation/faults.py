@@ -64,14 +64,11 @@ def _interrupted(crash: int, events: Sequence[LiveEvent], own: Sequence[Operatio
         for one in before
         if not one.committed and one.server != last.server and not 0 < one.closed < crash
     ]
-    verb = (
-        "takes an item from"
-        if last.is_pop
-        else "commits a write to"
-        if last.server == POSTGRES
-        else "writes to"
-    )
-    start = f"{last.actor} {verb} {last.subject} in step {last.step}, and crashes in step {crash}"
+    verb = "takes an item from" if last.is_pop else "writes to"
+    when = f"in step {last.step}"
+    if last.committed != last.step:
+        when = f"(step {last.step}, committed in {last.committed})"
+    start = f"{last.actor} {verb} {last.subject} {when}, and crashes in step {crash}"
     is_dual, steps, end = bool(undone), [last.step, crash], ""
     if undone:
         end = f", before it commits its write to {undone[-1].subject}"

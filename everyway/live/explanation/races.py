@@ -50,6 +50,34 @@ def find_races(operations: Sequence[Operation], fatal: Sequence[Operation]) -> I
     yield from _deadlock(operations)
 
 
+def find_rereads(operations: Sequence[Operation], checked: Sequence[Operation]) -> Iterator[Conflict]:
+    """Yield the updates of a checked column whose actor read it both before and after another actor's update.
+
+    An ORM may keep the first value in its identity map. The requests cannot show that, so no pattern is named.
+    """
+    updates = [one for one in operations if one.verb == "UPDATE" and one.committed]
+    for other, own in itertools.combinations(updates, 2):
+        if own.actor == other.actor or not _overwrites(own, other):
+            continue
+        names = {name for one in checked if one.place == own.place for name in one.selected | one.tested}
+        columns = [name for name in other.changes if name in own.changes and names & {name, "*"}]
+        reads = [
+            one
+            for one in operations
+            if (one.actor, one.place, one.is_write) == (own.actor, own.place, False)
+            and one.step < own.step
+            and any(other.selects(row) and row.keys() & columns for row in one.rows)
+        ]
+        if (stale := [one for one in reads if not one.sees(other)]) and reads[-1].sees(other):
+            old, new = stale[-1], reads[-1]
+            description = (
+                f"{own.actor} {_finds(old, other)} in step {old.step}, and {other.actor} {_does(other)} "
+                f"({_when(other)}). {own.actor} then {_finds(new, other)} in step {new.step}, and {_does(own)} "
+                f"in step {own.step}."
+            )
+            yield Conflict.on(own, None, description, (old.step, other.step, new.step, own.step), columns)
+
+
 def affects(write: Operation, read: Operation) -> bool | None:
     """Return whether a write changes the answer to a read; None if that cannot be told."""
     if write.place != read.place:

@@ -9,7 +9,7 @@ from ..search.schedule import FAULTS
 from .conflict import Conflict, Pattern
 from .faults import find_fault_effects
 from .operations import POSTGRES, REDIS, operations_of
-from .races import find_races
+from .races import find_races, find_rereads
 
 MAX_OPERATIONS = 250
 """Races are searched among the last operations only, because the work grows with the cube of their number."""
@@ -50,6 +50,7 @@ def find_conflicts(
 
     found: dict[tuple[str, str, bool], Conflict] = {}
     candidates = [*find_fault_effects(steps, operations), *find_races(operations[-MAX_OPERATIONS:], last)]
+    candidates = candidates or list(find_rereads(operations[-MAX_OPERATIONS:], checked))
     for conflict in sorted(candidates, key=rank, reverse=True):
         found.setdefault((conflict.server, conflict.target, conflict.pattern is Pattern.DUAL_WRITE), conflict)
     return tuple(found.values())

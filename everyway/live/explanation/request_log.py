@@ -158,7 +158,7 @@ class _Describer:
         if not value:
             is_plain = one.server != POSTGRES or not one.rows
             value = truncate(one.answer, 40) if is_plain else counted(len(one.rows), "row")
-        verb = "takes" if one.is_pop else "locks" if one.locks else "reads"
+        verb = "takes" if one.is_pop else "locks" if one.locks and not one.is_empty else "reads"
         return DataAccess(one.server, subject, verb, value, is_read=True)
 
 
