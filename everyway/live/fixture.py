@@ -214,9 +214,9 @@ def _reject_hidden_failure(value: Any) -> None:
             f"the check returned {reprlib.repr(value)}, which counts as true because it is not empty. Use assert "
             f"or all(). To collect such values, use live.explore()."
         )
-        if all(type(one) in (bool, str) for one in parts):
+        if len(parts) == 2 and any(type(one) is str for one in parts):  # a verdict with its reason
             raise UsageError(message)
-        warnings.warn(NoticeWarning(message), stacklevel=4)  # it may be a row of data
+        warnings.warn(NoticeWarning(message), stacklevel=4)  # programs for 0.3 collect values this way
 
 
 def _assert_passes(report: LiveReport, *, hunt: bool) -> LiveReport:

@@ -61,8 +61,8 @@ def test_an_actor_that_forgets_to_await_fails(live, forever):
         live.verify({"a": work}, forever=forever)
 
 
-@pytest.mark.parametrize("answer", [[True, False], [False], {False}, {"ok": False, "why": "sold out"}])
-def test_only_explore_accepts_a_container_of_false_conditions(live, answer):
+@pytest.mark.parametrize("answer", [[False, "sold out"], {"ok": False, "why": "sold out"}])
+def test_only_explore_accepts_a_false_verdict_with_its_reason(live, answer):
     def check():
         return increment() and answer
 
@@ -72,9 +72,10 @@ def test_only_explore_accepts_a_container_of_false_conditions(live, answer):
     assert (report.outcome, report.returned) == (Outcome.HOLDS, [answer])
 
 
-def test_data_that_contains_false_gets_a_warning(live):
+@pytest.mark.parametrize("answer", [[True, False], (False, True), {False}, {"ok": False, "count": 1}])
+def test_data_that_contains_false_gets_a_warning(live, answer):
     with pytest.warns(NoticeWarning, match="counts as true because it is not empty"):
-        live.verify({"a": increment}, lambda: {"ok": False, "count": increment()})
+        live.verify({"a": increment}, lambda: increment() and answer)
 
 
 def test_explore_collects_the_values_after_a_false_one(live):
@@ -251,12 +252,11 @@ def test_waking_without_a_request_is_no_step(live):
     ("answer", "message"),
     [
         (lambda ok: (ok, "sent twice"), r"returned \(False, 'sent twice'\), which counts as true"),
-        (lambda ok: (True, ok), r"returned \(True, False\), which counts as true"),
         (lambda ok: map(bool, [ok]), r"returned an iterator \(map\)"),
         (lambda ok: AssertionError("sent twice"), "Raise it instead"),
         (lambda ok: ok.__bool__, "returned the function __bool__"),
     ],
-    ids=["message", "conditions", "map", "exception", "method"],
+    ids=["message", "map", "exception", "method"],
 )
 def test_an_answer_that_is_true_whatever_happened_is_an_error(live, answer, message):
     with pytest.raises(UsageError, match=message):
