@@ -13,7 +13,7 @@ import functools
 import inspect
 import sys
 import threading
-from collections.abc import Callable, Iterable, Iterator, Mapping, MutableMapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, nullcontext
 from enum import Enum
 from types import CodeType, FunctionType, MethodType, ModuleType, SimpleNamespace
@@ -77,8 +77,6 @@ class Variable:
     where: str
     """Its description, e.g. "the global variable 'holder' of locks.py"."""
     get: Callable[[], Any]
-    put: Callable[[Any], None] | None = None
-    """Sets the variable, or deletes it if given ``UNSET``; None if the variable cannot be rebound."""
     used_by: dict[str, None] = field(factory=dict)
     first: Any = None
     """A snapshot of its value when the check began."""
@@ -330,8 +328,7 @@ class ModelCode:
             if key not in ("__class__", "__classdict__"):
                 where = f"the variable '{key}' around {name}"
                 get = functools.partial(read_cell, cell)
-                put = functools.partial(_put_attribute, cell, "cell_contents")
-                self._add_variable((id(cell), ""), name, where, get, put, may_be_rebound=True)
+                self._add_variable((id(cell), ""), name, where, get, may_be_rebound=True)
         attributes = functools.partial(_attributes_of, function)
         self._add_variable((id(function), ""), name, f"an attribute of the function {name}", attributes)
         for key, value in defaults_of(function).items():
@@ -344,10 +341,10 @@ class ModelCode:
 
     def _add_reference(self, reference: Reference, by: str) -> None:
         space, name, where, is_written = reference
-        get, put = functools.partial(_value_of, space, name), functools.partial(_put_into, space, name)
+        get = functools.partial(space.get, name, UNSET)
         if get() is sys.modules:  # every import changes it, and it leads to all code of the process
             return
-        self._add_variable((id(space), name), by, where, get, put, may_be_rebound=is_written)
+        self._add_variable((id(space), name), by, where, get, may_be_rebound=is_written)
 
     def _add_class(self, kind: type) -> None:
         for name, value in list(vars(kind).items()):
@@ -362,11 +359,7 @@ class ModelCode:
             if not is_internal and not is_slot:
                 where = f"the attribute '{name}' of the class {kind.__name__}"
                 self._add_variable(
-                    (id(kind), name),
-                    kind.__name__,
-                    where,
-                    functools.partial(_attribute_of, kind, name),
-                    functools.partial(_put_attribute, kind, name),
+                    (id(kind), name), kind.__name__, where, functools.partial(vars(kind).get, name, UNSET)
                 )
         if not issubclass(kind, Enum):
             added = functools.partial(_added_attributes, kind, frozenset(vars(kind)))
@@ -375,18 +368,11 @@ class ModelCode:
             )
 
     def _add_variable(
-        self,
-        key: Any,
-        by: str,
-        where: str,
-        get: Callable[[], Any],
-        put: Callable[[Any], None] | None = None,
-        *,
-        may_be_rebound: bool = False,
+        self, key: Any, by: str, where: str, get: Callable[[], Any], *, may_be_rebound: bool = False
     ) -> None:
         value = get()
         if may_be_rebound or not is_code(value):
-            self.variables.setdefault(key, Variable(where, get, put)).used_by[by] = None
+            self.variables.setdefault(key, Variable(where, get)).used_by[by] = None
         self._values.append(value)
 
 
@@ -423,28 +409,6 @@ def _added_attributes(kind: type, declared: frozenset[str]) -> tuple[tuple[str, 
     return tuple(
         item for item in vars(kind).items() if item[0] not in declared and not item[0].startswith("__")
     )
-
-
-def _value_of(space: MutableMapping[str, Any], name: str) -> Any:
-    return space.get(name, UNSET)
-
-
-def _put_into(space: MutableMapping[str, Any], name: str, value: Any) -> None:
-    if value is UNSET:
-        space.pop(name, None)
-    else:
-        space[name] = value
-
-
-def _put_attribute(owner: Any, name: str, value: Any) -> None:
-    if value is not UNSET:
-        setattr(owner, name, value)
-    elif hasattr(owner, name):
-        delattr(owner, name)
-
-
-def _attribute_of(kind: type, name: str) -> Any:
-    return vars(kind).get(name, UNSET)
 
 
 def _constant(value: Any) -> Any:
