@@ -148,10 +148,6 @@ class TimeLimit:
             except (SearchAborted, KeyboardInterrupt):
                 return None
 
-    def completes(self, work: Callable[[], object]) -> bool:
-        """Call ``work`` after the search, and return whether it finished in time."""
-        return self.try_call(lambda: (work(),)) is not None
-
     @contextmanager
     def _supervised(self) -> Iterator[None]:
         self._reported = time.monotonic()
