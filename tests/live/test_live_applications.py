@@ -34,10 +34,7 @@ CASES = {
 
 def run_scenarios(output):
     options = ["-p", "pytest_django.plugin", "-p", "no:cacheprovider", "scenarios.py"]
-    with pytest.MonkeyPatch.context() as patch:
-        for name in ("CI", "BUILD_NUMBER", "PYTEST_ADDOPTS"):  # they change how pytest explains an assertion
-            patch.delenv(name, raising=False)
-        text = run_pytest(FOLDER, {}, *options, OUTPUT_FOLDER=str(output))
+    text = run_pytest(FOLDER, {}, *options, OUTPUT_FOLDER=str(output))
     assert f" {len(CASES)} passed" in text.splitlines()[-1], text
 
 

@@ -19,9 +19,9 @@ def start_pytest(folder, files, *arguments, **variables):
     for name, text in files.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_text(textwrap.dedent(text))
-    inherited = {
-        name: value for name, value in os.environ.items() if not re.match(r"PG|PYTEST|\w+_URL$", name)
-    }
+    # With CI or BUILD_NUMBER set, pytest prints longer assertions and summaries.
+    dropped = re.compile(r"PG|PYTEST|CI$|BUILD_NUMBER$|\w+_URL$")
+    inherited = {name: value for name, value in os.environ.items() if not dropped.match(name)}
     plugins = ["-p", "everyway.pytest_plugin", "-p", "everyway.live_plugin"]
     return subprocess.Popen(
         [sys.executable, "-m", "pytest", *plugins, *arguments],
