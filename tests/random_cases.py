@@ -8,7 +8,16 @@ from typing import Any
 
 import pytest
 from hypothesis import HealthCheck, Phase, given, settings
+from hypothesis.internal.conjecture import providers
 from hypothesis.strategies import SearchStrategy
+
+
+def ignore_source_constants() -> None:
+    """Keep Hypothesis from drawing the constants that it finds in imported modules.
+
+    With them, the cases of a derandomized test change with unrelated edits, and with the tests that ran before it.
+    """
+    providers.is_local_module_file = lambda path: False
 
 
 def tried(few: int, many: int, **drawn: SearchStrategy[Any]) -> Callable[[Callable[..., None]], Any]:

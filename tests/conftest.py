@@ -1,0 +1,5 @@
+"""Settings for all tests."""
+
+from random_cases import ignore_source_constants
+
+ignore_source_constants()
