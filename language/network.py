@@ -415,8 +415,9 @@ class Mailbox:
             links[sender] = link
         return Mailbox(frozenset(links.items()))
 
-    def _in_order(self) -> list[Link]:
-        return [link for _, link in sorted(self.links, key=lambda one: order_key(one[0]))]
+    def by_sender(self) -> list[tuple[NodeId, Link]]:
+        """Return the senders and their links, in an order that is the same in every process."""
+        return sorted(self.links, key=lambda one: order_key(one[0]))
 
     def deliverable(self) -> tuple[Envelope, ...]:
         """Return the messages that can be delivered next."""
@@ -424,7 +425,7 @@ class Mailbox:
 
     @cached_property
     def _deliverable(self) -> tuple[Envelope, ...]:
-        return tuple(envelope for link in self._in_order() for envelope in link.deliverable())
+        return tuple(envelope for _, link in self.by_sender() for envelope in link.deliverable())
 
     def content(self) -> tuple[Envelope, ...]:
         """Return all messages in flight, by sender; in a queue the oldest first."""
@@ -432,7 +433,7 @@ class Mailbox:
 
     @cached_property
     def _content(self) -> tuple[Envelope, ...]:  # cached, because many states share a mailbox
-        return tuple(envelope for link in self._in_order() for envelope in link.content())
+        return tuple(envelope for _, link in self.by_sender() for envelope in link.content())
 
 
 def in_flight(mailboxes: Iterable[Mailbox], message: type) -> tuple[Envelope, ...]:

@@ -466,7 +466,7 @@ class LogSearch:
 
     def _loss_moves(self, world: World, i: int) -> Iterator[_Move]:
         """Yield the message losses on ordered links that let a node receive later messages."""
-        for sender, link in world.mailboxes[i].links:
+        for sender, link in world.mailboxes[i].by_sender():
             if self.system.network_between(sender, self.names[i]).is_ordered:
                 for envelope in (
                     link.messages.content() if self._has_connections else link.messages.deliverable()

@@ -123,7 +123,7 @@ class ProtocolParts:
             numbers.append(model.number(self.cut_links, world.cut_links))
         contents = {}
         for to, mailbox in enumerate(world.mailboxes):
-            for sender, link in mailbox.links:
+            for sender, link in mailbox.by_sender():  # all ranks must number new parts alike
                 part = self.channel(self._position[sender], to)
                 contents[part] = model.number(part, link)
         return numbers + [contents.get(part, 0) for part in range(len(numbers), len(model.parts))]

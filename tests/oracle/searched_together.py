@@ -10,14 +10,15 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from unittest import mock
 
-from attrs import evolve
-from generated_systems import cases
+from attrs import evolve, frozen
+from generated_systems import Ping, cases
 from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
 from mpi4py import MPI
+from random_cases import ignore_source_constants
 from test_tables_against_the_reference import FEW, properties_for, questions
 
-from everyway import Limits
+from everyway import Envelope, Limits, Node, Protocol, on
 from everyway.explorer import Check, explore
 from everyway.explorer.large import mpi_search as team
 from everyway.explorer.large import store
@@ -35,6 +36,25 @@ OF_THE_LIBRARY = [
     ("lamport-mutex", {}),
 ]
 """These cover symmetry, observers, temporal properties, shared variables, calls and step properties."""
+
+
+@frozen
+class Listener(Node):
+    last: int = 0
+
+    @on(Ping)
+    def hear(self, ping):
+        return self.become(last=ping.number)
+
+
+class Greeted(Protocol):
+    """Several links to one node are not empty at the start. Each rank iterates over their set in another order."""
+
+    def nodes(self):
+        return dict.fromkeys("ABCDE", Listener())
+
+    def in_flight(self):
+        return [Envelope(sender, "A", Ping(number)) for number, sender in enumerate("ABCDE")]
 
 
 def summary(found):
@@ -62,7 +82,8 @@ def compare(make, *, spills, stops_at):
             keeping = {"checkpoints": Path(folder, "kept"), "resumes": limits.max_states != stops_at}
             said = together(evolve(make(), limits=limits, spill=spill), **keeping)
             if RANKS.is_first:
-                assert said == summary(explore(evolve(make(), limits=limits)))
+                alone = summary(explore(evolve(make(), limits=limits)))
+                assert said == alone, f"{limits}\ntogether: {said}\nalone: {alone}"
 
 
 def drawn(count):
@@ -105,9 +126,11 @@ def compare_all(count):
             return len(world.in_flight()) <= 2
 
     compare(partial(Check.of, Pruned(), None, duplicates=1), spills=False, stops_at=30)
+    compare(partial(Check.of, Greeted(), None), spills=False, stops_at=30)
 
 
 if __name__ == "__main__":
+    ignore_source_constants()
     try:
         compare_all(int(sys.argv[1]))
     except BaseException:  # the other ranks would wait forever

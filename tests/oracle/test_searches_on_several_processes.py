@@ -16,8 +16,9 @@ def test_a_search_on_several_processes_is_the_same_in_every_respect():
     pytest.importorskip("mpi4py")
     program = [sys.executable, str(HERE / "searched_together.py"), "15"]
     paths = os.pathsep.join([str(HERE), str(HERE.parent)])
+    ranks = [word for seed in "123" for word in (":", "-n", "1", "env", f"PYTHONHASHSEED={seed}", *program)]
     done = subprocess.run(
-        [MPIEXEC, "-n", "3", *program],
+        [MPIEXEC, *ranks[1:]],
         capture_output=True,
         text=True,
         timeout=300,
