@@ -12,7 +12,7 @@ import attrs
 from attrs import field, frozen
 
 from everyway.support.errors import ModelError, UsageError, did_you_mean
-from everyway.support.naming import spaced
+from everyway.support.naming import singular_of, spaced
 from everyway.support.quantity import parse_count
 from everyway.support.spelling import match_case
 
@@ -225,14 +225,11 @@ def _describe(name: str, value: Any) -> str:
     if isinstance(value, bool):
         return words if value else f"no {words}"
     if isinstance(value, int):
-        return f"{value} {_singular(words) if value == 1 else words}"
+        if value != 1:
+            return f"{value} {words}"
+        noun = singular_of(words)
+        return f"1 {noun}" if noun else f"{name}=1"
     return f"{words} {value.name.lower().replace('_', ' ') if isinstance(value, Enum) else value}"
-
-
-def _singular(words: str) -> str:
-    if words.endswith("ies"):
-        return words[:-3] + "y"
-    return words.removesuffix("s")
 
 
 def _subclasses(cls: type[Model]) -> list[type[Model]]:

@@ -16,6 +16,14 @@ import attrs
 MAX_LAMBDA_NAME_CHARS = 60
 """A lambda is named by its source, truncated to this many characters."""
 _WORD_BOUNDARY = re.compile(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])")
+_SINGULAR_ENDINGS = (
+    (r"(ss|sh|[nrt]ch|x)es$", r"\1"),
+    (r"(cache|[ce]ase|base|phase|[lnpr]se|cookie|zombie|\b[dlt]ie)s$", r"\1"),
+    (r"(tr|pl|op|[aeio]r|ox|it|od|nc)ies(?<!series)$", r"\1y"),
+    (r"([ius]s|ias|[ios]es|ches|[al]ves|[dr]ices|\b\w?s)$", None),
+    (r"s$", ""),
+)
+"""Patterns for the end of a plural, each with its replacement, or None if it is ambiguous. The first match applies."""
 
 
 def hyphenated(class_name: str) -> str:
@@ -55,6 +63,18 @@ def counted(number: int, singular: str, plural: str | None = None) -> str:
     ('1 state', '1,234 states', '2 losses')
     """
     return f"{number:,} {singular if number == 1 else plural or singular + 's'}"
+
+
+def singular_of(words: str) -> str | None:
+    """Return words with the last one in the singular; None if the ending does not determine that form.
+
+    >>> [singular_of(one) for one in ("processes", "retries", "open boxes", "caches", "quorum", "buses", "status")]
+    ['process', 'retry', 'open box', 'cache', 'quorum', None, None]
+    """
+    for ending, replacement in _SINGULAR_ENDINGS:
+        if re.search(ending, words):
+            return None if replacement is None else re.sub(ending, replacement, words)
+    return words
 
 
 def shown(value: Any) -> str:

@@ -3,9 +3,11 @@
 from enum import Flag
 from itertools import permutations
 
+import attrs
+import pytest
 from attrs import frozen
 
-from everyway import Node, volatile
+from everyway import Node, Protocol, volatile
 from everyway.support.naming import order_key
 
 
@@ -32,3 +34,25 @@ class Lamp(Node):
 
 def test_a_node_is_named_after_its_enumeration_also_if_that_has_no_name():
     assert [str(Lamp(light)) for light in (Light.DARK_BLUE, Light(0))] == ["DARK BLUE", "0"]
+
+
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        ("processes", "1 process"),
+        ("max_batches", "1 max batch"),
+        ("inquiries", "1 inquiry"),
+        ("leases", "1 lease"),
+        ("cookies", "1 cookie"),
+        ("replicas", "1 replica"),
+        ("depth", "1 depth"),
+        ("loss", "loss=1"),
+        ("delay_ms", "delay_ms=1"),
+        ("s", "s=1"),
+        ("indices", "indices=1"),
+        ("aliases", "aliases=1"),
+    ],
+)
+def test_a_parameter_of_one_is_in_the_singular_or_keeps_its_identifier(name, text):
+    kind = attrs.make_class("Sized", {name: attrs.field(default=1)}, (Protocol,), frozen=True)
+    assert str(kind()) == f"sized, {text}"
