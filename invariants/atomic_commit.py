@@ -4,7 +4,8 @@ In that book's numbering, ``agreement`` is AC1, ``decision_stability`` AC2 and `
 and ``recovery`` are forms of AC5.
 
 They apply to all nodes with a field ``decision`` (a ``Decision`` or None); nodes with a field ``vote`` (a ``Vote`` or
-None) are participants. Crashed nodes count too. ``commit_validity`` reads the stored votes, so it assumes no wipes.
+None) are participants. Crashed nodes count too. ``commit_validity`` reads ``vote`` as a history variable: declare it
+with ``durable(None, survives_wipes=True)``, or a wipe erases the evidence of a vote.
 """
 
 from __future__ import annotations

@@ -22,18 +22,22 @@ T = TypeVar("T")
 
 SURVIVES = "everyway_survives_a_crash"
 """The key of a field's metadata that says whether the field survives a crash."""
+_SURVIVES_WIPES = "everyway_survives_a_wipe"
 _IS_MANAGED = "everyway_sets_it"
 _MANAGED = {_IS_MANAGED: True, SURVIVES: False}
 """The metadata of a volatile field that everyway manages and handlers must not set."""
 _REQUIRED: Any = object()
 
 
-def durable(default: T = _REQUIRED) -> T:
+def durable(default: T = _REQUIRED, *, survives_wipes: bool = False) -> T:
     """Declare a node field that survives a crash, as if written to disk before the step's messages are sent.
 
     ``default`` is the field's initial value; without it, the field is a required argument of the node class.
+
+    With ``survives_wipes`` it also survives the loss of the disk. Use this for a history variable, which only promises
+    read, or for an effect outside the node.
     """
-    return _declare(default, survives=True)
+    return _declare(default, {SURVIVES: True} | ({_SURVIVES_WIPES: True} if survives_wipes else {}))
 
 
 def volatile(default: T = _REQUIRED) -> T:
@@ -41,11 +45,10 @@ def volatile(default: T = _REQUIRED) -> T:
 
     ``default`` is the field's initial value; without it, the field is a required argument of the node class.
     """
-    return _declare(default, survives=False)
+    return _declare(default, {SURVIVES: False})
 
 
-def _declare(default: T, survives: bool) -> T:
-    metadata = {SURVIVES: survives}
+def _declare(default: T, metadata: Mapping[str, bool]) -> T:
     made = field(metadata=metadata) if default is _REQUIRED else field(default=default, metadata=metadata)
     # For type checkers, the field has the type of its default.
     return cast(T, made)
@@ -258,3 +261,13 @@ def after_crash(node: Node, initial: Node) -> Node:
         if is_durable is False and now != before:
             fresh[declared.name] = before
     return attrs.evolve(node, **fresh) if fresh else node
+
+
+def after_wipe(node: Node, initial: Node) -> Node:
+    """Return a node after a wipe: its initial state, except for the fields declared with ``survives_wipes``."""
+    kept = {
+        declared.alias: getattr(node, declared.name)
+        for declared in attrs.fields(type(initial))
+        if _SURVIVES_WIPES in declared.metadata
+    }
+    return attrs.evolve(initial, **kept) if kept else initial

@@ -32,7 +32,7 @@ from .handler_outcome import HandlerOutcome
 from .livelocks import BottomComponent, BottomComponents
 from .message import Envelope, NodeId
 from .network import Link, Mailbox, Network
-from .node import Node, Process, Server, after_crash, role_of
+from .node import Node, Process, Server, after_crash, after_wipe, role_of
 from .observer import Event, Observer
 from .protocol import TONES, Protocol
 from .purity.equality import SeenValues
@@ -542,8 +542,8 @@ class System:
                 yield from self._wipes(world, name)
 
     def _wipes(self, world: World, name: NodeId) -> Iterator[tuple[Action, World]]:
-        """Yield the steps in which a node restarts in its initial state. If it is down, they also use a restart."""
-        initial = self._starts[world.start][name]
+        """Yield the steps in which a node restarts with an empty disk. If it is down, they also use a restart."""
+        initial = after_wipe(world[name], self._starts[world.start][name])
         wiped = _spend_fault(_with_node(world, name, state=initial, is_up=True), "wipes")
         if not world.is_up(name):
             if not (self._has_left(world, "restarts") and self._concerns(self.faults.restarts, name)):
@@ -923,7 +923,7 @@ class System:
 
 
 def as_wipes(restarts: Sequence[HandlerOutcome], before: Node, initial: Node) -> list[HandlerOutcome]:
-    """Return the outcomes of a wipe, given those of the restart handlers in the node's initial state.
+    """Return the outcomes of a wipe, given those of the restart handlers in the wiped state ``initial``.
 
     The calls that the node made and served in the state ``before`` end, as in a crash.
     """

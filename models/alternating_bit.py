@@ -97,7 +97,8 @@ class Sender(Node):
 class Receiver(Node):
     """Delivers packets that have the expected bit, and acknowledges all packets."""
 
-    delivered: tuple[int, ...] = durable(())
+    delivered: tuple[int, ...] = durable((), survives_wipes=True)
+    """The items that it has passed to the application."""
     expected: bool = durable(False)
 
     @on(Packet)

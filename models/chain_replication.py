@@ -22,6 +22,7 @@ from attrs import evolve, frozen
 from everyway.invariants import Property, always, broken, leads_to, possible
 from everyway.invariants.consistency import (
     Call,
+    Gone,
     Invoked,
     Linearizability,
     Register,
@@ -33,6 +34,7 @@ from everyway.language import (
     LATER,
     Event,
     Fairness,
+    Kind,
     Message,
     Network,
     Node,
@@ -362,6 +364,8 @@ def calls(event: Event) -> Iterator[Happening]:
     before, after, client = event.before, event.after, event.node
     if client is None or not isinstance(before, Client) or not isinstance(after, Client):
         return
+    if event.kind is Kind.WIPE:  # a crash does not end an operation, because the client's phase is durable
+        yield Gone(client)
     if event.action.handler in ("write", "read"):
         value = before.value if isinstance(before, Writer) else None
         yield Invoked(Call(client, event.action.handler, value))

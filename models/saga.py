@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from enum import Enum
+from itertools import pairwise
 from typing import Any, ClassVar
 
 from attrs import frozen
@@ -69,7 +70,7 @@ class Service(Node):
     """Performs or refuses one step. A repeated request gets the same reply."""
 
     state: State = durable(State.NOTHING)
-    times: int = durable(0)
+    times: int = durable(0, survives_wipes=True)
     """How often the step was done. Only the properties read it."""
 
     @on(Do)
@@ -175,8 +176,12 @@ def all_or_none(world: World) -> Any:
 @always
 def in_reverse_order(world: World) -> Any:
     """The completed steps always form a prefix: compensation runs in reverse order."""
-    states = [service.state is State.DONE for service in world.nodes(Service)]
-    return states == sorted(states, reverse=True) or "an earlier step was compensated before a later one"
+    for earlier, later in pairwise(world.nodes(Service)):
+        if later.state is State.DONE and earlier.state is not State.DONE:
+            if earlier.state is State.TAKEN_BACK:
+                return "an earlier step was compensated before a later one"
+            return f"{later.id} has done its step, but the step of {earlier.id} is not in effect"
+    return True
 
 
 @always

@@ -134,7 +134,8 @@ class Participant(Node):
 
     coordinator: NodeId
     phase: Phase = durable(Phase.INITIAL)
-    vote: Vote | None = durable(None)
+    vote: Vote | None = durable(None, survives_wipes=True)
+    """The last vote that it has cast. Only the promises read it."""
 
     @property
     def decision(self) -> Decision | None:

@@ -20,7 +20,7 @@ from everyway.language.faults import FAULT_KINDS, Timeouts
 from everyway.language.handler import Handler, Occasion, handler_groups, handlers_for
 from everyway.language.handler_outcome import HandlerOutcome
 from everyway.language.message import Envelope
-from everyway.language.node import Node, Process, after_crash
+from everyway.language.node import Node, Process, after_crash, after_wipe
 from everyway.language.system import System, as_wipes
 from everyway.support.naming import order_key
 
@@ -293,13 +293,12 @@ class ProtocolTables(ProtocolParts):
             held = self.model.parts[self.nodes[i]].values[value]
             if held.is_up is not is_up:
                 return 0
+            initial = after_wipe(held.state, held.initial)
 
             def wiped(restarts: Sequence[HandlerOutcome]) -> int:
-                return self._moves(
-                    i, value, as_wipes(restarts, held.state, held.initial), spends, frozenset()
-                )
+                return self._moves(i, value, as_wipes(restarts, held.state, initial), spends, frozenset())
 
-            return self._call_node(i, Occasion.RESTART, recover, (held.initial,), wiped)
+            return self._call_node(i, Occasion.RESTART, recover, (initial,), wiped)
 
         return self._if_left("wipes", self._cached_lookup(("wipe", i, is_up), self.nodes[i], evaluate))
 
@@ -603,7 +602,9 @@ class ProtocolTables(ProtocolParts):
     ) -> list[TableMove]:
         """Return the variants of a step that a crash interrupts."""
         held: NodeValue = self.model.parts[self.nodes[i]].values[value]
-        unwritten: Any = held.initial if outcome.action.kind is Kind.WIPE else held.state
+        unwritten: Any = (
+            after_wipe(held.state, held.initial) if outcome.action.kind is Kind.WIPE else held.state
+        )
         made = []
         for cut in outcome.interrupted:
             down = self._down(i, outcome.state if cut.wrote else unwritten, held)

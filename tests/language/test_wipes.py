@@ -16,15 +16,19 @@ from everyway import (
     choice,
     climb,
     durable,
+    every_step,
     never,
     on,
     restart,
     volatile,
 )
 from everyway.code import client, service
+from everyway.models.alternating_bit import AlternatingBit
+from everyway.models.chain_replication import ChainReplication
 from everyway.models.paxos import Paxos, ReuseNumber
 from everyway.models.raft import Raft
-from everyway.models.two_phase_commit import TwoPhaseCommit
+from everyway.models.three_phase_commit import ThreePhaseCommit
+from everyway.models.two_phase_commit import CommitOnMajority, TwoPhaseCommit
 
 WIPE = "A restarts with an empty disk: greet"
 
@@ -136,6 +140,50 @@ def test_a_proposal_stays_valid_when_its_proposer_forgets_it():
         assert check(model(acceptors=1, learners=0), "validity", faults=faults).outcome is Outcome.HOLDS
 
 
-def test_commit_validity_does_not_deny_a_vote_that_may_have_been_wiped():
-    report = check(TwoPhaseCommit(), "commit validity", faults=Faults(wipes=1))
-    assert "did not vote yes, or lost the vote" in " ".join(str(report).split())
+@pytest.mark.parametrize(
+    ("model", "promise", "outcome"),
+    [
+        (TwoPhaseCommit(), "commit validity", Outcome.HOLDS),
+        (CommitOnMajority(3), "commit validity", Outcome.VIOLATED),
+        (ThreePhaseCommit(), "commit validity", Outcome.HOLDS),
+        (ChainReplication(), "linearizable", Outcome.VIOLATED),
+        (AlternatingBit(), "in order and once", Outcome.VIOLATED),
+    ],
+)
+def test_a_wipe_does_not_erase_the_history_that_a_promise_of_the_library_reads(model, promise, outcome):
+    assert check(model, promise, wipes=1).outcome is outcome
+
+
+@frozen
+class Diarist(Writer):
+    writes: int = durable(0, survives_wipes=True)
+
+    @choice
+    def write(self):
+        if not self.disk:
+            return self.become(disk=9, writes=self.writes + 1)
+
+    @restart
+    def greet(self):
+        return self.become(memory=1).send("B", Hello(self.writes)).sending_first()
+
+
+@frozen
+class Diary(Protocol):
+    def nodes(self):
+        return {"A": Diarist(), "B": Listener()}
+
+
+def test_a_history_variable_survives_a_wipe_even_if_a_crash_interrupts_it():
+    system = System(Diary(), Faults(wipes=1))
+    node = after(system, "A: write", WIPE)["A"]
+    assert (node.disk, node.writes) == (0, 1)
+    grows = every_step(lambda before, action, now: now["A"].writes >= before["A"].writes)
+    reference, *others = (
+        check(Diary(), grows, wipes=2, crashes=1, restarts=1, engine=engine)
+        for engine in ("reference", "auto", "diagrams")
+    )
+    for report in (reference, *others):
+        assert report.outcome is Outcome.HOLDS
+        assert report.statistics.states == reference.statistics.states
+        assert report.statistics.transitions == reference.statistics.transitions
