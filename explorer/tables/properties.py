@@ -45,6 +45,11 @@ class PropertyTables:
         if boundary is not None:
             tables.is_within = lambda rows: self.of_states(boundary, rows) & FOUND > 0
 
+    @property
+    def evaluations(self) -> int:
+        """How often any property has been evaluated, because its result was not cached."""
+        return sum(cached.evaluations for cached in self._caches.values())
+
     def of_states(self, prop: Property, rows: Rows) -> Numbers:
         """Return a property's result bits for each of some states."""
         return self._answers(prop, [np.ascontiguousarray(rows)])

@@ -95,6 +95,8 @@ class PropertyCache:
         self.prop, self._tables, self.projections = prop, tables, projections
         self.recorder = tables.recorder()
         self.reads: dict[Read, None] = {}
+        self.evaluations = 0
+        """How often the property has been evaluated."""
         self.shown: KeyFields = []
         self.renamed_fields: dict[tuple[int, bool], KeyFields] = {}
         """The key fields under each permutation; see ``property_orbits.py``."""
@@ -203,6 +205,7 @@ class PropertyCache:
                     answers.append(RAISED)
                 if len(recorder.reads) > known and not recorder.reads.keys() <= self.reads.keys():
                     break
+        self.evaluations += len(answers)
         return None if self.note(list(recorder.reads)) else np.array(answers, np.int8)
 
     def _rebuild_fields(self) -> None:
