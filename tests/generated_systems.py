@@ -14,7 +14,7 @@ Nearly all cases are finite and small. The others must be stopped by a limit (``
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from functools import cache
 from typing import Any, ClassVar
 
@@ -394,19 +394,27 @@ def cases(**fixed: Any) -> st.SearchStrategy[Case]:
     return _cases(fixed)
 
 
+def _among(values: Iterable[Any]) -> st.SearchStrategy[Any]:
+    """Like ``sampled_from``, but cached, as are the strategies below: making one takes longer than drawing from it."""
+    return _sampled_from(tuple(values))
+
+
+_sampled_from = cache(st.sampled_from)
+
+
 @st.composite
 def _cases(draw: Any, fixed: dict[str, Any]) -> Case:
-    names = draw(st.sampled_from([("A", "B"), ("A", "B", "C")]))
-    network = draw(fixed.get("network", st.sampled_from(Network)))
-    timeouts = draw(fixed.get("timeouts", st.sampled_from(Timeouts)))
+    names = draw(_among([("A", "B"), ("A", "B", "C")]))
+    network = draw(fixed.get("network", _among(Network)))
+    timeouts = draw(fixed.get("timeouts", _among(Timeouts)))
     has_calls = draw(fixed.get("has_calls", st.booleans()))
-    table = draw(fixed.get("table", st.sampled_from([(), (0,), (0, 1)])))
+    table = draw(fixed.get("table", _among([(), (0,), (0, 1)])))
     scripts = tuple((name, draw(_scripts(name, names, has_calls, bool(table)))) for name in names)
-    values = st.tuples(st.sampled_from([0, 0, 0, 0, 1]), st.sampled_from([0, 0, 0, 1]))
+    values = st.tuples(_among([0, 0, 0, 0, 1]), _among([0, 0, 0, 1]))
     starts = draw(st.lists(st.tuples(*[values] * len(names)), min_size=1, max_size=2))
-    pairs = st.tuples(st.tuples(st.sampled_from(names), st.sampled_from(names)), st.sampled_from(Network))
+    pairs = st.tuples(st.tuples(_among(names), _among(names)), _among(Network))
     cables = draw(fixed.get("cables", st.lists(pairs, max_size=2) if draw(st.booleans()) else st.just([])))
-    letters = st.tuples(st.sampled_from(names), st.sampled_from(names), st.builds(Ping, st.integers(0, 1)))
+    letters = st.tuples(_among(names), _among(names), st.builds(Ping, st.integers(0, 1)))
     protocol = Scripted(
         scripts,
         tuple(starts),
@@ -420,14 +428,11 @@ def _cases(draw: Any, fixed: dict[str, Any]) -> Case:
     return Case(protocol, faults, timeouts, network)
 
 
+@cache
 @st.composite
 def _scripts(draw: Any, name: NodeId, names: tuple[NodeId, ...], has_calls: bool, has_table: bool) -> Script:
     # Without a starting rule and replies nothing would happen, and the case would test nothing.
-    first = (
-        draw(st.sampled_from((*TIMEOUTS, "tire", *CHOICES)))
-        if name != names[0]
-        else draw(st.sampled_from(CHOICES))
-    )
+    first = draw(_among((*TIMEOUTS, "tire", *CHOICES))) if name != names[0] else draw(_among(CHOICES))
     known = [handler for handler in HANDLERS if has_calls or handler != CALL_TIMEOUT]
     rules = [Rule(first, 0, None, None, (draw(_replies(name, names, has_calls, 0, False)),))]
     rules += draw(st.lists(_rules(name, names, has_calls, (*MESSAGE_HANDLERS,)), min_size=2, max_size=4))
@@ -437,16 +442,19 @@ def _scripts(draw: Any, name: NodeId, names: tuple[NodeId, ...], has_calls: bool
             rules.append(Rule("hear_anything", replies=(Reply(answer=draw(_notes())),)))
         if draw(st.booleans()):
             rules.append(Rule(CALL_TIMEOUT, replies=(draw(_replies(name, names, has_calls, None, True)),)))
-    without = draw(st.frozensets(st.sampled_from(known), max_size=2)) - {first}
-    some = st.sampled_from([(), *[(other,) for other in names if other != name], (name,), names])
+    without = draw(st.frozensets(_among(known), max_size=2)) - {first}
+    some = _among([(), *[(other,) for other in names if other != name], (name,), names])
     awaited = draw(st.lists(some, max_size=3))
     shares = has_table and draw(st.integers(0, 3)) > 0
     if shares:
         rules = [draw(_sharing(rule)) for rule in rules]
         if draw(st.booleans()):  # renew a lease
-            held = (draw(st.sampled_from(CELLS)), draw(st.integers(0, 1)))
+            held = (draw(_among(CELLS)), draw(st.integers(0, 1)))
             rules.append(Rule("act", replies=(Reply(writes=(held,)),), cells=(held,)))
     return Script(tuple(rules), without, tuple(awaited), shares)
+
+
+_CELL_VALUES = st.lists(st.tuples(_among(CELLS), st.integers(0, 1)), max_size=2).map(tuple)
 
 
 @st.composite
@@ -454,18 +462,18 @@ def _sharing(draw: Any, rule: Rule) -> Rule:
     """Draw a rule that also reads and writes the shared table, if its handler can."""
     if rule.handler not in SHARING:
         return rule
-    some = st.lists(st.tuples(st.sampled_from(CELLS), st.integers(0, 1)), max_size=2).map(tuple)
-    cells = draw(some)
+    cells = draw(_CELL_VALUES)
 
     def writing(reply: Reply) -> Reply:
         # A step that only sends and changes the table could repeat without bound.
         makes_progress = rule.memory is not None and (reply.memory or 0) > rule.memory
         is_free = makes_progress or not reply.sends
-        return evolve(reply, writes=draw(some) if is_free else cells[: draw(st.integers(0, 1))])
+        return evolve(reply, writes=draw(_CELL_VALUES) if is_free else cells[: draw(st.integers(0, 1))])
 
     return evolve(rule, cells=cells, replies=rule.replies and tuple(map(writing, rule.replies)))
 
 
+@cache
 @st.composite
 def _rules(
     draw: Any, name: NodeId, names: tuple[NodeId, ...], has_calls: bool, handlers: tuple[str, ...]
@@ -475,35 +483,36 @@ def _rules(
     A spontaneous step that sends messages also makes progress, and a reply sends at most one message unless it makes
     progress. This keeps most cases finite.
     """
-    handler = draw(st.sampled_from(handlers))
+    handler = draw(_among(handlers))
     is_answer = handler in MESSAGE_HANDLERS
     is_reaction = is_answer or handler in ("rise", CALL_TIMEOUT)
-    memory = draw(st.sampled_from([None, None, None, 0, 1, 2] if is_reaction else [0, 0, 0, 1, None]))
-    disk = draw(st.sampled_from([None, None, None, None, 0, 1]))
+    memory = draw(_among([None, None, None, 0, 1, 2] if is_reaction else [0, 0, 0, 1, None]))
+    disk = draw(_among([None, None, None, None, 0, 1]))
     about = None
     if (is_answer or handler in ("doubt", CALL_TIMEOUT)) and draw(st.integers(0, 2)) == 0:
-        about = draw(st.sampled_from([0, 1, *names]))
+        about = draw(_among([0, 1, *names]))
     if is_answer and draw(st.integers(0, 7)) == 0:
         return Rule(handler, memory, disk, about, None)
     replies = [
         draw(_replies(name, names, has_calls, memory, is_reaction))
-        for _ in range(draw(st.sampled_from([1, 1, 1, 1, 2, 0])))
+        for _ in range(draw(_among([1, 1, 1, 1, 2, 0])))
     ]
     return Rule(handler, memory, disk, about, tuple(replies))
 
 
+@cache
 @st.composite
 def _replies(
     draw: Any, name: NodeId, names: tuple[NodeId, ...], has_calls: bool, memory: int | None, is_reaction: bool
 ) -> Reply:
     if memory is not None and memory < 2 and draw(st.integers(0, 5)) > 0:
-        after, fewest, most = draw(st.integers(memory + 1, 2)), draw(st.sampled_from([1, 1, 1, 1, 0])), 2
+        after, fewest, most = draw(st.integers(memory + 1, 2)), draw(_among([1, 1, 1, 1, 0])), 2
     elif is_reaction:
         # Going back lets the node start over with more messages in flight each time, so it is drawn rarely.
         anywhere = [None, None, 2, 2, memory or 2] * 4 + [0, 1]
-        after, fewest, most = draw(st.sampled_from(anywhere)), 0, 1
+        after, fewest, most = draw(_among(anywhere)), 0, 1
     else:
-        after, fewest, most = draw(st.sampled_from([None] * 7 + [0])), 0, 0
+        after, fewest, most = draw(_among([None] * 7 + [0])), 0, 0
     sends = tuple(draw(st.lists(_sendings(names, most > 1), min_size=fewest, max_size=most)))
     calls, answer = (), None
     if has_calls:
@@ -512,38 +521,39 @@ def _replies(
             sends, calls = sends[1:], (draw(_sendings(others, most > 1)),)
         if is_reaction and draw(st.integers(0, 2)) > 0:
             answer = draw(_notes())
-    disk = draw(st.sampled_from([None, None, None, 1, 1, 0])) if most else None
+    disk = draw(_among([None, None, None, 1, 1, 0])) if most else None
     is_sending = bool(sends or calls or answer)
     hangs_up = has_calls and draw(st.integers(0, 4)) == 0
     sends_first, only_sends = (is_sending and draw(st.integers(0, odds)) == 0 for odds in (3, 1))
     return Reply(after, disk, sends, calls, answer, hangs_up, sends_first, only_sends=only_sends)
 
 
+@cache
 def _notes() -> st.SearchStrategy[Note]:
-    return st.builds(lambda kind, number: kind(number), st.sampled_from([Ping, Pong]), st.integers(0, 1))
+    return st.builds(lambda kind, number: kind(number), _among([Ping, Pong]), st.integers(0, 1))
 
 
-@st.composite
-def _sendings(draw: Any, names: tuple[NodeId, ...], to_several: bool) -> Sending:
-    one = st.sampled_from(names)
+@cache
+def _sendings(names: tuple[NodeId, ...], to_several: bool) -> st.SearchStrategy[Sending]:
+    one = _among(names)
     several = st.one_of(
         one,
         st.lists(one, max_size=2).map(tuple),
         st.frozensets(one, min_size=1, max_size=2),
     )
-    return Sending(draw(several if to_several else one), draw(_notes()))
+    return st.builds(Sending, several if to_several else one, _notes())
 
 
 @st.composite
 def _faults(draw: Any, protocol: Scripted, timeouts: Timeouts) -> Faults:
     known = ["crashes", "losses", "duplicates", "restarts", "partitions", "suspicions", "cuts", "wipes"]
     known += ["premature"] * (timeouts is Timeouts.LATE)
-    kinds = {draw(st.sampled_from(known)) for _ in range(draw(st.sampled_from([1, 2, 2, 3, 0])))}
+    kinds = {draw(_among(known)) for _ in range(draw(_among([1, 2, 2, 3, 0])))}
     if "restarts" in kinds:
         kinds.add("crashes")
     budgets: dict[str, Any] = {kind: draw(_budgets(protocol, kind)) for kind in sorted(kinds)}
     if kinds & {"partitions", "cuts"}:
-        budgets["heals"] = draw(st.sampled_from([None, 0, 1]))
+        budgets["heals"] = draw(_among([None, 0, 1]))
     return Faults(**budgets)
 
 
@@ -556,5 +566,5 @@ def _budgets(draw: Any, protocol: Scripted, kind: str) -> Budget:
             if any(handler not in script.without for _, script in protocol.scripts):
                 words += [message.__name__, message.__name__.lower()]
     unlimited = [] if kind in ("duplicates", "wipes") else ["any"]  # these would make most cases infinite
-    count = draw(st.sampled_from([1, 1, 2, *unlimited]))
-    return at_most(count, *draw(st.lists(st.sampled_from(words), max_size=2 if draw(st.booleans()) else 0)))
+    count = draw(_among([1, 1, 2, *unlimited]))
+    return at_most(count, *draw(st.lists(_among(words), max_size=2 if draw(st.booleans()) else 0)))

@@ -102,7 +102,6 @@ def run(command: Command, folder: Path) -> subprocess.CompletedProcess[str]:
         "COLUMNS": "80",
         "NO_COLOR": "1",
         "PYTHONUTF8": "1",
-        "PYTHONDONTWRITEBYTECODE": "1",
     }
     return subprocess.run(
         [sys.executable, "-m", "everyway", *arguments],
