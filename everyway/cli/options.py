@@ -15,12 +15,19 @@ from everyway.language import UsageError, did_you_mean
 from everyway.language.faults import FAULTS, FaultKind
 from everyway.support.spelling import match_case
 
-_FAULTS, _TIME, _SEARCH, _OUTPUT = "Faults (N is a number, or any)", "Time bounds", "Search", "Output"
+SEARCH, _FAULTS, _TIME, _OUTPUT = "Search", "Faults (N is a number, or any)", "Time bounds", "Output"
+"""The panels of ``--help``."""
 
 
-def limit(what: str) -> Any:
+def option(text: str, metavar: str | None = None, panel: str | None = None, *, flag: str = "") -> Any:
+    """Return an option whose default is not shown, because it is empty or because ``text`` describes it."""
+    flags = [flag] if flag else []
+    return typer.Option(*flags, help=text, metavar=metavar, show_default=False, rich_help_panel=panel)
+
+
+def limit(text: str) -> Any:
     """Return an option that bounds a search."""
-    return typer.Option(help=what, show_default=False, rich_help_panel=_SEARCH)
+    return option(text, panel=SEARCH)
 
 
 # Shell completion.
@@ -103,8 +110,8 @@ PropertyOption = Annotated[
 
 
 def _fault_option(kind: FaultKind) -> Any:
-    option = typer.Option(help=kind.help, metavar="N[:NAMES]", show_default=False, rich_help_panel=_FAULTS)
-    return field(default=None, type=Annotated[str | None, option])  # type: ignore[call-overload]
+    declared = option(kind.help, "N[:NAMES]", _FAULTS)
+    return field(default=None, type=Annotated[str | None, declared])  # type: ignore[call-overload]
 
 
 @frozen(these={name: _fault_option(kind) for name, kind in FAULTS.items()})
@@ -118,19 +125,17 @@ class EnvironmentOptions(FaultOptions):
 
     timeouts: Annotated[
         str,
-        typer.Option(
-            help="When timeouts fire. late: only when nothing else can happen; early: at any moment; or never.",
-            metavar="late|early|never",
-            show_default=False,
+        option(
+            "When timeouts fire. late: only when nothing else can happen; early: at any moment; or never.",
+            "late|early|never",
         ),
     ] = ""
     network: Annotated[
         str,
-        typer.Option(
-            help="How messages are delivered. bag: in any order; set: in any order, any number of times; fifo: in the "
+        option(
+            "How messages are delivered. bag: in any order; set: in any order, any number of times; fifo: in the "
             "order sent; connection: in order and never twice; at-least-once: like bag, and calls may be repeated.",
-            metavar="bag|set|fifo|...",
-            show_default=False,
+            "bag|set|fifo|...",
         ),
     ] = ""
 
@@ -141,35 +146,27 @@ class TimeOptions:
 
     delay: Annotated[
         list[str],
-        typer.Option(
-            "--delay",
-            help="How long messages take, e.g. 1..10ms. NAME=1..10ms applies to one message class, one sender or "
+        option(
+            "How long messages take, e.g. 1..10ms. NAME=1..10ms applies to one message class, one sender or "
             "receiver, or one link such as C:P1. May be repeated.",
-            metavar="[NAME=]TIME",
-            show_default=False,
-            rich_help_panel=_TIME,
+            "[NAME=]TIME",
+            _TIME,
+            flag="--delay",
         ),
     ] = field(factory=list)
     timeout_of: Annotated[
         list[str],
-        typer.Option(
-            "--timeout-of",
-            help="How long a role, a node or one of its timeouts waits: participant=50ms, P1=50..60ms, "
+        option(
+            "How long a role, a node or one of its timeouts waits: participant=50ms, P1=50..60ms, "
             "P1.stop-waiting=50ms. May be repeated.",
-            metavar="NAME=TIME",
-            show_default=False,
-            rich_help_panel=_TIME,
+            "NAME=TIME",
+            _TIME,
+            flag="--timeout-of",
         ),
     ] = field(factory=list)
     drift: Annotated[
         str,
-        typer.Option(
-            "--drift",
-            help="How much the nodes' clocks may run fast or slow, e.g. 1%.",
-            metavar="SHARE",
-            show_default=False,
-            rich_help_panel=_TIME,
-        ),
+        option("How much the nodes' clocks may run fast or slow, e.g. 1%.", "SHARE", _TIME, flag="--drift"),
     ] = ""
 
 
@@ -181,21 +178,10 @@ MaxStatesOption = Annotated[
 MaxSecondsOption = Annotated[float | None, limit("Time limit, e.g. 90 or 5min.")]
 SpillOption = Annotated[
     Path | None,
-    typer.Option(
-        help="Store the states in this folder, for searches that do not fit in memory.",
-        metavar="DIR",
-        show_default=False,
-        rich_help_panel="Search",
-    ),
+    option("Store the states in this folder, for searches that do not fit in memory.", "DIR", SEARCH),
 ]
 MemoryOption = Annotated[
-    str,
-    typer.Option(
-        help="Memory limit, e.g. 4G (default: 80% of the free memory).",
-        metavar="SIZE",
-        show_default=False,
-        rich_help_panel=_SEARCH,
-    ),
+    str, option("Memory limit, e.g. 4G (default: 80% of the free memory).", "SIZE", SEARCH)
 ]
 EngineOption = Annotated[
     str,
@@ -203,52 +189,38 @@ EngineOption = Annotated[
         help="auto: the fast table engine; diagrams: decision diagrams, for billions of states; "
         "reference: a slow, simple engine that gives the same results.",
         metavar="NAME",
-        rich_help_panel=_SEARCH,
+        rich_help_panel=SEARCH,
     ),
 ]
 DeadlockOption = Annotated[
     bool | None,
-    typer.Option(
-        help="Look for deadlocks (default: if the model defines is_final).", rich_help_panel=_SEARCH
-    ),
+    typer.Option(help="Look for deadlocks (default: if the model defines is_final).", rich_help_panel=SEARCH),
 ]
 
 # What to print and to draw.
 
 DiagramOption = Annotated[
-    Path | None,
-    typer.Option(
-        help="Save the counterexample as .svg, .png, .pdf or .gv.",
-        show_default=False,
-        rich_help_panel=_OUTPUT,
-    ),
+    Path | None, option("Save the counterexample as .svg, .png, .pdf or .gv.", panel=_OUTPUT)
 ]
 GraphOption = Annotated[
-    Path | None,
-    typer.Option(
-        help="Save the state graph around the counterexample, in the same formats.",
-        show_default=False,
-        rich_help_panel=_OUTPUT,
-    ),
+    Path | None, option("Save the state graph around the counterexample, in the same formats.", panel=_OUTPUT)
 ]
 PageOption = Annotated[
     Path | None,
-    typer.Option(
-        "--report",
-        help="Save an HTML page on which you can step through each counterexample and its alternatives.",
-        metavar="FILE.html",
-        show_default=False,
-        rich_help_panel=_OUTPUT,
+    option(
+        "Save an HTML page on which you can step through each counterexample and its alternatives.",
+        "FILE.html",
+        _OUTPUT,
+        flag="--report",
     ),
 ]
 TestOption = Annotated[
     Path | None,
-    typer.Option(
-        "--as-test",
-        help="Write a pytest test that replays the counterexample: it fails until the protocol is fixed.",
-        metavar="FILE.py",
-        show_default=False,
-        rich_help_panel=_OUTPUT,
+    option(
+        "Write a pytest test that replays the counterexample: it fails until the protocol is fixed.",
+        "FILE.py",
+        _OUTPUT,
+        flag="--as-test",
     ),
 ]
 ThemeOption = Annotated[
@@ -368,10 +340,10 @@ def validate_options(options: Mapping[str, Any]) -> None:
         )
 
 
-def _require_one_of(option: str, value: str, allowed: Sequence[str]) -> None:
+def _require_one_of(flag: str, value: str, allowed: Sequence[str]) -> None:
     if value not in allowed:
         words = [word for word in allowed if word]
-        raise UsageError(f"{option} is one of {', '.join(words)}, not '{value}'.{did_you_mean(value, words)}")
+        raise UsageError(f"{flag} is one of {', '.join(words)}, not '{value}'.{did_you_mean(value, words)}")
 
 
 def _flag(name: str) -> str:

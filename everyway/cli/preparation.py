@@ -9,6 +9,7 @@ from typing import Annotated, Any, get_args
 import typer
 from typer.core import TyperCommand
 
+from everyway.cli.options import SEARCH, option
 from everyway.explorer import Check, CheckOptions
 from everyway.explorer.check import OldEngine, SystemOptions
 from everyway.explorer.deprecated import THREADS_ADVICE
@@ -28,12 +29,7 @@ StrictOption = Annotated[
     bool,
     typer.Option("--strict", help="Fail (exit code 1) on a notice, such as a fault that cannot occur."),
 ]
-ThreadsOption = Annotated[
-    str,
-    typer.Option(
-        help="Deprecated: has no effect.", metavar="N", show_default=False, rich_help_panel="Search"
-    ),
-]
+ThreadsOption = Annotated[str, option("Deprecated: has no effect.", "N", SEARCH)]
 _SHARED_FLAGS = ("--strict", "--reduce")
 _SHARED_WITH_MODELS = (
     *_SHARED_FLAGS,
@@ -116,11 +112,11 @@ def subject_with_words(context: typer.Context, kind: type, words: Sequence[str],
     ``context.params``. Commands must therefore read these options from ``context.params``.
     """
     own = {f"--{one.name}" for one in kind.parameters()} if issubclass(kind, Model) else set()
-    for option in own.intersection(_SHARED_WITH_MODELS):
-        if value := context.params.get(option[2:]):
-            word = option if value is True else f"{option}={value}"
+    for flag in own.intersection(_SHARED_WITH_MODELS):
+        if value := context.params.get(flag[2:]):
+            word = flag if value is True else f"{flag}={value}"
             words, context.args = [*words, word], [*context.args, word]
-            del context.params[option[2:]]
+            del context.params[flag[2:]]
     warn_of_threads(context.params.get("threads") or "")
     return build(kind, words, pairs, options_of(context.command))
 

@@ -57,13 +57,20 @@ def discard_output() -> int:
     return BROKEN_PIPE
 
 
-def console(out: TextIO | None = None) -> Console:
-    """Return a console for results, at most ``MAX_WIDTH`` columns wide."""
+def console(out: TextIO | None = None, *, ascii_only: bool = False) -> Console:
+    """Return a console for results, at most ``MAX_WIDTH`` columns wide.
+
+    With ``ascii_only`` it reports ASCII as its encoding, so that ``say`` and the like avoid other symbols.
+    """
     from rich.console import Console
     from rich.segment import Segment
 
     class Terminal(Console):
         """Escapes control characters, and raises on a broken pipe, where rich would exit with code 1."""
+
+        @property
+        def encoding(self) -> str:
+            return "ascii" if ascii_only else super().encoding
 
         def render(self, *arguments: Any, **options: Any) -> Iterator[Segment]:
             for text, style, control in super().render(*arguments, **options):
@@ -100,6 +107,11 @@ def supports_unicode(console: Console) -> bool:
     return True
 
 
+def to_ascii(text: str) -> str:
+    """Replace the symbols of reports by ASCII characters, and other characters outside ASCII by "?"."""
+    return text.translate(TO_ASCII).encode("ascii", "replace").decode()
+
+
 def say(
     console: Console,
     words: str,
@@ -118,7 +130,7 @@ def say(
 
     lead, words = printable(lead), printable_lines(words)
     if ascii_only or not supports_unicode(console):
-        lead, words = (text.translate(TO_ASCII).encode("ascii", "replace").decode() for text in (lead, words))
+        lead, words = to_ascii(lead), to_ascii(words)
     if lead and (not words or len(lead) >= column):
         console.print(Text(lead, style=lead_style, no_wrap=True, overflow="ellipsis"))
         if not words:

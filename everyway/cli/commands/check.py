@@ -23,6 +23,7 @@ from everyway.cli.automatic_search import (
 )
 from everyway.cli.command import command
 from everyway.cli.options import (
+    SEARCH,
     DeadlockOption,
     EngineOption,
     EnvironmentOptions,
@@ -38,6 +39,7 @@ from everyway.cli.options import (
     TestOption,
     TimeOptions,
     limit,
+    option,
 )
 from everyway.cli.pictures import (
     drawing_seconds,
@@ -106,11 +108,10 @@ def check(
     time: TimeOptions,
     fairness: Annotated[
         str,
-        typer.Option(
-            help="For liveness promises: which steps cannot be postponed for ever. none, weak or strong; or per kind "
+        option(
+            "For liveness promises: which steps cannot be postponed for ever. none, weak or strong; or per kind "
             "of step, e.g. weak,restarts=strong,exempt=write.",
-            metavar="none|weak|strong|...",
-            show_default=False,
+            "none|weak|strong|...",
         ),
     ] = "",
     search: Annotated[
@@ -118,7 +119,7 @@ def check(
         typer.Option(
             help="bfs (breadth-first) finds the shortest counterexample; dfs (depth-first) tries long runs first.",
             metavar="bfs|dfs",
-            rich_help_panel="Search",
+            rich_help_panel=SEARCH,
         ),
     ] = "bfs",
     max_depth: Annotated[int | None, limit("Maximum length of a schedule, in steps.")] = None,
@@ -132,7 +133,7 @@ def check(
         typer.Option(
             "--symmetry/--no-symmetry",
             help="Count states that differ only in the names of interchangeable nodes as one.",
-            rich_help_panel="Search",
+            rich_help_panel=SEARCH,
         ),
     ] = True,
     reduce: Annotated[
@@ -140,16 +141,15 @@ def check(
         typer.Option(
             "--reduce",
             help="Remove the messages to which their receiver will never react: the same verdicts with fewer states.",
-            rich_help_panel="Search",
+            rich_help_panel=SEARCH,
         ),
     ] = False,
     checkpoint: Annotated[
         Path | None,
-        typer.Option(
-            help="Save the search in this folder every few minutes and when it stops, for `everyway resume`.",
-            metavar="DIR",
-            show_default=False,
-            rich_help_panel="Search",
+        option(
+            "Save the search in this folder every few minutes and when it stops, for `everyway resume`.",
+            "DIR",
+            SEARCH,
         ),
     ] = None,
     spill: SpillOption = None,
@@ -240,7 +240,7 @@ def check(
             and not report.json
             and (hint := untried_parameters(context, subject))
         ):
-            print_section(console(), "next", [hint], ascii_only=report.ascii)
+            print_section(console(ascii_only=report.ascii), "next", [hint])
         if pictures.diagram or pictures.graph:
             _draw_in_time(is_over, "pictures", lambda: save_pictures(found, pictures, silent=silent))
         save_test(found, as_test, silent=silent)
@@ -267,6 +267,6 @@ def _print_resume_hint(report: Report, resume_hint: str) -> None:
     if report.stopped_by in RESUMABLE_REASONS and not has_failed:
         # State and memory limits are stored, and would stop the search again at once. The time limit starts afresh.
         flags: dict[str, str] = {StopReason.MAX_STATES: "--max-states", StopReason.MAX_MEMORY: "--memory"}
-        option = flags.get(report.stopped_by)
-        how = f", add a greater {option} to" if option else ""
+        flag = flags.get(report.stopped_by)
+        how = f", add a greater {flag} to" if flag else ""
         typer.echo(f"saved the search; to go on{how}:\n{printable(resume_hint)}", file=results())

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -12,8 +13,10 @@ from everyway.claims.deciding import Decision, Judgement, judge
 from everyway.claims.page import as_html, as_json
 from everyway.cli.automatic_search import parse_workers
 from everyway.cli.command import command
-from everyway.cli.options import FormatOptions
-from everyway.cli.terminal import console, print_json, say, supports_unicode
+from everyway.cli.options import FormatOptions, option
+from everyway.cli.summary import mark_of
+from everyway.cli.terminal import console, print_json, say
+from everyway.explorer import Outcome
 from everyway.language import UsageError
 from everyway.reports.exit_codes import INTERRUPTED
 from everyway.support.naming import counted
@@ -58,24 +61,20 @@ def claims(
     ] = False,
     report: Annotated[
         Path | None,
-        typer.Option(
-            help="Save the results as one HTML page, with a diagram of every counterexample and every witness.",
-            metavar="FILE.html",
-            show_default=False,
+        option(
+            "Save the results as one HTML page, with a diagram of every counterexample and every witness.",
+            "FILE.html",
         ),
     ] = None,
     on: Annotated[
         str,
-        typer.Option(
-            help="Where to run the checks: a number of processes, dask://host:port, or mpi. By default all "
+        option(
+            "Where to run the checks: a number of processes, dask://host:port, or mpi. By default all "
             "cores are used.",
-            metavar="PLACE",
-            show_default=False,
+            "PLACE",
         ),
     ] = "",
-    processes: Annotated[
-        int | None, typer.Option(help="Deprecated: use --on.", metavar="N", show_default=False)
-    ] = None,
+    processes: Annotated[int | None, option("Deprecated: use --on.", "N")] = None,
     output: FormatOptions,
 ) -> int:
     """Check commonly taught claims about distributed systems.
@@ -95,8 +94,7 @@ def claims(
         raise UsageError(f"there is no folder {report.parent} to save the report in.")
     named = {claim.id: claim for words in which for claim in claims_of(words)} if which else {}
     asked = list(named.values()) or list(CLAIMS)
-    out = console()
-    ascii_only = output.ascii or not supports_unicode(out)
+    out = console(ascii_only=output.ascii)
     with_cases = bool(which) or cases
     judged: list[Judgement] = []
     is_whole = True
@@ -106,22 +104,22 @@ def claims(
             if not output.json and (not judged or judged[-1].claim.system != system):
                 if judged and not with_cases:
                     out.print()
-                say(out, SYSTEMS[system], "bold underline", ascii_only=ascii_only)
+                say(out, SYSTEMS[system], "bold underline")
             judged.append(judgement)
             if not output.json:
-                _print(judgement, out, with_cases=with_cases, ascii_only=ascii_only)
+                _print(judgement, out, with_cases=with_cases)
     except KeyboardInterrupt:
         is_whole = False
     if output.json:
-        print_json(as_json(judged, is_whole=is_whole), ascii_only=ascii_only)
+        print_json(as_json(judged, is_whole=is_whole), ascii_only=output.ascii)
     else:
         if not with_cases:
             out.print()
-        _print_summary(judged, len(asked) - len(judged), out, ascii_only)
+        _print_summary(judged, len(asked) - len(judged), out)
     if report is not None and is_whole:
         report.write_text(as_html(judged), encoding="utf-8")
         if not output.json:
-            say(out, f"saved {report}", ascii_only=ascii_only)
+            say(out, f"saved {report}")
     if not is_whole:
         return INTERRUPTED
     return 0 if all(judgement.is_met for judgement in judged) else 1
@@ -132,7 +130,7 @@ TEXT_COLUMN = 15
 _TONES = {"false": "red", "it depends": "yellow", "definition": "dim", "not checkable": "dim"}
 
 
-def _print(judgement: Judgement, out: Console, *, with_cases: bool, ascii_only: bool) -> None:
+def _print(judgement: Judgement, out: Console, *, with_cases: bool) -> None:
     """Print one claim with its ruling, reason and id, and optionally its reference and cases."""
     claim = judgement.claim
     say(
@@ -142,32 +140,31 @@ def _print(judgement: Judgement, out: Console, *, with_cases: bool, ascii_only: 
         lead=claim.ruling.value,
         lead_style=_TONES.get(claim.ruling.value, "green"),
         column=TEXT_COLUMN,
-        ascii_only=ascii_only,
     )
-    say(out, f"{claim.why} [{claim.id}]", "dim", column=TEXT_COLUMN, ascii_only=ascii_only)
+    say(out, f"{claim.why} [{claim.id}]", "dim", column=TEXT_COLUMN)
     missed = sum(not decision.is_met for decision in judgement.decisions)
     if missed:
         text = f"{missed} of {counted(len(judgement.decisions), 'case')} had an unexpected result"
-        say(out, text, "bold red", column=TEXT_COLUMN, ascii_only=ascii_only)
+        say(out, text, "bold red", column=TEXT_COLUMN)
     if not with_cases:
         return
     if claim.reference:
-        say(out, claim.reference, "dim", column=TEXT_COLUMN, ascii_only=ascii_only)
+        say(out, claim.reference, "dim", column=TEXT_COLUMN)
     for decision in judgement.decisions:
-        _print_case(decision, out, ascii_only)
+        _print_case(decision, out)
     out.print()
 
 
-def _print_case(decision: Decision, out: Console, ascii_only: bool) -> None:
+def _print_case(decision: Decision, out: Console) -> None:
     """Print a case's result, the final state of its run, and its bounds."""
-    mark = "" if decision.is_met else "  x" if ascii_only else "  ✗"
-    say(out, decision.statement, lead=mark, lead_style="bold red", column=4, ascii_only=ascii_only)
+    mark = "" if decision.is_met else f"  {mark_of(out, Outcome.VIOLATED)}"
+    say(out, decision.statement, lead=mark, lead_style="bold red", column=4)
     if decision.sentence:
-        say(out, decision.sentence, column=6, ascii_only=ascii_only)
+        say(out, decision.sentence, column=6)
     if decision.property:
-        say(out, details(decision), "dim", column=6, ascii_only=ascii_only)
+        say(out, details(decision), "dim", column=6)
     if not decision.is_met:
-        say(out, f"expected: {expected(decision)}", "bold red", column=6, ascii_only=ascii_only)
+        say(out, f"expected: {expected(decision)}", "bold red", column=6)
 
 
 def details(decision: Decision) -> str:
@@ -184,31 +181,17 @@ def expected(decision: Decision) -> str:
     return f"{decision.expected} in {counted(steps, 'step')}" if steps is not None else decision.expected
 
 
-def _print_summary(judged: list[Judgement], left: int, out: Console, ascii_only: bool) -> None:
+def _print_summary(judged: list[Judgement], left: int, out: Console) -> None:
     cases = sum(len(judgement.decisions) for judgement in judged)
     states = sum(judgement.states for judgement in judged)
     missed = [judgement.claim.id for judgement in judged if not judgement.is_met]
-    rulings: dict[str, int] = {}
-    for judgement in judged:
-        word = judgement.claim.ruling.value
-        rulings[word] = rulings.get(word, 0) + 1
+    rulings = Counter(judgement.claim.ruling.value for judgement in judged)
     say(
         out,
         f"{counted(len(judged), 'claim')}: {', '.join(f'{count} {word}' for word, count in rulings.items())}.",
         "bold",
-        ascii_only=ascii_only,
     )
     result = "all as expected" if not missed else f"not as expected: {', '.join(missed)}"
-    say(
-        out,
-        f"{counted(cases, 'case')}, {counted(states, 'state')}; {result}.",
-        "bold red" if missed else "",
-        ascii_only=ascii_only,
-    )
+    say(out, f"{counted(cases, 'case')}, {counted(states, 'state')}; {result}.", "bold red" if missed else "")
     if left:
-        say(
-            out,
-            f"Interrupted: {counted(left, 'claim')} not checked.",
-            "yellow",
-            ascii_only=ascii_only,
-        )
+        say(out, f"Interrupted: {counted(left, 'claim')} not checked.", "yellow")

@@ -79,22 +79,20 @@ def compare(
     if format.json:
         print_json(comparison_as_json(found), ascii_only=format.ascii)
     else:
-        _print(found, console(), format.ascii)
+        _print(found, console(ascii_only=format.ascii))
     is_interrupted = any(frontier.is_interrupted for frontier in found.frontiers)
     return 1 if found.differences else INTERRUPTED if is_interrupted else 0
 
 
-def _print(found: Comparison, out: Console, ascii_only: bool) -> None:
-    ascii_only = ascii_only or not supports_unicode(out)
-
+def _print(found: Comparison, out: Console) -> None:
     def write(words: str, style: str = "", lead: str = "", column: int = 5) -> None:
-        say(out, words, style, lead=lead, lead_style="dim", column=column, ascii_only=ascii_only)
+        say(out, words, style, lead=lead, lead_style="dim", column=column)
 
     first, second = found.names
     write(f"{first} compared with {second}", "bold", column=0)
     out.print()
     for name in dict.fromkeys(one.promise for one in found.differences):
-        write(name, "bold", " !=" if ascii_only else " ≠", 3)
+        write(name, "bold", " ≠" if supports_unicode(out) else " !=", 3)
         differing = [one for one in found.differences if one.promise == name]
         for one in differing[:MAX_LISTED]:
             write(f"{found.names[one.breaker]}: broken {cause(one.broken)}", "red")
@@ -112,7 +110,7 @@ def _print(found: Comparison, out: Console, ascii_only: bool) -> None:
             write(words)
     if found.differences:
         one = found.differences[0]
-        print_trace(one.broken, out, ascii_only)
+        print_trace(one.broken, out, not supports_unicode(out))
         if one.parting is not None:
             out.print()
             instead = one.parting.instead or "this does not happen"

@@ -7,7 +7,7 @@ from typing import Annotated, Any
 import typer
 
 from everyway.cli.command import command
-from everyway.cli.options import EnvironmentOptions, MaxStatesOption, ModelOptions
+from everyway.cli.options import EnvironmentOptions, MaxStatesOption, ModelOptions, option
 from everyway.cli.preparation import ModelCommand, environment_of, subject_of
 from everyway.cli.terminal import print_json
 from everyway.conforms import as_json
@@ -27,7 +27,7 @@ def conform(
     *,
     context: typer.Context,
     model: ModelOptions,
-    role: Annotated[str, typer.Option(help="The role to test, or a node.", show_default=False)],
+    role: Annotated[str, option("The role to test, or a node.")],
     environment: EnvironmentOptions,
     max_states: MaxStatesOption = None,
     json: Annotated[bool, typer.Option("--json", help="Print errors as JSON too.")] = False,

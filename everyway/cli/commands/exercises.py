@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -11,8 +9,8 @@ import typer
 
 from everyway.cli.command import command
 from everyway.cli.exercise_grader import Exercise, Grade, exercise, exercises, judge
-from everyway.cli.summary import ASCII_MARKS, MARKS, STYLES
-from everyway.cli.terminal import console, say, supports_unicode
+from everyway.cli.summary import STYLES, mark_of, print_run
+from everyway.cli.terminal import console, say
 from everyway.language import UsageError
 from everyway.reports.wording import describe_verdict
 from everyway.support.naming import counted
@@ -51,29 +49,27 @@ def exercises_command(
     Without a name it lists the exercises. With one it writes that exercise into the current folder, as a file with
     instructions. `everyway exercises check` grades your solution.
     """
-    out = console()
-    ascii = ascii or not supports_unicode(out)
-    write = partial(say, out, ascii_only=ascii)
+    out = console(ascii_only=ascii)
     if not words:
-        _list(write)
+        _list(out)
         return 0
     if words[0] == "check":
-        return _check([exercise(name) for name in words[1:]], out, write, ascii)
+        return _check([exercise(name) for name in words[1:]], out)
     if len(words) > 1:
         raise UsageError("start one exercise at a time: give a single name, or `check` followed by several.")
-    _begin(exercise(words[0]), write)
+    _begin(exercise(words[0]), out)
     return 0
 
 
-def _list(write: Callable[..., None]) -> None:
+def _list(out: Console) -> None:
     for each in exercises().values():
         is_here = Path(each.file).exists()
-        write(each.title, lead=each.name, lead_style="bold" if is_here else "", column=_NAMES)
-    write("")
-    write("`everyway exercises two-generals` puts the first one into this folder.")
+        say(out, each.title, lead=each.name, lead_style="bold" if is_here else "", column=_NAMES)
+    say(out, "")
+    say(out, "`everyway exercises two-generals` puts the first one into this folder.")
 
 
-def _begin(asked: Exercise, write: Callable[..., None]) -> None:
+def _begin(asked: Exercise, out: Console) -> None:
     try:
         with open(asked.file, "x", encoding="utf-8") as file:
             file.write(asked.text)
@@ -82,12 +78,13 @@ def _begin(asked: Exercise, write: Callable[..., None]) -> None:
             f"{asked.file} already exists and was not overwritten. Run `everyway exercises check` to grade it, or move "
             f"it away to start again."
         ) from None
-    write(
-        f"{asked.file} describes the task and marks the gap to fill in. `everyway exercises check` grades it."
+    say(
+        out,
+        f"{asked.file} describes the task and marks the gap to fill in. `everyway exercises check` grades it.",
     )
 
 
-def _check(asked: list[Exercise], out: Console, write: Callable[..., None], ascii_only: bool) -> int:
+def _check(asked: list[Exercise], out: Console) -> int:
     """Grade the exercises in this folder, up to the first unsolved one, and return the exit code."""
     every = list(exercises().values())
     chosen = asked or [each for each in every if Path(each.file).exists()] or every[:1]
@@ -102,31 +99,29 @@ def _check(asked: list[Exercise], out: Console, write: Callable[..., None], asci
         words = "not yet"
         if judged.is_solved:
             words = f"solved: every promise holds in all {counted(judged.report.statistics.states, 'state')}"
-        mark = f" {(ASCII_MARKS if ascii_only else MARKS)[outcome]}"
-        write(f"{each.name}  {words}", "bold", lead=mark, lead_style=STYLES[outcome], column=3)
+        mark = f" {mark_of(out, outcome)}"
+        say(out, f"{each.name}  {words}", "bold", lead=mark, lead_style=STYLES[outcome], column=3)
         if not judged.is_solved:
-            _show(judged, out, write, ascii_only)
+            _show(judged, out)
             return 1
-    write(chosen[-1].lesson, column=3)
+    say(out, chosen[-1].lesson, column=3)
     following = [each for each in every[every.index(chosen[-1]) + 1 :] if not Path(each.file).exists()]
     if following:
-        write("")
-        write(f"everyway exercises {following[0].name}", lead="next", lead_style="dim", column=6)
+        say(out, "")
+        say(out, f"everyway exercises {following[0].name}", lead="next", lead_style="dim", column=6)
     return 0
 
 
-def _show(judged: Grade, out: Console, write: Callable[..., None], ascii_only: bool) -> None:
+def _show(judged: Grade, out: Console) -> None:
     """Show the shortest run that breaks a promise, and a hint."""
-    from everyway.counterexamples.terminal import to_terminal
-
     report = judged.report
     verdict = report[judged.broken[0]] if judged.broken else report.verdicts[0]
     if verdict.path is None:
         name, words = verdict.property.name, describe_verdict(report, verdict)
-        write(f"{name}: {words}. {verdict.property.promise}", column=3)
+        say(out, f"{name}: {words}. {verdict.property.promise}", column=3)
     else:
         trace = report.trace(verdict)
-        write("")
-        out.print(to_terminal(trace, ascii_only=ascii_only, explanation=report.explanation(verdict, trace)))
-    write("")
-    write(judged.hint, lead="hint", lead_style="yellow", column=6)
+        say(out, "")
+        print_run(out, trace, report.explanation(verdict, trace))
+    say(out, "")
+    say(out, judged.hint, lead="hint", lead_style="yellow", column=6)

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Annotated
 
 import typer
+from rich.console import Console
 
 from everyway.api.trace_validation import LogReport, explain_logs
 from everyway.cli.command import command
@@ -21,8 +22,8 @@ from everyway.cli.options import (
 )
 from everyway.cli.pictures import save_as_page, validate_page_path, validate_picture_paths
 from everyway.cli.preparation import WORDS, ModelCommand, subject_of
-from everyway.cli.summary import ASCII_MARKS, COLUMN, MARKS, STYLES
-from everyway.cli.terminal import console, print_json, results, say, supports_unicode
+from everyway.cli.summary import STYLES, mark_of, print_run, print_section
+from everyway.cli.terminal import console, print_json, results, say
 from everyway.counterexamples.story import told
 from everyway.explorer import Outcome
 from everyway.language import Protocol, UsageError
@@ -113,7 +114,7 @@ def explain(
     if output.json:
         print_json(logs_as_json(result), ascii_only=output.ascii)
     else:
-        _print(result, ascii_only=output.ascii)
+        _print(result, console(ascii_only=output.ascii))
     if diagram is not None:
         from everyway.counterexamples.render import save
 
@@ -148,29 +149,22 @@ def _parse_pair(words: str) -> tuple[str, str]:
     return name, node
 
 
-def _print(result: LogReport, *, ascii_only: bool) -> None:
-    out = console()
-    ascii_only = ascii_only or not supports_unicode(out)
+def _print(result: LogReport, out: Console) -> None:
     if result.obstacle is None:
-        mark = (ASCII_MARKS if ascii_only else MARKS)[result.outcome]
-        say(out, str(result.system), "bold", ascii_only=ascii_only)
-        say(out, result.system.bounds, "dim", ascii_only=ascii_only)
+        mark = mark_of(out, result.outcome)
+        say(out, str(result.system), "bold")
+        say(out, result.system.bounds, "dim")
         out.print()
         steps = counted(len(result.run) - 1, "step")
         words = f"{mark} all {counted(result.lines, 'line')} explained by a run of {steps}"
         if result.outcome is Outcome.UNKNOWN:
             words = f"{mark} unknown: some lines look like steps but could not be read"
-        say(out, words, STYLES[result.outcome], ascii_only=ascii_only)
+        say(out, words, STYLES[result.outcome])
     else:
-        from everyway.counterexamples.terminal import to_terminal
-
-        out.print(to_terminal(result.trace(), ascii_only=ascii_only))
+        print_run(out, result.trace())
     out.print()
     for lead, lines in _sections(result):
-        for number, line in enumerate(lines):
-            style = "yellow" if lead in ("vague", "left out") else ""
-            head = "" if number else lead
-            say(out, line, style, lead=head, lead_style="dim", column=COLUMN, ascii_only=ascii_only)
+        print_section(out, lead, lines, "yellow" if lead in ("vague", "left out") else "")
 
 
 def _sections(result: LogReport) -> Iterator[tuple[str, list[str]]]:

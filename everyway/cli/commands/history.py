@@ -18,8 +18,8 @@ from everyway.api.logs.sources import read_sources
 from everyway.cli.command import command
 from everyway.cli.options import FormatOptions, ThemeOption
 from everyway.cli.pictures import NOTHING_TO_DRAW
-from everyway.cli.summary import ASCII_MARKS, MARKS, STYLES
-from everyway.cli.terminal import TO_ASCII, console, print_json, say, supports_unicode
+from everyway.cli.summary import STYLES, mark_of
+from everyway.cli.terminal import console, print_json, say, supports_unicode, to_ascii
 from everyway.counterexamples.engines import svg_to_png
 from everyway.counterexamples.timeline import timeline_lines, timeline_svg
 from everyway.explorer import Outcome
@@ -96,7 +96,7 @@ def history(
             max_seconds=max_seconds,
         )
     if not output.json:
-        _print(report, ascii_only=output.ascii)
+        _print(report, console(ascii_only=output.ascii))
     if diagram is not None:
         message = _save_timeline(report, diagram, theme)
         if not output.json:
@@ -125,25 +125,23 @@ def _parse_initial(text: str) -> Any:
     return value
 
 
-def _print(report: HistoryReport, *, ascii_only: bool) -> None:
-    out = console()
-    ascii_only = ascii_only or not supports_unicode(out)
-    mark = (ASCII_MARKS if ascii_only else MARKS)[report.outcome]
-    say(out, f"{report.history.file} as a {report.history.object_name}", "bold", ascii_only=ascii_only)
-    say(out, summary(report), "dim", ascii_only=ascii_only)
+def _print(report: HistoryReport, out: Console) -> None:
+    mark = mark_of(out, report.outcome)
+    say(out, f"{report.history.file} as a {report.history.object_name}", "bold")
+    say(out, summary(report), "dim")
     for notice in report.history.notices:
-        say(out, f"notice: {notice}", "yellow", ascii_only=ascii_only)
+        say(out, f"notice: {notice}", "yellow")
     out.print()
-    say(out, f"{mark} {headline(report)}", STYLES[report.outcome], ascii_only=ascii_only)
+    say(out, f"{mark} {headline(report)}", STYLES[report.outcome])
     if report.outcome is Outcome.VIOLATED:
-        _print_violation(report, out, ascii_only=ascii_only)
+        _print_violation(report, out)
     for notice in report.notices:
         out.print()
-        say(out, f"notice: {notice}", "yellow", ascii_only=ascii_only)
+        say(out, f"notice: {notice}", "yellow")
 
 
-def _print_violation(report: HistoryReport, out: Console, *, ascii_only: bool) -> None:
-    sentence = reason(report) or ""
+def _print_violation(report: HistoryReport, out: Console) -> None:
+    sentence, ascii_only = reason(report) or "", not supports_unicode(out)
     say(out, _to_ascii(sentence) if ascii_only else sentence)
     out.print()
     rows = intervals(report)
@@ -157,7 +155,7 @@ def _print_violation(report: HistoryReport, out: Console, *, ascii_only: bool) -
 
 
 def _to_ascii(text: str) -> str:
-    return text.replace("→", "->").replace("…", "...").translate(TO_ASCII).encode("ascii", "replace").decode()
+    return to_ascii(text.replace("→", "->").replace("…", "..."))
 
 
 def _save_timeline(report: HistoryReport, path: Path, theme: Any) -> str:

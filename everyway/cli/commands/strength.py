@@ -13,10 +13,17 @@ from everyway.api.frontier import strength as run
 from everyway.cli.automatic_search import ClimbOptions, parse_workers
 from everyway.cli.command import command
 from everyway.cli.frontier_progress import status
-from everyway.cli.options import EnvironmentOptions, MemoryOption, ModelOptions, PropertyOption, ReportOptions
+from everyway.cli.options import (
+    EnvironmentOptions,
+    MemoryOption,
+    ModelOptions,
+    PropertyOption,
+    ReportOptions,
+    option,
+)
 from everyway.cli.preparation import ModelCommand, environment_of, memory_of, subject_of
-from everyway.cli.summary import ASCII_MARKS, COLUMN, MARKS
-from everyway.cli.terminal import console, print_json, say, supports_unicode
+from everyway.cli.summary import print_section
+from everyway.cli.terminal import console, print_json, say
 from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
 from everyway.explorer.mutation.strength import MutantResult, Strength
 from everyway.reports.exit_codes import INTERRUPTED
@@ -49,9 +56,7 @@ def strength(
     model: ModelOptions,
     property: PropertyOption = [],  # noqa: B006
     environment: EnvironmentOptions,
-    fairness: Annotated[
-        str, typer.Option(help="As for `everyway check`.", metavar="none|weak|strong|...", show_default=False)
-    ] = "",
+    fairness: Annotated[str, option("As for `everyway check`.", "none|weak|strong|...")] = "",
     climbing: ClimbOptions,
     memory: MemoryOption = "",
     report: ReportOptions,
@@ -88,20 +93,14 @@ def strength(
 
 
 def _print(found: Strength, options: ReportOptions) -> None:
-    out = console()
-    ascii_only = options.ascii or not supports_unicode(out)
-    marks = ASCII_MARKS if ascii_only else MARKS
-    say(out, subject(found.check.system), "bold", ascii_only=ascii_only)
-    say(out, _headline(found), ascii_only=ascii_only)
+    out = console(ascii_only=options.ascii)
+    say(out, subject(found.check.system), "bold")
+    say(out, _headline(found))
     out.print()
     for one in found.unnoticed if not options.quiet else ():
-        _print_unnoticed(one, out, ascii_only, marks)
-    sections = {"detected": _by_promise(found), "tried": _tried(found)}
-    for lead, lines in sections.items():
-        for number, line in enumerate(lines):
-            say(
-                out, line, lead="" if number else lead, lead_style="dim", column=COLUMN, ascii_only=ascii_only
-            )
+        _print_unnoticed(one, out)
+    print_section(out, "detected", _by_promise(found))
+    print_section(out, "tried", _tried(found))
 
 
 def _headline(found: Strength) -> str:
@@ -113,24 +112,13 @@ def _headline(found: Strength) -> str:
     return f"{others} detect {len(found.noticed)} of {bugs}"
 
 
-def _print_unnoticed(one: MutantResult, out: Any, ascii_only: bool, marks: Any) -> None:
-    from everyway.explorer import Outcome
-
-    lead = f" {marks[Outcome.UNKNOWN]}"
-    say(
-        out,
-        f"{one.method} {one.words}",
-        "bold",
-        lead=lead,
-        lead_style="yellow",
-        column=3,
-        ascii_only=ascii_only,
-    )
-    say(out, one.place, "dim", column=3, ascii_only=ascii_only)
+def _print_unnoticed(one: MutantResult, out: Any) -> None:
+    say(out, f"{one.method} {one.words}", "bold", lead=" ?", lead_style="yellow", column=3)
+    say(out, one.place, "dim", column=3)
     if one.difference is not None:
         for step in one.difference.steps:
-            say(out, step, "dim", column=5, ascii_only=ascii_only)
-        say(out, one.difference.words, column=5, ascii_only=ascii_only)
+            say(out, step, "dim", column=5)
+        say(out, one.difference.words, column=5)
     out.print()
 
 

@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
 from everyway.cli.command import command
-from everyway.cli.options import FormatOptions, ModelOptions, PropertyOption, limit
+from everyway.cli.options import FormatOptions, ModelOptions, PropertyOption, limit, option
 from everyway.cli.preparation import ModelCommand, subject_of
-from everyway.cli.terminal import console, print_json, say, supports_unicode
+from everyway.cli.summary import STYLES, mark_of, print_run
+from everyway.cli.terminal import console, print_json, say
 from everyway.counterexamples.replay import replayed
-from everyway.counterexamples.terminal import to_terminal
 from everyway.explorer.check import as_system, find_property, promised
 from everyway.invariants.property import PropertyKind
 from everyway.language import UsageError
 from everyway.proofs.symbolic import decide
+from everyway.reports.exit_codes import exit_code_of
+from everyway.reports.symbolic_json import verdict_as_json
 from everyway.support.naming import counted
 
 if TYPE_CHECKING:
@@ -23,9 +25,6 @@ if TYPE_CHECKING:
 
     from everyway.language import System
     from everyway.proofs.symbolic import SymbolicVerdict
-
-_CODES = {"holds": 0, "violated": 1, "unknown": 3}
-_MARKS = {"holds": ("✓", "+", "green"), "violated": ("✗", "x", "bold red"), "unknown": ("?", "?", "yellow")}
 
 
 @command(
@@ -48,20 +47,10 @@ def symbolic(
     model: ModelOptions,
     property: PropertyOption = [],  # noqa: B006
     timeouts: Annotated[
-        str,
-        typer.Option(
-            help="When timeouts may fire: at any time (early), or never.",
-            metavar="early|never",
-            show_default=False,
-        ),
+        str, option("When timeouts may fire: at any time (early), or never.", "early|never")
     ] = "",
     network: Annotated[
-        str,
-        typer.Option(
-            help="Messages may be reordered (bag), or also delivered repeatedly (set).",
-            metavar="bag|set",
-            show_default=False,
-        ),
+        str, option("Messages may be reordered (bag), or also delivered repeatedly (set).", "bag|set")
     ] = "",
     depth: Annotated[int, limit("Longest run to search, in steps (default 20).")] = 20,
     max_seconds: Annotated[float | None, limit("Time limit for each promise.")] = None,
@@ -86,15 +75,14 @@ def symbolic(
     if output.json:
         print_json([verdict_as_json(one) for one in verdicts], ascii_only=output.ascii)
     else:
-        out = console()
-        ascii_only = output.ascii or not supports_unicode(out)
-        say(out, str(system), "bold", ascii_only=ascii_only)
-        say(out, system.conditions, "dim", ascii_only=ascii_only)
+        out = console(ascii_only=output.ascii)
+        say(out, str(system), "bold")
+        say(out, system.conditions, "dim")
         out.print()
         for verdict in verdicts:
-            print_symbolic(verdict, out, ascii_only=ascii_only, verbose=verbose)
-        _print_traces(system, verdicts, out, ascii_only)
-    return max((_CODES[verdict.outcome.value] for verdict in verdicts), key=(0, 3, 2, 1).index)
+            print_symbolic(verdict, out, verbose=verbose)
+        _print_traces(system, verdicts, out)
+    return max((exit_code_of(verdict.outcome) for verdict in verdicts), key=(0, 3, 2, 1).index)
 
 
 def describe_verdict(verdict: SymbolicVerdict) -> str:
@@ -117,47 +105,25 @@ def describe_verdict(verdict: SymbolicVerdict) -> str:
     return f"unknown: {covered}; {verdict.why}"
 
 
-def print_symbolic(
-    verdict: SymbolicVerdict, out: Console, *, ascii_only: bool = False, verbose: bool = False
-) -> None:
+def print_symbolic(verdict: SymbolicVerdict, out: Console, *, verbose: bool = False) -> None:
     """Print a verdict and its statistics, and with ``verbose`` the lemmas of its proof."""
-    mark, plain, style = _MARKS[verdict.outcome.value]
+    style = STYLES[verdict.outcome]
     words = f"{verdict.property.name}: {describe_verdict(verdict)}"
-    lead = f" {plain if ascii_only else mark}"
-    say(out, words, style, lead=lead, lead_style=style, column=3, ascii_only=ascii_only)
+    lead = f" {mark_of(out, verdict.outcome)}"
+    say(out, words, style, lead=lead, lead_style=style, column=3)
     effort = (
         f"{counted(verdict.values, 'node state')}, {counted(verdict.messages, 'message')}, "
         f"{counted(verdict.questions, 'handler call')}, {counted(verdict.clauses, 'clause')}, {verdict.seconds:.2f} s"
     )
-    say(out, effort, "dim", column=3, ascii_only=ascii_only)
+    say(out, effort, "dim", column=3)
     for lemma in verdict.lemmas if verbose else ():
-        say(out, lemma, column=5, ascii_only=ascii_only)
+        say(out, lemma, column=5)
 
 
-def _print_traces(system: System, verdicts: list[SymbolicVerdict], out: Console, ascii_only: bool) -> None:
+def _print_traces(system: System, verdicts: list[SymbolicVerdict], out: Console) -> None:
     for verdict in verdicts:
         if verdict.path is not None:
             path = [(visit.action, visit.state) for visit in verdict.path]
             trace = replayed(system, verdict.property, path, is_violation=True, is_shortest=True)
             out.print()
-            out.print(to_terminal(trace, ascii_only=ascii_only))
-
-
-def verdict_as_json(verdict: SymbolicVerdict) -> dict[str, Any]:
-    """Return a verdict as JSON values."""
-    return {
-        "property": verdict.property.name,
-        "outcome": verdict.outcome.value,
-        "exit_code": _CODES[verdict.outcome.value],
-        "depth": verdict.depth,
-        "length": verdict.length,
-        "steps": None if verdict.path is None else [str(visit.action) for visit in verdict.path[1:]],
-        "k": verdict.k,
-        "lemmas": list(verdict.lemmas),
-        "why": verdict.why or None,
-        "values": verdict.values,
-        "messages": verdict.messages,
-        "clauses": verdict.clauses,
-        "questions": verdict.questions,
-        "seconds": round(verdict.seconds, 3),
-    }
+            print_run(out, trace)

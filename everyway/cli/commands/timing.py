@@ -5,19 +5,22 @@ from __future__ import annotations
 from typing import Annotated, Any
 
 import typer
+from rich.console import Console
 
 from everyway.cli.command import command
 from everyway.cli.options import (
+    SEARCH,
     FaultOptions,
     FormatOptions,
     MaxSecondsOption,
     ModelOptions,
     TimeOptions,
     limit,
+    option,
     properties,
 )
 from everyway.cli.preparation import ModelCommand, faults_of, subject_of
-from everyway.cli.terminal import console, print_json, say, supports_unicode
+from everyway.cli.terminal import console, print_json, say
 from everyway.cli.time_bounds import timing_of
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
 from everyway.explorer.check import as_system, find_property, promised
@@ -29,10 +32,10 @@ from everyway.proofs.timing.condition import format_cell
 from everyway.proofs.timing.inequality import Cell
 from everyway.proofs.timing.parameters import parameters_of
 from everyway.proofs.timing.region import Region, region
+from everyway.reports.exit_codes import UNKNOWN
 from everyway.reports.timing_json import timing_as_json
 from everyway.support.naming import counted
 
-UNKNOWN = 3
 _MAX_PRINTED_INEQUALITIES = 4
 """In an incomplete result, cells with more inequalities than this are counted instead of printed."""
 
@@ -61,19 +64,14 @@ def timing(
     ],
     faults: FaultOptions,
     network: Annotated[
-        str,
-        typer.Option(
-            help="Messages may be reordered (bag), or arrive in order (fifo).",
-            metavar="bag|fifo",
-            show_default=False,
-        ),
+        str, option("Messages may be reordered (bag), or arrive in order (fifo).", "bag|fifo")
     ] = "",
     time: TimeOptions,
     max_states: Annotated[
         int | None, limit("Maximum number of timed states to visit for each sample timing.")
     ] = None,
     max_decisions: Annotated[
-        int, typer.Option(help="Maximum number of sample timings to check.", rich_help_panel="Search", min=1)
+        int, typer.Option(help="Maximum number of sample timings to check.", rich_help_panel=SEARCH, min=1)
     ] = 400,
     max_seconds: MaxSecondsOption = None,
     output: FormatOptions,
@@ -103,7 +101,7 @@ def timing(
             timing_as_json(found, sides, prop.name, str(system), system.bounds), ascii_only=output.ascii
         )
     else:
-        _print(found, sides, prop.name, system, ascii_only=output.ascii)
+        _print(found, sides, prop.name, system, console(ascii_only=output.ascii))
     return 0 if found.is_complete and all(one.is_confirmed for one in sides) else UNKNOWN
 
 
@@ -122,12 +120,9 @@ def _format_cells(found: Region, cells: tuple[Cell, ...]) -> list[str]:
     return [f"{'or ' if number else ''}{one}" for number, one in enumerate(words)]
 
 
-def _print(found: Region, sides: list[Sides], name: str, system: Any, *, ascii_only: bool) -> None:
-    terminal = console()
-    ascii_only = ascii_only or not supports_unicode(terminal)
-
+def _print(found: Region, sides: list[Sides], name: str, system: Any, terminal: Console) -> None:
     def write(words: str, style: str = "", lead: str = "", column: int = 0) -> None:
-        say(terminal, words, style, lead=lead, lead_style="dim", column=column, ascii_only=ascii_only)
+        say(terminal, words, style, lead=lead, lead_style="dim", column=column)
 
     parameters = found.parameters
     write(str(system), "bold")
@@ -171,7 +166,6 @@ def _print(found: Region, sides: list[Sides], name: str, system: Any, *, ascii_o
                     lead=f"    {outcome.value}",
                     lead_style=style,
                     column=14,
-                    ascii_only=ascii_only,
                 )
             if not one.is_confirmed:
                 write(

@@ -15,8 +15,9 @@ from everyway.proofs.bridge.refinement_check import RefinementResult, check_refi
 from everyway.proofs.bridges import bridges_to
 from everyway.proofs.language import Theory
 from everyway.reports.exit_codes import exit_code_of
+from everyway.reports.refinement_json import refinement_as_json
 
-from .refinement_report import as_report, draw_first, refinement_as_json
+from .refinement_report import as_report, draw_first
 
 if TYPE_CHECKING:
     from rich.console import Console

@@ -1,8 +1,8 @@
-"""The report of a refinement check, for the terminal and as JSON."""
+"""The report of a refinement check for the terminal."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from everyway.api.report import Report
 from everyway.cli.options import FormatOptions, ReportOptions
@@ -13,6 +13,7 @@ from everyway.explorer import Check, Finding, Limits, Outcome
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.proofs.bridge.refinement_check import RefinementResult
 from everyway.reports.check_json import as_json
+from everyway.reports.refinement_json import refinement_as_json
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -79,26 +80,3 @@ def describe_size(comparison: RefinementResult) -> list[str]:
         "theory's state unchanged",
     ]
     return [*lines, listed] if listed else lines
-
-
-def refinement_as_json(comparison: RefinementResult) -> dict[str, Any]:
-    """Return the result of a refinement check as JSON values."""
-    statistics = comparison.search.statistics
-    return {
-        "theory": comparison.bridge.theory.__name__,
-        "model": str(comparison.bridge.protocol),
-        "bounds": comparison.search.system.bounds,
-        "outcome": comparison.outcome.value,
-        "states": statistics.states,
-        "transitions": statistics.transitions,
-        "steps": comparison.steps,
-        "theory_states": comparison.structures,
-        "theory_steps": comparison.pairs,
-        "taken": [{"actions": list(names), "steps": count} for names, count in comparison.taken.items()],
-        "broken": [
-            {"property": verdict.property.name, "reason": verdict.broken.reason if verdict.broken else ""}
-            for verdict in comparison.verdicts
-            if verdict.outcome is Outcome.VIOLATED
-        ],
-        "seconds": round(comparison.seconds, 3),
-    }
