@@ -23,6 +23,7 @@ sys.path.append(str(Path(__file__).resolve().parent.parent))  # the generators o
 
 import hypothesis
 from combinations import Combination, combinations, compare
+from random_cases import ignore_source_constants
 
 from everyway import UsageError
 from everyway.support.naming import counted
@@ -32,6 +33,7 @@ from everyway.support.quantity import parse_duration
 def drawn(seed: int) -> Combination:
     """Return the combination of a seed: Hypothesis's second example, as the first is the simplest one."""
     found = []
+    ignore_source_constants()
 
     @hypothesis.seed(seed)
     @hypothesis.settings(
