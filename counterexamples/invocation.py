@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 import ast
-import linecache
 import sys
 import traceback
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import lru_cache, partial
+from functools import partial
 from types import CodeType, FrameType
 from typing import Any
 
 from attrs import frozen
 
 from everyway.language.node import Node
+from everyway.support.source_code import definition_of
 
 from .scope import Origin, Scope, UnknownValue, stored_names
 
@@ -98,9 +98,9 @@ def decide(function: Any, arguments: Mapping[str, Any], origins: Mapping[str, Or
     ``origins`` has an entry for each argument that is computed from the state.
     """
     invocation = invoke(function, arguments)
-    definition = _definition(invocation.code)
+    definition = definition_of(invocation.code)
     scope = Scope(invocation.values, origins if invocation.code is function.__code__ else {})
-    if definition is None:
+    if definition is None or isinstance(definition, ast.AsyncFunctionDef):
         return None
     if isinstance(definition, ast.Lambda):
         return Decision(definition.body, (), scope, {})
@@ -167,22 +167,3 @@ def _targets(statement: ast.stmt) -> Sequence[ast.expr]:
     if isinstance(statement, (ast.AnnAssign, ast.AugAssign, ast.For)):
         return [statement.target]
     return statement.targets if isinstance(statement, ast.Assign) else []
-
-
-def _definition(code: CodeType) -> ast.FunctionDef | ast.Lambda | None:
-    """Return the syntax tree of a function; None if its source is not available."""
-    found: list[ast.FunctionDef | ast.Lambda] = []
-    spans: list[Any] = [span for span in code.co_positions() if None not in span and span[2:] != (0, 0)]
-    for node in _functions("".join(linecache.getlines(code.co_filename))):
-        if isinstance(node, ast.FunctionDef):
-            first = node.decorator_list[0].lineno if node.decorator_list else node.lineno
-            found += [node] if (node.name, first) == (code.co_name, code.co_firstlineno) else []
-        elif code.co_name == "<lambda>":
-            start, end = (node.lineno, node.col_offset), (node.end_lineno, node.end_col_offset)
-            found += [node] if all(start <= (a, c) and (b, d) <= end for a, b, c, d in spans) else []
-    return found[-1] if found else None  # of nested lambdas, the innermost
-
-
-@lru_cache(maxsize=16)
-def _functions(source: str) -> tuple[ast.FunctionDef | ast.Lambda, ...]:
-    return tuple(one for one in ast.walk(ast.parse(source)) if isinstance(one, (ast.FunctionDef, ast.Lambda)))

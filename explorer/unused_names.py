@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any
 
+from everyway.inspection.classes import with_subclasses
 from everyway.language.handler import handlers_of, message_types
 from everyway.language.message import Message
 from everyway.language.node import Node
@@ -49,17 +50,10 @@ def _known_names(system: System | Shared) -> Iterator[str]:
     modules = {kind.__module__ for kind in classes} - {"builtins"}
     for module in modules & sys.modules.keys():
         classes.update(one for one in vars(sys.modules[module]).values() if issubclass(type(one), type))
-    classes.update(one for one in (*_subclasses(Node), *_subclasses(Message)) if one.__module__ in modules)
+    classes.update(one for one in with_subclasses(Node, Message) if one.__module__ in modules)
     for kind in classes:
         if issubclass(kind, Node):
             with suppress(ModelError):  # reported by a check that uses the class
                 yield from (handler.name for handler in handlers_of(kind))
         elif issubclass(kind, (Message, *messages)):
             yield kind.__name__
-
-
-def _subclasses(kind: type) -> Iterator[type]:
-    direct: list[type] = kind.__subclasses__()
-    for below in direct:
-        yield below
-        yield from _subclasses(below)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Iterable
 from enum import Enum
 from types import UnionType
@@ -11,6 +10,7 @@ from typing import Any, ClassVar, Literal, TypeVar, Union, get_args, get_origin,
 import attrs
 from attrs import field, frozen
 
+from everyway.inspection.classes import is_superseded, with_subclasses
 from everyway.support.errors import ModelError, UsageError, did_you_mean
 from everyway.support.naming import singular_of, spaced
 from everyway.support.quantity import parse_count
@@ -205,8 +205,8 @@ class Model:
     def variants(cls) -> dict[str, type[Model]]:
         """Return this protocol's variants by name, excluding those of protocols that extend it."""
         found: dict[str, type[Model]] = {}
-        for kind in _subclasses(cls):
-            if "variant" in vars(kind) and kind.variant and kind.textbook() is cls:
+        for kind in with_subclasses(*cls.__subclasses__()):
+            if vars(kind).get("variant") and not is_superseded(kind) and kind.textbook() is cls:
                 found[kind.variant] = kind
         return found
 
@@ -230,17 +230,3 @@ def _describe(name: str, value: Any) -> str:
         noun = singular_of(words)
         return f"1 {noun}" if noun else f"{name}=1"
     return f"{words} {value.name.lower().replace('_', ' ') if isinstance(value, Enum) else value}"
-
-
-def _subclasses(cls: type[Model]) -> list[type[Model]]:
-    """Return all subclasses found in their modules.
-
-    attrs replaces a slotted class by a new one; the old class stays in ``__subclasses__`` until it is freed.
-    """
-    found: list[type[Model]] = []
-    for kind in cls.__subclasses__():
-        module = sys.modules.get(kind.__module__)
-        if module is None or getattr(module, kind.__name__, kind) is kind:
-            found.append(kind)
-        found += [below for below in _subclasses(kind) if below not in found]
-    return found

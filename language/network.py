@@ -245,7 +245,7 @@ class Calls:
         asked, at_work = self.at_work[number], _without(self.at_work, number)
         if asked is None:
             return evolve(self, at_work=at_work)
-        return evolve(self, open=_replaced(self.open, asked, evolve(envelope, number=None)), at_work=at_work)
+        return evolve(self, open=replace_at(self.open, asked, evolve(envelope, number=None)), at_work=at_work)
 
     def take(self, envelope: Envelope) -> Calls:
         """Deliver a request, appending it to those being served, or an answer, which closes the call."""
@@ -259,7 +259,7 @@ class Calls:
         """Return the calls after a request or an answer is lost. The caller is not notified."""
         if envelope.call is Call.FORGOTTEN:
             return evolve(self, forgotten=self.forgotten - {envelope})
-        return evolve(self, open=_replaced(self.open, envelope.number or 0, None))
+        return evolve(self, open=replace_at(self.open, envelope.number or 0, None))
 
     def hung_up(self, number: int | None = None) -> Calls:
         """Return the calls after the caller hangs up one call, or all calls if ``number`` is None."""
@@ -341,7 +341,8 @@ def _inserted(items: tuple[T, ...], place: int, item: T) -> tuple[T, ...]:
     return (*items[:place], item, *items[place:])
 
 
-def _replaced(items: tuple[T, ...], place: int, item: T) -> tuple[T, ...]:
+def replace_at(items: tuple[T, ...], place: int, item: T) -> tuple[T, ...]:
+    """Return a tuple with one item replaced."""
     return (*items[:place], item, *items[place + 1 :])
 
 

@@ -22,8 +22,9 @@ from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check, Limits, Outcome, Statistics, Verdict, explore
 from everyway.explorer.control.deadline import try_until
 from everyway.explorer.distance import ABORT_AFTER_SECONDS, NEVER, UNKNOWN, ViolationDistances
+from everyway.explorer.shrinking.violations import is_broken_by
 from everyway.explorer.vacuity import faults_that_never_struck
-from everyway.invariants.property import Property, PropertyKind
+from everyway.invariants.property import PropertyKind
 from everyway.language import FAULT_KINDS, EverywayError, Kind, Model, Protocol, System, Timeouts
 from everyway.language.faults import FAULTS, UNLIMITED
 
@@ -140,14 +141,6 @@ def _only_consumes_a_fault(action: Any) -> bool:
     return bool(getattr(action, "is_fault", False)) or getattr(action, "kind", None) is Kind.DROP
 
 
-def is_broken_by(prop: Property, before: Any, action: Any, after: Any) -> bool:
-    """Return whether a step violates a step property."""
-    if prop.kind is not PropertyKind.EVERY_STEP:
-        return False
-    step = (before, action, after)
-    return prop.is_premise_met(*step) and prop.judge(*step) is not None
-
-
 def _limits(check: Check, seconds: float) -> Limits:
     """Return the limits for a further check."""
     return Limits(max_states=MAX_STATES, max_seconds=seconds, max_memory=check.limits.max_memory)
@@ -196,13 +189,7 @@ def fault_margins(check: Check, verdicts: Sequence[Verdict], seconds: float) -> 
         if left <= 0:
             break
         budget = getattr(system.faults, kind)
-        harder = System(
-            system.protocol,
-            evolve(system.faults, **{kind: evolve(budget, count=budget.count + 1)}),
-            timeouts=system.timeouts,
-            network=system.network,
-            fairness=system.fairness,
-        )
+        harder = _vary(system, faults=evolve(system.faults, **{kind: evolve(budget, count=budget.count + 1)}))
         try:
             decided = _decide(evolve(check, system=harder, properties=kept), left)
         except EverywayError:  # the model may not support this kind of fault
@@ -222,6 +209,12 @@ def fault_margins(check: Check, verdicts: Sequence[Verdict], seconds: float) -> 
     return found
 
 
+def _vary(system: System, **changes: Any) -> System:
+    """Return a system that differs in some arguments of its constructor."""
+    names = ("protocol", "faults", "timeouts", "network", "fairness")
+    return System(**{name: getattr(system, name) for name in names} | changes)
+
+
 def _experiments(
     check: Check, verdict: Verdict, trace: Trace
 ) -> Iterator[tuple[str, str, Callable[[], Check]]]:
@@ -231,14 +224,7 @@ def _experiments(
     system, prop = check.system, verdict.property
 
     def checked(**others: Any) -> Check:
-        given = {
-            "timeouts": system.timeouts,
-            "network": system.network,
-            "fairness": system.fairness,
-            **others,
-        }
-        faults = given.pop("faults", system.faults)
-        return evolve(check, system=System(system.protocol, faults, **given), properties=(prop,))
+        return evolve(check, system=_vary(system, **others), properties=(prop,))
 
     if isinstance(system, System):
         spent = zip(FAULT_KINDS, trace.states[0].left, trace.states[-1].left, strict=True)
@@ -280,8 +266,5 @@ def _check_of_original(check: Check, model: Model, name: str) -> Check:
     textbook = kind(**{k: v for k, v in values.items() if type(v) is int or v != own[k]})
     system: Any = textbook
     if isinstance(check.system, System) and isinstance(textbook, Protocol):
-        old = check.system
-        system = System(
-            textbook, old.faults, timeouts=old.timeouts, network=old.network, fairness=old.fairness
-        )
+        system = _vary(check.system, protocol=textbook)
     return Check.of(system, name, timing=check.timing, deadlock=False)

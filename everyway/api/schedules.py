@@ -18,6 +18,8 @@ from attrs import frozen
 from everyway.counterexamples.replay import ReplayError, replayed
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check, Path, Visit
+from everyway.explorer.shrinking.violations import SAFETY, explain_violation
+from everyway.inspection.classes import with_subclasses
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import Action, Envelope, Kind, Message, Node, Shared, System, did_you_mean
 from everyway.language.handler import Occasion, handlers_for, message_types
@@ -28,7 +30,6 @@ from everyway.support.naming import enumerated, hyphenated, shown, spaced
 
 MAX_REPLAYS = 100
 """Maximum number of matching runs to replay. If a schedule matches more, the promise is checked on all runs."""
-_SAFETY = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.EVERY_STEP)
 
 # Spelling.
 
@@ -121,17 +122,17 @@ class Replay:
 def replay_schedule(check: Check, schedule: Sequence[str], loop: int | None) -> Replay:
     """Replay a schedule, and evaluate the check's single property and the implicit promises on it."""
     prop = check.properties[0]
-    safety = [one for one in check.with_implicit_promises().properties if one.kind in _SAFETY]
+    safety = [one for one in check.with_implicit_promises().properties if one.kind in SAFETY]
     followed, whole = 0, []
     for run in follow(check.system, schedule):
         for one in safety:
-            if _ends_in_violation(one, run.path):
+            if explain_violation(one, run.path) is not None:
                 return Replay(_trace(check, one, run, None))
         followed = len(run.path) - 1
         if followed == len(schedule):
             whole.append(run)
     is_conclusive = any(run.is_exact for run in whole)
-    if prop.kind in _SAFETY:
+    if prop.kind in SAFETY:
         return Replay(None, is_conclusive, followed)
     if prop.kind is not PropertyKind.POSSIBLE and (loop is None or 0 <= loop <= len(schedule)):
         for run in whole[:MAX_REPLAYS]:
@@ -140,16 +141,6 @@ def replay_schedule(check: Check, schedule: Sequence[str], loop: int | None) -> 
     # The steps of a lasso may all be possible although it no longer closes, or is no longer fair.
     is_about_the_end = prop.kind in (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK)
     return Replay(None, is_conclusive and is_about_the_end and len(whole) <= MAX_REPLAYS, followed)
-
-
-def _ends_in_violation(prop: Property, path: Path) -> bool:
-    last = path[-1]
-    if prop.kind is not PropertyKind.EVERY_STEP:
-        return prop.is_premise_met(last.state) and prop.judge(last.state) is not None
-    if len(path) == 1:
-        return prop.judge_start(last.state) is not None
-    step = path[-2].state, last.action, last.state
-    return prop.is_premise_met(*step) and prop.judge(*step) is not None
 
 
 def _trace(check: Check, prop: Property, run: ScheduledRun, loop: int | None) -> Trace:
@@ -242,10 +233,8 @@ def _missing(what: str, name: str, known: Iterable[str]) -> str:
 
 def _message_names(system: System) -> set[str] | None:
     """Return the names of all message classes as steps write them, or None if one overrides ``__str__``."""
-    kinds = list(message_types(system.node_classes))
+    kinds = list(with_subclasses(*message_types(system.node_classes)))
     modules = {base.__module__ for kind in system.node_classes for base in kind.__mro__}
-    for kind in kinds:  # the list grows
-        kinds += type.__subclasses__(kind)
     kinds += [  # those that are sent but not handled
         value
         for module in modules

@@ -34,6 +34,7 @@ from everyway.models.three_phase_commit import (
 )
 
 from .claim import Calculation, Ruling, holds, make_claim, reachable, violated
+from .two_phase_commit import Sent
 
 COORDINATOR_CRASHES: dict[str, Any] = {"crashes": at_most(1, "C")}
 PARTICIPANT_CRASHES: dict[str, Any] = {"crashes": at_most(1, "P1")}
@@ -155,16 +156,6 @@ def count_policies(subject: Policy, check: Callable[..., Any]) -> tuple[int, int
         if moves:
             free.add(words)
     return len(safe), len(free), len(safe & free)
-
-
-@frozen
-class Sent(Observer):
-    """Counts the messages that were sent."""
-
-    count: int = 0
-
-    def observe(self, event: Event) -> Sent:
-        return Sent(self.count + len(event.action.sent)) if event.action.sent else self
 
 
 class Counted(ThreePhaseCommit):

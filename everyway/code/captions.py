@@ -13,7 +13,7 @@ from typing import Any
 from attrs import frozen
 
 from everyway.language import NodeId
-from everyway.support.naming import shown
+from everyway.support.naming import shown, truncate
 
 from .messages import Request
 
@@ -79,7 +79,7 @@ def join_statement(rows: Sequence[str]) -> str:
             depth += -1 if closes else is_bracket
     if end[0] == 1:
         return rows[0].strip()
-    return text if len(text) <= MAX_STATEMENT_CHARS and depth <= 0 else f"{text[: MAX_STATEMENT_CHARS - 1]}…"
+    return truncate(text if depth <= 0 else f"{text}…", MAX_STATEMENT_CHARS)
 
 
 def moved_task(before: Sequence[Position], after: Sequence[Position]) -> tuple[Position, bool] | None:

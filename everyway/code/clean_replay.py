@@ -18,6 +18,7 @@ from contextlib import suppress
 from multiprocessing import Pipe
 from typing import Any, NoReturn
 
+from everyway.inspection.classes import with_subclasses
 from everyway.language import ModelError, NodeId
 
 from .messages import at_node
@@ -195,9 +196,7 @@ class _Pickler(pickle.Pickler):
 
 class _Unpickler(pickle.Unpickler):
     def persistent_load(self, address: int) -> type:
-        waiting: list[type] = [object]
-        for kind in waiting:
+        for kind in with_subclasses(object):
             if id(kind) == address:
                 return kind
-            waiting += type.__subclasses__(kind)
         raise pickle.UnpicklingError("the class was defined after the fork")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ast
-import linecache
 import traceback
 from functools import lru_cache
 from pathlib import Path
@@ -11,6 +10,7 @@ from types import FrameType
 
 from everyway.inspection.ownership import Owner, owner_of
 from everyway.inspection.places import place_of
+from everyway.support.source_code import tree_of
 
 PROGRAMMING_ERRORS = (
     TypeError,
@@ -71,12 +71,8 @@ _CATCH_ALL = frozenset({"Exception", "BaseException"})
 @lru_cache(maxsize=1 << 10)
 def _handlers(file: str, first_line: int, line: int) -> list[tuple[frozenset[str], bool]]:
     """Return the handlers around a line, innermost first: the names that each catches, and whether it re-raises."""
-    try:
-        tree = ast.parse("".join(linecache.getlines(file)))
-    except (SyntaxError, ValueError):
-        return []
     found: list[tuple[frozenset[str], bool]] = []
-    for node in ast.walk(tree):  # outer statements come first
+    for node in ast.walk(tree_of(file)):  # outer statements come first
         if not isinstance(node, (ast.Try, ast.TryStar, ast.With)) or node.lineno < first_line:
             continue
         if not node.body[0].lineno <= line <= (node.body[-1].end_lineno or 0):

@@ -7,8 +7,10 @@ import dis
 import importlib
 import importlib.util
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
+from functools import cache
+from itertools import accumulate
 from pathlib import Path
 from types import CellType, CodeType, FunctionType, ModuleType
 from typing import Any, NamedTuple
@@ -43,7 +45,9 @@ def references_of(function: FunctionType, is_model_file: IsModelFile) -> Iterato
     if "globals" in names:
         yield from all_references(space)
     for code in nested_codes(function.__code__):
-        instructions = [one for one in dis.get_instructions(code) if one.opname != "EXTENDED_ARG"]
+        for module in _model_modules(imports_in(code, space.get("__package__")), is_model_file):
+            yield from _used_attributes(module, names)
+        instructions = _instructions(code)
         owner: ModuleType | None = None
         for position, instruction in enumerate(instructions):
             name, operation = instruction.argval, instruction.opname
@@ -53,10 +57,6 @@ def references_of(function: FunctionType, is_model_file: IsModelFile) -> Iterato
                 reference = Reference(space, name, f"the global variable '{name}' of {file}", is_written)
             elif operation in _ATTRIBUTE_OPERATIONS and owner is not None:
                 reference = _attribute(vars(owner), name, is_written)
-            elif operation == "IMPORT_NAME":
-                level, members = (one.argval for one in instructions[position - 2 : position])
-                for module in _imported_modules(space, "." * level + name, members or (), is_model_file):
-                    yield from _used_attributes(module, names)
             owner = None
             if reference is not None:
                 value = reference.space.get(name)
@@ -97,6 +97,42 @@ def names_in(code: CodeType, *, strings: bool = False) -> dict[str, None]:
     )
 
 
+def resolve_import(package: str | None, level: int, module: str, members: Iterable[str] = ()) -> list[str]:
+    """Return the absolute name of an import statement's module, followed by those of its possible submodules.
+
+    >>> resolve_import("shop.orders", 2, "stock", ["count"])
+    ['shop.stock', 'shop.stock.count']
+    """
+    try:
+        base = importlib.util.resolve_name("." * level + module, package)
+    except ImportError:  # reported if the statement runs
+        return []
+    return [base, *(f"{base}.{member}" for member in members)]
+
+
+def imports_in(code: CodeType, package: str | None) -> Iterator[str]:
+    """Yield the names of the modules that the import statements of some code may load, each after its packages."""
+    instructions = _instructions(code) if dis.opmap["IMPORT_NAME"] in code.co_code[::2] else []
+    for level, members, one in zip(instructions, instructions[1:], instructions[2:], strict=False):
+        if one.opname == "IMPORT_NAME":
+            for name in resolve_import(package, level.argval, one.argval, members.argval or ()):
+                yield from accumulate(name.split("."), "{}.{}".format)
+
+
+@cache
+def assigns_nonlocals(code: CodeType) -> bool:
+    """Return whether a function, or one nested in it, assigns or deletes a variable of an enclosing function."""
+    return any(
+        instruction.opname in ("STORE_DEREF", "DELETE_DEREF") and instruction.argval in one.co_freevars
+        for one in nested_codes(code)
+        for instruction in _instructions(one)
+    )
+
+
+def _instructions(code: CodeType) -> list[dis.Instruction]:
+    return [one for one in dis.get_instructions(code) if one.opname != "EXTENDED_ARG"]
+
+
 def cells_of(function: FunctionType) -> dict[str, CellType]:
     """Return the cells of a function's closure by the names of their variables."""
     return dict(zip(function.__code__.co_freevars, function.__closure__ or (), strict=True))
@@ -134,22 +170,13 @@ def _used_attributes(module: ModuleType, names: dict[str, None]) -> Iterator[Ref
             yield reference
 
 
-def _imported_modules(
-    space: dict[str, Any], name: str, members: tuple[str, ...], is_model_file: IsModelFile
-) -> Iterator[ModuleType]:
-    """Yield the modules of the model that an import statement reaches: packages, the module, and submodules."""
-    try:
-        parts = importlib.util.resolve_name(name, space.get("__package__")).split(".")
-    except ImportError:  # reported if the statement runs
-        return
-    for count in range(1, len(parts) + 1):
-        module = _model_module(".".join(parts[:count]), is_model_file)
-        if module is None:
-            return
-        yield module
-    for member in members if "__path__" in vars(module or sys) else ():
-        if submodule := _model_module(".".join([*parts, member]), is_model_file):
-            yield submodule
+def _model_modules(names: Iterable[str], is_model_file: IsModelFile) -> Iterator[ModuleType]:
+    """Yield those of the modules that belong to the model, and whose packages do."""
+    packages = {""}
+    for name in dict.fromkeys(names):
+        if name.rpartition(".")[0] in packages and (module := _model_module(name, is_model_file)):
+            packages.add(name)
+            yield module
 
 
 def _model_module(name: str, is_model_file: IsModelFile) -> ModuleType | None:

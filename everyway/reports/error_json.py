@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import inspect
 import re
-import sys
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 from everyway.api.histories.errors import HistoryError
+from everyway.inspection.classes import is_superseded, with_subclasses
 from everyway.inspection.places import place_in_model
 from everyway.language import EverywayError, Model, Node
 
@@ -50,7 +49,8 @@ def _location(error: Exception, message: str) -> tuple[str | None, int | None]:
         return error.file, error.line
     if found := _LINE.search(message) or _LINE.search(place_in_model(error)):
         return found[1], int(found[2])
-    kinds = {kind.__name__: kind for base in (Node, Model) for kind in _all_subclasses(base)}
+    # The user's classes are defined last, so they replace those of the library with the same name.
+    kinds = {kind.__name__: kind for kind in with_subclasses(Node, Model) if not is_superseded(kind)}
     for name, member in _METHOD.findall(message):
         if name in kinds:
             try:
@@ -60,11 +60,3 @@ def _location(error: Exception, message: str) -> tuple[str | None, int | None]:
             except (OSError, TypeError):  # typed into an interactive session
                 return None, None
     return None, None
-
-
-def _all_subclasses(kind: Any) -> Iterator[type]:
-    """Yield all direct and indirect subclasses, in order of definition, so that the user's come last."""
-    for one in kind.__subclasses__():
-        if getattr(sys.modules.get(one.__module__), one.__name__, one) is one:  # attrs leaves stale copies
-            yield one
-        yield from _all_subclasses(one)

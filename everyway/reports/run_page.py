@@ -12,7 +12,7 @@ from typing import Any
 
 from attrs import frozen
 
-from everyway.api.explanation import fault_margins, is_broken_by
+from everyway.api.explanation import fault_margins
 from everyway.api.report import Report
 from everyway.counterexamples.abbreviations import abbreviate
 from everyway.counterexamples.explanation import Explanation, Need, causes_and_writes, innocent_writers
@@ -26,6 +26,7 @@ from everyway.explorer import Outcome, Verdict
 from everyway.explorer.control.deadline import try_until
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.distance import ABORT_AFTER_SECONDS, NEVER, UNKNOWN
+from everyway.explorer.shrinking.violations import is_broken_by
 from everyway.invariants.property import Property, PropertyKind, always
 from everyway.language import EverywayError, Model, System, UsageError
 from everyway.support.duration import fitting_unit, format_time

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ast
-import linecache
 import re
 from collections.abc import Callable
 from enum import Enum, Flag
@@ -12,6 +11,8 @@ from types import NoneType
 from typing import Any
 
 import attrs
+
+from .source_code import definition_of
 
 MAX_LAMBDA_NAME_CHARS = 60
 """A lambda is named by its source, truncated to this many characters."""
@@ -183,23 +184,7 @@ def function_name(function: Any) -> str:
     'function name'
     """
     name = getattr(function, "__name__", "")
-    return _lambda_source(function) if name == "<lambda>" else name.strip("_").replace("_", " ")
-
-
-def _lambda_source(function: Any) -> str:
-    code = function.__code__
-    spans = {position for position in code.co_positions() if None not in position}
-    for node in _lambdas(code.co_filename):
-        body = node.body
-        if (body.lineno, body.end_lineno, body.col_offset, body.end_col_offset) in spans:
-            return truncate(ast.unparse(body), MAX_LAMBDA_NAME_CHARS)
-    return ""
-
-
-@lru_cache(maxsize=64)
-def _lambdas(file: str) -> tuple[ast.Lambda, ...]:
-    try:
-        tree = ast.parse("".join(linecache.getlines(file)))
-    except SyntaxError:  # interactive or generated code
-        return ()
-    return tuple(node for node in ast.walk(tree) if isinstance(node, ast.Lambda))
+    if name != "<lambda>":
+        return name.strip("_").replace("_", " ")
+    node = definition_of(function.__code__)
+    return truncate(ast.unparse(node.body), MAX_LAMBDA_NAME_CHARS) if isinstance(node, ast.Lambda) else ""

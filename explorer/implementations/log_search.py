@@ -41,6 +41,7 @@ from everyway.language import (
     World,
 )
 from everyway.language.handler import Occasion, handlers_for, handlers_of
+from everyway.language.network import replace_at
 from everyway.language.plain import plain_fields
 from everyway.support.naming import enumerated, shown, spaced
 
@@ -357,10 +358,10 @@ class LogSearch:
     def _apply(self, state: _State, move: _Move) -> _State:
         i, world = move.node, move.steps[-1][1] if move.steps else state.world
         if move.explains:
-            lost = state.lost if self._anywhere else _replace_at(state.lost, i, 0)
-            return _State(world, _replace_at(state.at, i, state.at[i] + 1), lost)
+            lost = state.lost if self._anywhere else replace_at(state.lost, i, 0)
+            return _State(world, replace_at(state.at, i, state.at[i] + 1), lost)
         is_own = bool(move.steps[0][0].handler)
-        return _State(world, state.at, _replace_at(state.lost, i, state.lost[i] + is_own))
+        return _State(world, state.at, replace_at(state.lost, i, state.lost[i] + is_own))
 
     def next_line(self, i: int, at: int) -> Line | None:
         """Return a line of a node; None after the last one."""
@@ -584,7 +585,3 @@ class Obstacle:
         return Kind.DELIVERY in self.line.kinds and not any(
             self.line.has_input_of(action) for action, _ in self.ways
         )
-
-
-def _replace_at(numbers: tuple[int, ...], i: int, number: int) -> tuple[int, ...]:
-    return (*numbers[:i], number, *numbers[i + 1 :])

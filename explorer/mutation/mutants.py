@@ -8,7 +8,6 @@ from __future__ import annotations
 import ast
 import copy
 import inspect
-import linecache
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
@@ -27,6 +26,8 @@ from everyway.language.node import SURVIVES, survives
 from everyway.language.purity.determinism import codes_in, position_of
 from everyway.language.purity.model_code import ModelCode
 from everyway.language.shared import Shared
+from everyway.support.naming import truncate
+from everyway.support.source_code import definition_of, tree_of
 
 MAX_QUOTE_LENGTH = 60
 """The maximum length of quoted source code."""
@@ -120,9 +121,8 @@ def _production_code(system: System) -> Iterable[FunctionType]:
 
 def _mutants_in(name: str, function: FunctionType) -> Iterator[Mutant]:
     file = function.__code__.co_filename
-    tree = _parsed(file)
-    definition = tree and _definition(tree, function.__code__)
-    if tree is None or definition is None:
+    definition = definition_of(function.__code__)
+    if definition is None or isinstance(definition, ast.Lambda):
         return
     for number, (node, words, _, _) in enumerate(_edits(definition)):
 
@@ -213,32 +213,14 @@ def _constant(value: Any, place: ast.expr | ast.stmt) -> ast.Constant:
 
 def _quoted(node: ast.AST) -> str:
     text = " ".join(ast.unparse(node).split())
-    return f"'{text if len(text) <= MAX_QUOTE_LENGTH else text[: MAX_QUOTE_LENGTH - 3] + '...'}'"
-
-
-@cache
-def _parsed(file: str) -> ast.Module | None:
-    try:
-        return ast.parse("".join(linecache.getlines(file)))
-    except (SyntaxError, ValueError):  # not Python, or being edited
-        return None
-
-
-def _definition(tree: ast.Module, code: CodeType) -> ast.FunctionDef | ast.AsyncFunctionDef | None:
-    for node in ast.walk(tree):
-        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef) and node.name == code.co_name:
-            first = min([node.lineno, *(decorator.lineno for decorator in node.decorator_list)])
-            if first == code.co_firstlineno:
-                return node
-    return None
+    return f"'{truncate(text, MAX_QUOTE_LENGTH)}'"
 
 
 @lru_cache(maxsize=64)
 def _edited(file: str, code: CodeType, number: int) -> CodeType | None:
     """Return a function's code with one edit applied; None if it is not compatible with the function's closure."""
-    tree = _parsed(file)
-    definition = tree and _definition(tree, code)
-    if tree is None or definition is None:
+    tree, definition = tree_of(file), definition_of(code)
+    if definition is None or isinstance(definition, ast.Lambda):
         return None
     node, _, name, value = list(_edits(definition))[number]
     before = getattr(node, name)

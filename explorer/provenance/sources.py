@@ -19,6 +19,7 @@ from everyway.inspection.ownership import (
     owner_of,
     owner_of_file,
 )
+from everyway.inspection.references import resolve_import
 from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property
 from everyway.language.shared import Shared
@@ -31,7 +32,7 @@ _SUPPORT = frozenset({"everyway", "attr", "attrs", "numpy", "pytest", "_pytest",
 
 def is_support(package: str) -> bool:
     """Return whether a top-level name is that of everyway, a library that comes with it, or the standard library."""
-    return package in _SUPPORT or package in sys.stdlib_module_names
+    return package in _SUPPORT or owner_of_file("", package) is Owner.RUNTIME
 
 
 def model_files(
@@ -131,9 +132,7 @@ def _imported(name: str, path: Path) -> Iterator[tuple[str, Path]]:
         if isinstance(node, ast.Import):
             names = [alias.name for alias in node.names]
         elif isinstance(node, ast.ImportFrom):
-            above = package.split(".")[: len(package.split(".")) - node.level + 1] if node.level else []
-            base = ".".join([*above, *([node.module] if node.module else [])])
-            names = [base, *(f"{base}.{alias.name}" for alias in node.names)]
+            names = resolve_import(package, node.level, node.module or "", [one.name for one in node.names])
         else:
             continue
         for one in names:

@@ -32,6 +32,14 @@ def explain_violation(prop: Property, path: Sequence[Visit]) -> Broken | None:
     return prop.judge(*arguments) if prop.is_premise_met(*arguments) else None
 
 
+def is_broken_by(prop: Property, before: Any, action: Any, after: Any) -> bool:
+    """Return whether a step violates a step property."""
+    if prop.kind is not PropertyKind.EVERY_STEP:
+        return False
+    step = (before, action, after)
+    return prop.is_premise_met(*step) and prop.judge(*step) is not None
+
+
 class ViolationTest:
     """Tests runs of one system against one property. When in doubt, a run does not violate it."""
 

@@ -11,7 +11,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from everyway.explorer.control.limits import Limits
-from everyway.invariants.property import Property, PropertyKind
+from everyway.explorer.shrinking.violations import is_broken_by
+from everyway.invariants.property import Property
 from everyway.language.action import Action, Kind
 
 from .location import Location
@@ -52,16 +53,9 @@ def ways_out(search: TimedSearch, prop: Property, seconds: float) -> list[tuple[
                     safe.update(rest.passed)
                 else:
                     return None
-                fates[step] = not rest.found and not _breaks(prop, location.world, *step)
+                fates[step] = not rest.found and not is_broken_by(prop, location.world, *step)
         found.append(tuple(dict.fromkeys(action for (action, _), is_safe in fates.items() if is_safe)))
     return found
-
-
-def _breaks(prop: Property, before: Any, action: Action, after: Any) -> bool:
-    """Return whether a step violates a step property."""
-    if prop.kind is not PropertyKind.EVERY_STEP:
-        return False
-    return prop.is_premise_met(before, action, after) and prop.judge(before, action, after) is not None
 
 
 class _Continuation(TimedSearch):

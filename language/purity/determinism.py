@@ -15,7 +15,6 @@ from __future__ import annotations
 import ast
 import builtins
 import datetime
-import linecache
 import random
 import sys
 import time
@@ -36,6 +35,7 @@ from everyway.inspection.references import (
 from everyway.language.declaration import constructor_fields
 from everyway.support.errors import ModelError
 from everyway.support.naming import element_order_key
+from everyway.support.source_code import source_of
 
 from .dropped_steps import check_discarded as check_discarded
 from .dropped_steps import discarded_expressions
@@ -375,8 +375,7 @@ def position_of(code: CodeType) -> tuple[str, int, int]:
 def instrumented_code(function: FunctionType) -> CodeType | None:
     """Return a function's instrumented code; None if its source is not available."""
     code = function.__code__
-    source = "".join(linecache.getlines(code.co_filename))
-    found = _instrumented(code.co_filename, source).get(position_of(code))
+    found = _instrumented(code.co_filename, source_of(code.co_filename)).get(position_of(code))
     if found is None or found.co_freevars != code.co_freevars or found.co_varnames != code.co_varnames:
         return None
     function.__globals__[HOOKS] = sys.modules[__name__]

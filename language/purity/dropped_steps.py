@@ -14,7 +14,7 @@ import itertools
 import linecache
 import sys
 from collections.abc import Iterator
-from functools import cache
+from functools import lru_cache
 from pathlib import Path
 from types import FunctionType, GeneratorType
 from typing import Any, NoReturn
@@ -22,6 +22,7 @@ from typing import Any, NoReturn
 from everyway.language.node import Node, Process
 from everyway.language.step import LATER, Step
 from everyway.support.errors import ModelError
+from everyway.support.source_code import tree_of
 
 _NODE_METHODS = frozenset({"become", "send", "stay", "call", "answer"})
 """The methods of a node that return a step."""
@@ -148,19 +149,15 @@ def check_methods(kind: type[Node], functions: dict[FunctionType, None]) -> None
         ):
             code = method.__code__
             lines = {line for _, _, line in code.co_lines()}
-            for line, name in _dropped_chains("".join(linecache.getlines(code.co_filename))):
+            for line, name in _dropped_chains(tree_of(code.co_filename)):
                 is_inherited = getattr(kind, name, None) is getattr(Process, name)
                 if line in lines and name in code.co_names and is_inherited:
                     _refuse(code.co_filename, line)
 
 
-@cache
-def _dropped_chains(source: str) -> list[tuple[int, str]]:
+@lru_cache(maxsize=32)
+def _dropped_chains(tree: ast.Module) -> list[tuple[int, str]]:
     """Return the line and the first method of each discarded chain such as ``self.become(...)`` in a file."""
-    try:
-        tree = ast.parse(source)
-    except (SyntaxError, ValueError):  # not Python, or being edited
-        return []
     return sorted(
         (value.lineno, name) for value in discarded_expressions(tree) if (name := _first_method(value))
     )

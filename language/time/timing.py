@@ -9,6 +9,7 @@ from typing import Any, Literal
 
 from attrs import field, frozen
 
+from everyway.inspection.classes import with_subclasses
 from everyway.language.faults import Timeouts
 from everyway.language.handler import Handler, Occasion, handlers_for, message_types
 from everyway.language.message import Envelope, NodeId
@@ -194,7 +195,7 @@ class Bounds:
 
     def _check_delays(self) -> None:
         ends = {word for name in self.system.roster.names for word in self._names_of(name)}
-        kinds = {base for kind in message_types(self.system.node_classes) for base in _with_subclasses(kind)}
+        kinds = with_subclasses(*message_types(self.system.node_classes))
         messages = {word for kind in kinds for word in (kind.__name__, hyphenated(kind.__name__))}
         for rule in self.timing.delays:
             _, is_channel, _ = rule.name.partition(CHANNEL)
@@ -250,13 +251,6 @@ def _hint(word: str, known: Iterable[str]) -> str:
     """Return a "Did you mean" hint; prefers lower case among names that differ only in case."""
     names = {name.lower(): name for name in sorted(known)}
     return did_you_mean(word, names.values())
-
-
-def _with_subclasses(kind: type) -> Iterable[type]:
-    yield kind
-    subclasses: list[type] = type.__subclasses__(kind)
-    for below in subclasses:
-        yield from _with_subclasses(below)
 
 
 def _common_divisor(times: Iterable[Fraction]) -> Fraction:

@@ -8,7 +8,7 @@ import pytest
 from attrs import frozen
 
 from everyway import Node, Protocol, volatile
-from everyway.support.naming import order_key
+from everyway.support.naming import function_name, order_key
 
 
 def test_names_are_sorted_by_their_numbers_and_never_in_the_same_place():
@@ -56,3 +56,9 @@ def test_a_node_is_named_after_its_enumeration_also_if_that_has_no_name():
 def test_a_parameter_of_one_is_in_the_singular_or_keeps_its_identifier(name, text):
     kind = attrs.make_class("Sized", {name: attrs.field(default=1)}, (Protocol,), frozen=True)
     assert str(kind()) == f"sized, {text}"
+
+
+def test_lambdas_on_one_line_are_named_by_their_own_source():
+    first, second, outer = lambda x: x > 1, lambda x: x and x < 9, lambda x: lambda y: x + y
+    names = [function_name(one) for one in (first, second, outer, outer(1))]
+    assert names == ["x > 1", "x and x < 9", "lambda y: x + y", "x + y"]

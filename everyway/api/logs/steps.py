@@ -17,6 +17,7 @@ import attrs
 from everyway.explorer.implementations.comparison import NULLS, Comparison, name_key
 from everyway.explorer.implementations.log_search import STEPS, Line
 from everyway.explorer.implementations.printed import member_name, parse_printed, unquote
+from everyway.inspection.classes import with_subclasses
 from everyway.language import Kind, NodeId, System, UsageError, did_you_mean
 from everyway.language.handler import handlers_of, message_handlers, message_types
 from everyway.language.node import is_managed_field
@@ -145,10 +146,9 @@ class StepReader:
         self._nodes = {name.lower(): name for name in system.roster.names} | {
             n: n for n in system.roster.names
         }
-        classes = list(message_types(system.node_classes))
-        for kind in classes:  # also visits the subclasses that are appended
-            classes.extend(set(type.__subclasses__(kind)) - set(classes))
-        self._all_messages = tuple(classes)
+        handled = message_types(system.node_classes)
+        classes = tuple(dict.fromkeys([*handled, *with_subclasses(*handled)]))
+        self._all_messages = classes
         self._messages = {
             name_key(k.__name__): tuple(c for c in classes if c.__name__ == k.__name__) for k in classes
         }

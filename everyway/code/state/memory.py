@@ -19,7 +19,7 @@ import sqlite3
 import sys
 import threading
 from collections import deque
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection
 from enum import Enum
 from pathlib import Path
 from types import BuiltinFunctionType, CodeType, FrameType, FunctionType, ModuleType, TracebackType
@@ -29,11 +29,7 @@ from attrs import frozen
 
 from everyway.inspection.attributes import ATOMS, UNSET, is_immutable, native_base
 from everyway.inspection.ownership import Owner, owner_of, owner_of_class
-from everyway.inspection.references import (
-    cells_of,
-    names_in,
-    nested_codes,
-)
+from everyway.inspection.references import cells_of, imports_in, names_in, nested_codes
 from everyway.language import ModelError
 from everyway.language.finding import Finding
 from everyway.language.purity.determinism import _is_nondeterministic
@@ -111,9 +107,8 @@ class Memory:
             for namespace in list(self._modules.values()):
                 self._add_variables(namespace, new)
             self.add_module(variables)
-            package = variables.get("__package__") or ""
-            for name in code.co_names:  # an import inside the function
-                for module in _imported(name, package):
+            for name in imports_in(code, variables.get("__package__")):
+                if isinstance(module := sys.modules.get(name), ModuleType):
                     self.add_module(vars(module))
         return is_watched
 
@@ -309,13 +304,3 @@ def _cannot_restore(location: Location) -> str:
         f"{location.where} changed, but a {type(location.owner).__qualname__} in it cannot be restored for other "
         f"runs.\nCreate it in the __init__ of a process's class, keep the state in plain values, or make it a node."
     )
-
-
-def _imported(name: str, package: str) -> Iterator[ModuleType]:
-    """Yield the loaded modules that an import of a name may refer to."""
-    parents: Iterable[str] = (
-        [package.rsplit(".", up)[0] for up in range(package.count(".") + 1)] if package else []
-    )
-    for full in (name, name.partition(".")[0], *(f"{parent}.{name}".rstrip(".") for parent in parents)):
-        if isinstance(module := sys.modules.get(full), ModuleType):
-            yield module

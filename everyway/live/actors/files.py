@@ -220,8 +220,9 @@ def _is_harmless() -> bool:
         package = module.partition(".")[0]
         if package == "everyway" and module != __name__:  # further out is pytest, from before the fork
             break
-        is_direct &= owner_of(frame.f_globals) is not Owner.USER
-        is_standard = package in sys.stdlib_module_names and frame.f_code.co_name in _HARMLESS_FUNCTIONS
+        owner = owner_of(frame.f_globals)
+        is_direct &= owner is not Owner.USER
+        is_standard = owner is Owner.RUNTIME and frame.f_code.co_name in _HARMLESS_FUNCTIONS
         if package in _LOGGERS or (is_direct and (is_standard or package in _HARMLESS_PACKAGES)):
             return True
     return False

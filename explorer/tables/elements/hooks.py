@@ -7,19 +7,14 @@ that may be absent. An element that it rejects would have no effect, so whether 
 from __future__ import annotations
 
 import builtins
-import dis
 from collections import defaultdict
 from collections.abc import Callable, Iterator
-from functools import cache
 from itertools import pairwise
 from operator import itemgetter
-from types import CodeType, FunctionType
+from types import FunctionType
 from typing import Any
 
-from everyway.inspection.references import (
-    closure_of,
-    defaults_of,
-)
+from everyway.inspection.references import assigns_nonlocals, closure_of, defaults_of
 from everyway.language.model import Model
 from everyway.language.shared import State
 from everyway.language.variables import Cells, Now
@@ -166,17 +161,10 @@ def _is_free_of_effects(function: Any, makes_calls: bool, callers: tuple[Any, ..
     """
     if function in callers:
         return True
-    return not _assigns_nonlocals(function.__code__) and all(
+    return not assigns_nonlocals(function.__code__) and all(
         _is_safe(value, makes_calls, (*callers, function))
         for value in (*defaults_of(function).values(), *closure_of(function).values())
     )
-
-
-@cache
-def _assigns_nonlocals(code: CodeType) -> bool:
-    stores = (one for one in dis.get_instructions(code) if one.opname in ("STORE_DEREF", "DELETE_DEREF"))
-    inner = (constant for constant in code.co_consts if isinstance(constant, CodeType))
-    return any(one.argval in code.co_freevars for one in stores) or any(map(_assigns_nonlocals, inner))
 
 
 def _is_safe(value: Any, makes_calls: bool, callers: tuple[Any, ...]) -> bool:

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import ast
 import copy
-import linecache
 import warnings
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cache
@@ -17,6 +16,7 @@ from types import CodeType, FunctionType
 from typing import Any
 
 from everyway.language.purity.determinism import codes_in, position_of
+from everyway.support.source_code import source_of
 
 from . import hooks
 
@@ -38,7 +38,7 @@ class Instrumentation:
         self._swaps: list[tuple[FunctionType, CodeType, CodeType]] = []
         for function in functions:
             code = function.__code__
-            plain, instrumented = _compile(code.co_filename, "".join(linecache.getlines(code.co_filename)))
+            plain, instrumented = _compile(code.co_filename, source_of(code.co_filename))
             # The file may have been edited since it was imported.
             position = position_of(code)
             if plain.get(position) == code:
