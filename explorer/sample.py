@@ -61,6 +61,7 @@ class Sample(Exploration):
         own = system.with_own_lookahead() if isinstance(system, System) else system
         super().__init__(own, properties, limits=Limits(max_depth=max_depth, max_states=None))
         self.time_limit = time_limit or self.time_limit
+        self._spent = None  # the statistics of a sample are not reported
         self.work = 0
         """The work done so far."""
         self._max_work = math.inf

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from functools import lru_cache
 from typing import Any
 
 from attrs import define, field, frozen
@@ -18,7 +19,7 @@ from .control.stop_reason import StopReason
 from .verdict import Outcome, Verdict
 
 
-@frozen
+@frozen(cache_hash=True)
 class CountedAction:
     """An action without the message's content, as the key for counting."""
 
@@ -30,6 +31,9 @@ class CountedAction:
     is_false: bool = False
     label: str = ""
     """For steps of plain transition systems: the action as text."""
+
+
+_counted_action = lru_cache(maxsize=256)(CountedAction)
 
 
 @define
@@ -93,7 +97,7 @@ class Statistics:
         """Count a step taken ``times`` times."""
         if isinstance(action, Action):
             message = type(action.envelope.message) if action.envelope else None
-            counted = CountedAction(
+            counted = _counted_action(
                 action.kind, action.node, action.handler, message, action.crashed, action.is_false
             )
             for envelope in action.sent:

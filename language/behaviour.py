@@ -13,10 +13,10 @@ from enum import Enum
 from fractions import Fraction
 from functools import partial
 from pathlib import Path
-from typing import Any, cast
+from typing import Any, NamedTuple, cast
 
 import attrs
-from attrs import evolve, field, frozen
+from attrs import evolve, frozen
 from attrs.exceptions import FrozenInstanceError
 
 from everyway.inspection.places import origin
@@ -60,9 +60,8 @@ Seen = frozenset[Entry]
 NOTHING: Seen = frozenset()
 
 
-@frozen(cache_hash=True)
-class Invocation:
-    """The arguments that determine a handler's result; the cache key."""
+class Invocation(NamedTuple):
+    """The arguments of a handler. All fields but the last are the cache key."""
 
     occasion: Occasion
     state: Node
@@ -73,8 +72,12 @@ class Invocation:
     handler: str = ""
     """The single handler to call; empty for all handlers, or for all that use no variables."""
     seen: Seen = NOTHING
-    before: Node | None = field(default=None, eq=False)
+    before: Node | None = None
     """The node's state before the event opened or closed a call. The other fields determine it."""
+
+
+_Copies = dict[int, Any]
+"""The arguments for repeated calls, by the ``id()`` of the original state or envelope."""
 
 
 class _Missing(Enum):
@@ -85,6 +88,7 @@ class _Missing(Enum):
 
 _MISSING = _Missing.MISSING
 _ZERO = Fraction(0)
+_DELIVERY, _TIMEOUT = Occasion.DELIVERY, Occasion.TIMEOUT  # looking up a member of an Enum is slow
 
 
 class Behaviour:
@@ -122,7 +126,9 @@ class Behaviour:
         self._crashes = crashes
         self._is_kept = is_kept
         self._processes = processes
-        self._known_outcomes: dict[Invocation, Answer | None] = {}
+        self._known_outcomes: dict[tuple[Any, ...], Answer | None] = {}
+        self._envelopes: dict[tuple[Any, ...], Envelope] = {}
+        """Interned envelopes, with the ``id()`` of the interned message in the key. They compare by identity first."""
         self._triggered: dict[tuple[Node, Wait], tuple[HandlerOutcome, ...]] = {}
         self._code = code
         self._seen_values = seen_values
@@ -140,7 +146,7 @@ class Behaviour:
         receiver = received(state, envelope)
         if receiver is None:
             return ()
-        invocation = Invocation(Occasion.DELIVERY, receiver, envelope, seen=seen, before=state)
+        invocation = Invocation(_DELIVERY, receiver, envelope, None, False, "", seen, state)
         result = self._outcomes(invocation, message_handlers(type(state), type(envelope.message)))
         if result == () and not self._is_kept(envelope):
             return (_ignore_outcome(invocation),)
@@ -226,13 +232,13 @@ class Behaviour:
         """Return the outcomes of all handlers, from the cache if possible; None if the message is deferred."""
         if not handlers:
             return ()
-        result = self._known_outcomes.get(invocation, _MISSING)
+        result = self._known_outcomes.get(key := invocation[:-1], _MISSING)
         if isinstance(result, _Missing):
             try:
                 result = self._call_handlers(invocation, handlers)
             except MissingCell as unseen:
                 result = NeedsCell(unseen.place)
-            self._known_outcomes[invocation] = result
+            self._known_outcomes[key] = result
             # Confirming in growing batches finds impure handlers early, yet repeats each call only once.
             if 2 * len(self._unconfirmed) > self.calls and not self._is_confirmation_postponed:
                 self.confirm()
@@ -245,7 +251,10 @@ class Behaviour:
         is_deferred = False
         for handler in handlers:
             answers = self._call_handler(invocation, handler)
-            awaited = self._awaited(invocation, handler) if any(steps for steps, _, _ in answers) else ()
+            may_await = handler.ends_calls or handler.trigger.awaiting is not None
+            awaited = (
+                self._awaited(invocation, handler) if may_await and any(one[0] for one in answers) else ()
+            )
             if self._code.functions:
                 self._unconfirmed.append((invocation, handler, answers, awaited))
             position = 0
@@ -271,11 +280,10 @@ class Behaviour:
         arguments = _arguments(invocation)
         if not self._code.functions:
             return self._run_handler(invocation, handler, invocation.state, arguments, invocation.seen)
-        given = [value for value in (invocation.state, *arguments) if type(value) is not str]
-        before = list(map(_snapshot, given))
+        before = [_snapshot(value) for value in (invocation.state, *arguments) if type(value) is not str]
         result = self._run_handler(invocation, handler, invocation.state, arguments, invocation.seen)
-        for value, content in zip(given, before, strict=True):
-            changed = _describe_change(value, content)
+        for value, hashed, fields in before:
+            changed = _describe_change(value, hashed, fields)
             if changed is None:
                 continue
             if value is invocation.state:
@@ -295,17 +303,22 @@ class Behaviour:
 
         A step is identified by its position, which therefore must not depend on the hash seed of the process.
         """
-        has_alternatives = any(steps is not LATER and len(steps) > 1 for steps, _, _ in answers)
-        if not has_alternatives or invocation.state._runs():
-            return answers
-        with self._code.instrumented(SetOrder.FORWARDS):
-            repeated = self._repeat(invocation, handler)
-        return _reordered_like(answers, repeated)
+        for steps, _, _ in answers:
+            if steps is not LATER and len(steps) > 1 and not invocation.state._runs():
+                with self._code.instrumented(SetOrder.FORWARDS):
+                    repeated = self._repeat(invocation, handler, {})
+                return _reordered_like(answers, repeated)
+        return answers
 
-    def _repeat(self, invocation: Invocation, handler: Handler) -> Any:
+    def _repeat(self, invocation: Invocation, handler: Handler, copies: _Copies) -> Any:
         """Run a handler on copies of its arguments, whose sets iterate in the current ``SetOrder``."""
-        state, arguments = rebuild(invocation.state), rebuild(_arguments(invocation))
-        seen = frozenset(map(rebuild, invocation.seen))
+        if (state := copies.get(id(invocation.state))) is None:
+            state = copies[id(invocation.state)] = rebuild(invocation.state)
+        if invocation.envelope is None:
+            arguments = _arguments(invocation)
+        elif (arguments := copies.get(id(invocation.envelope))) is None:
+            arguments = copies[id(invocation.envelope)] = rebuild(_arguments(invocation))
+        seen = invocation.seen and frozenset(map(rebuild, invocation.seen))
         try:
             return self._run_handler(invocation, handler, state, arguments, seen)
         except MissingCell as unseen:
@@ -362,8 +375,9 @@ class Behaviour:
         """
         calls, self._unconfirmed = self._unconfirmed, []
         for order in SetOrder if calls else ():
+            copies: _Copies = {}
             with self._code.instrumented(order):
-                used = [self._confirm_call(order, *call) for call in calls]
+                used = [self._confirm_call(order, copies, *call) for call in calls]
             if not any(used):
                 break
             # Only a call that iterated over a set can differ in another order. Production code may continue a run in
@@ -376,20 +390,25 @@ class Behaviour:
     def _confirm_call(
         self,
         order: SetOrder,
+        copies: _Copies,
         invocation: Invocation,
         handler: Handler,
         result: Any,
         awaited: tuple[NodeId, ...],
     ) -> bool:
         """Repeat a call and compare the results; return whether it iterated over a set."""
-        repeated = self._repeat(invocation, handler)
+        repeated = self._repeat(invocation, handler, copies)
         if order is not SetOrder.FORWARDS:  # the steps are alternatives, so their order is irrelevant
             repeated = _reordered_like(repeated, result)
         if result != repeated:
             raise _nondeterminism(invocation, handler, _first_difference(result, repeated))
         if awaited and self._awaited(invocation, handler) != awaited:
             raise _nondeterminism(invocation, handler, "it awaits other nodes")
-        return set_order_was_used()
+        was_used = set_order_was_used()
+        if was_used or invocation.state._runs():  # a converter or a cached property may have stored the order
+            copies.pop(id(invocation.state))
+            copies.pop(id(invocation.envelope), None)
+        return was_used
 
     def _awaited(self, invocation: Invocation, handler: Handler) -> tuple[NodeId, ...]:
         if handler.ends_calls and invocation.about:
@@ -434,17 +453,21 @@ class Behaviour:
                 state, sends = after_step(invocation.state, state, step)
             except ModelError as error:
                 raise ModelError(f"{place()} {error}") from None
-        elif any(send.call for send in sends):
+        elif sends and any(send.call for send in sends):
             raise ModelError(
                 f"{place()} calls or answers, which requires a Process: write class {type(state).__name__}(Process)."
             )
         state = self._intern(state, place)
-        groups = [self._make_envelopes(node, place, send) for send in sends]
+        groups = []
+        sent: tuple[Envelope, ...] = ()
+        for send in sends:
+            groups.append(self._make_envelopes(node, place, send))
+            sent += tuple(groups[-1][0])
         before, note = invocation.before or invocation.state, step.note
-        is_unchanged, sent = state == before, tuple(envelope for group, _ in groups for envelope in group)
+        is_unchanged = state is before or state == before
         # The answer to a call is a sign of life even if the receiver only calls again.
         can_reply = invocation.envelope is not None and invocation.envelope.call is not Call.ANSWER
-        if not note and invocation.occasion is Occasion.TIMEOUT:
+        if not note and invocation.occasion is _TIMEOUT:
             note = f"timeout: nothing from {enumerated(awaited)}" if awaited else "timeout"
         action = Action(
             KINDS[invocation.occasion],
@@ -457,24 +480,12 @@ class Behaviour:
             label=step.label or handler.words,
             note=note,
             sent=sent,
-            is_late=invocation.occasion is Occasion.TIMEOUT and self._timeouts_are_late,
+            is_late=invocation.occasion is _TIMEOUT and self._timeouts_are_late,
             is_false=invocation.is_false,
             is_mere_reply=can_reply and step.only_sends and is_unchanged and bool(sent),
             writes=writes,
         )
-        interrupted = tuple(
-            evolve(
-                action,
-                sent=sent,
-                unsent=unsent,
-                crashed=True,
-                wrote=not step.writes_last,
-                writes=() if step.writes_last else writes,
-            )
-            for sent, unsent in (
-                _partial_sends(groups, include_all=step.writes_last) if self._crashes else ()
-            )
-        )
+        interrupted = _interrupted(action, groups, step.writes_last) if self._crashes and sent else ()
         for entry in writes:
             self._intern(entry, place, entry.variable)
         is_server = isinstance(state, Server)  # each of its messages belongs to a separate call
@@ -511,7 +522,13 @@ class Behaviour:
                     f"{place()} calls {name}, which cannot answer: its class must be derived from Process, not Node."
                 )
         to = send.to if send.is_ordered else sorted(send.to, key=self._names.index)
-        return [Envelope(sender, name, message, send.call, send.number) for name in to], send.is_ordered
+        envelopes = []
+        for name in to:
+            key = sender, name, type(name), id(message), send.call, send.number
+            if (envelope := self._envelopes.get(key)) is None:
+                envelope = self._envelopes[key] = Envelope(sender, name, message, send.call, send.number)
+            envelopes.append(envelope)
+        return envelopes, send.is_ordered
 
     def _intern(self, value: Any, place: Callable[[], str], of: str = "") -> Any:
         """Intern a state or message: return the first value seen that equals it."""
@@ -551,6 +568,17 @@ def _ignore_outcome(invocation: Invocation) -> HandlerOutcome:
     is_answer = envelope is not None and envelope.call is Call.ANSWER
     # An ignored request leaves the node idle, but an ignored answer still closes its call.
     return HandlerOutcome(action, state if is_answer else invocation.before or state, state)
+
+
+def _interrupted(
+    action: Action, groups: list[tuple[list[Envelope], bool]], writes_last: bool
+) -> tuple[Action, ...]:
+    """Return the variants of an action in which a crash interrupts sending."""
+    writes = () if writes_last else action.writes
+    return tuple(
+        evolve(action, sent=sent, unsent=unsent, crashed=True, wrote=not writes_last, writes=writes)
+        for sent, unsent in _partial_sends(groups, include_all=writes_last)
+    )
 
 
 def _partial_sends(
@@ -598,7 +626,6 @@ def _steps_of(
     invocation: Invocation, handler: Handler, state: Node, now: Now | None, arguments: tuple[Any, ...]
 ) -> Any:
     """Call a handler and return its steps as a tuple, or LATER; raise ``ModelError`` for anything else."""
-    place = partial(_place, invocation, handler)
     try:
         result = handler.call(state, now, *arguments)
         if result is None:
@@ -612,16 +639,17 @@ def _steps_of(
     except PlacedError:
         raise
     except EverywayError as error:
-        raise ModelError(f"{place()}: {error}", code=error.code) from error
+        raise ModelError(f"{_place(invocation, handler)}: {error}", code=error.code) from error
     except FrozenInstanceError as error:
         raise ModelError(
-            f"{place()} assigns to a field of a frozen object.\n"
+            f"{_place(invocation, handler)} assigns to a field of a frozen object.\n"
             f"States and messages never change: return self.become(field=value) instead of self.field = value.",
             code="assignment",
         ) from error
     except Exception as error:
         raise ModelError(
-            f"{place()} raised {type(error).__name__}: {error} ({origin(error)}), in the state {invocation.state!r}.",
+            f"{_place(invocation, handler)} raised {type(error).__name__}: {error} ({origin(error)}), "
+            f"in the state {invocation.state!r}.",
             code="raised",
         ) from error
     if result is LATER and invocation.occasion is Occasion.DELIVERY:
@@ -633,7 +661,7 @@ def _steps_of(
         wrong = next(step for step in result if not isinstance(step, Step))
         got = f"{len(result)} values, among them a {type(wrong).__name__}"
     raise ModelError(
-        f"{place()} returned {got}, but a handler returns a Step, None or an iterable of Steps.\n"
+        f"{_place(invocation, handler)} returned {got}, but a handler returns a Step, None or an iterable of Steps.\n"
         f"Make each with self.become(...), self.send(...) or self.stay().",
         code="no-step",
     )
@@ -721,19 +749,20 @@ def _permuted(steps: Any, wanted: Any) -> Any:
     return tuple(found)
 
 
-def _snapshot(value: Any) -> tuple[int, dict[str, Any]]:
-    """Return a value's hash and fields, to detect changes in place."""
+def _snapshot(value: Any) -> tuple[Any, int, tuple[Any, ...]]:
+    """Return a value with its hash and fields, to detect changes in place."""
     kind: Any = type(value)
-    return hash(value), {name: getattr(value, name) for name in field_names(kind) or ()}
+    return value, hash(value), tuple(map(getattr, itertools.repeat(value), field_names(kind) or ()))
 
 
-def _describe_change(value: Any, before: tuple[int, dict[str, Any]]) -> str | None:
+def _describe_change(value: Any, hashed: int, fields: tuple[Any, ...]) -> str | None:
     """Describe how a value differs from its snapshot; None if it does not."""
-    for name, old in before[1].items():
+    kind: Any = type(value)
+    for name, old in zip(field_names(kind) or (), fields):  # noqa: B905  (the keyword is slow)
         new = getattr(value, name, None)
         if new is not old:
             return f"(field {name}: from {shown(old)} to {shown(new)})"
-    return None if hash(value) == before[0] else "(something within it)"
+    return None if hash(value) == hashed else "(something within it)"
 
 
 def _nondeterminism(invocation: Invocation, handler: Handler, difference: str) -> ModelError:

@@ -58,6 +58,8 @@ def after_step(before: Process, after: Node, step: Step) -> tuple[Node, tuple[Se
 
 def changes(outcome: HandlerOutcome, action: Action, after: Node) -> Iterable[Change]:
     """Return the changes that a step, possibly interrupted by a crash, makes to calls after sending its messages."""
+    if not isinstance(outcome.before, Process):
+        return ()
     if isinstance(outcome.before, Server) and not action.crashed:
         return outcome.changes
     return endings(outcome.before, after, action.sent, action.envelope)

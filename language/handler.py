@@ -179,8 +179,8 @@ class Handler:
 
     def call(self, node: Node, now: Now | None, *arguments: Any) -> Any:
         """Call the method on a node with as many of the arguments as it accepts."""
-        named = {"now": now} if self.uses_variables else {}
-        return getattr(node, self.name)(*arguments[: self.arguments], **named)
+        method, accepted = getattr(node, self.name), arguments[: self.arguments]
+        return method(*accepted, now=now) if self.uses_variables else method(*accepted)
 
     def awaited(self, node: Node, now: Now) -> tuple[NodeId, ...]:
         """Return the ids of the nodes that this timeout waits for."""
@@ -215,6 +215,7 @@ class Handler:
 
 
 _handlers: dict[type[Node], tuple[Handler, ...]] = {}
+_handlers_by_occasion: dict[tuple[type[Node], Occasion], tuple[Handler, ...]] = {}
 _handler_groups: dict[tuple[type[Node], Occasion], tuple[tuple[Handler, ...], ...]] = {}
 _message_handlers: dict[tuple[type[Node], type], tuple[Handler, ...]] = {}
 
@@ -258,7 +259,10 @@ def handlers_of(kind: type[Node]) -> tuple[Handler, ...]:
 
 def handlers_for(kind: type[Node], occasion: Occasion) -> tuple[Handler, ...]:
     """Return the handlers of a node class for one occasion."""
-    return tuple(handler for handler in handlers_of(kind) if handler.trigger.occasion is occasion)
+    if (found := _handlers_by_occasion.get((kind, occasion))) is None:
+        found = tuple(handler for handler in handlers_of(kind) if handler.trigger.occasion is occasion)
+        _handlers_by_occasion[kind, occasion] = found
+    return found
 
 
 def handler_groups(kind: type[Node], occasion: Occasion) -> tuple[tuple[Handler, ...], ...]:

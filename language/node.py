@@ -92,10 +92,9 @@ class Node(Watchable):
                     code="unknown-field",
                 )
         # Like attrs.evolve, but with cached field names: models spend most of their time here.
-        values = {
-            alias: changes[name] if name in changes else getattr(self, name)
-            for name, alias in aliases.items()
-        }
+        values = {}
+        for name, alias in aliases.items():
+            values[alias] = changes[name] if name in changes else getattr(self, name)
         return Step(kind(**values))
 
     def send(self, to: NodeId | Iterable[NodeId], message: Any) -> Step:

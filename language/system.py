@@ -11,9 +11,10 @@ import itertools
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from enum import Enum
 from functools import partial
+from operator import attrgetter
 from typing import Any, TypeVar
 
-from attrs import evolve
+from attrs import evolve, fields
 
 from everyway.support.errors import EverywayError, ModelError, UsageError, did_you_mean
 from everyway.support.naming import enumerated, hyphenated, order_key
@@ -554,6 +555,8 @@ class System:
             yield from self._apply_outcome(wiped, outcome, before=world)
 
     def _message_faults(self, world: World) -> Iterator[tuple[Action, World]]:
+        if not (self._has_left(world, "losses") or self._has_left(world, "duplicates")):
+            return
         for mailbox in world.mailboxes:
             for envelope in dict.fromkeys(mailbox.content()):
                 if self._has_left(world, "losses") and self._concerns(self.faults.losses, envelope):
@@ -680,13 +683,13 @@ class System:
         if link is world.mailboxes[position].link(sender, network):  # as after most steps on a set network
             return world
         mailbox = world.mailboxes[position].with_link(sender, link, network)
-        return evolve(world, mailboxes=_replaced(world.mailboxes, position, mailbox))
+        return _with_item(world, "mailboxes", position, mailbox)
 
     def with_messages(self, world: World, envelopes: Iterable[Envelope]) -> World:
         """Return a world in which these messages are also in flight."""
         for envelope in envelopes:
-            link = self.link(world, *envelope.ends).put(envelope)
-            world = self._with_link(world, *envelope.ends, link)
+            sender, to = envelope.ends
+            world = self._with_link(world, sender, to, self.link(world, sender, to).put(envelope))
         return world
 
     def _apply_crash(self, world: World, name: NodeId) -> World:
@@ -1094,19 +1097,28 @@ def _changes_state(before: World, after: World) -> bool:
     return before.states != after.states or before.mailboxes != after.mailboxes or before.cells != after.cells
 
 
-def _replaced(items: tuple[Any, ...], position: int, item: Any) -> tuple[Any, ...]:
-    return (*items[:position], item, *items[position + 1 :])
+_WORLD_FIELDS = {declared.name: place for place, declared in enumerate(fields(World))}
+_fields_of_world = attrgetter(*_WORLD_FIELDS)
+
+
+def _with_item(world: World, name: str, position: int, item: Any) -> World:
+    """Return a world with one item of a field replaced. Every step does this, and ``evolve`` is much slower."""
+    values, place = list(_fields_of_world(world)), _WORLD_FIELDS[name]
+    items = list(values[place])
+    items[position] = item
+    values[place] = tuple(items)
+    return World(*values)
 
 
 def _with_node(world: World, name: NodeId, state: Node | None = None, is_up: bool | None = None) -> World:
     position = world.roster.position[name]
     if state is not None and state is not world.states[position]:
-        world = evolve(world, states=_replaced(world.states, position, state))
+        world = _with_item(world, "states", position, state)
     if is_up is not None:
-        world = evolve(world, up=_replaced(world.up, position, is_up))
+        world = _with_item(world, "up", position, is_up)
     return world
 
 
 def _spend_fault(world: World, kind: str) -> World:
     position = FAULT_KINDS.index(kind)
-    return evolve(world, left=_replaced(world.left, position, world.left[position] - 1))
+    return _with_item(world, "left", position, world.left[position] - 1)

@@ -22,7 +22,7 @@ from everyway.explorer import (
 )
 from everyway.explorer.audit import AUDIT_FAILED, Audit, audit
 from everyway.explorer.check import Properties, SystemOptions, as_system
-from everyway.explorer.control.memory import peak
+from everyway.explorer.control.memory import peak, reduced_gc
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.deprecated import progress_callback
 from everyway.explorer.implicit import is_implicit, reported
@@ -86,6 +86,7 @@ def check(
         )
 
 
+@reduced_gc()
 def run(
     check: Check,
     *,

@@ -22,9 +22,11 @@ from typing import Any
 
 def main() -> None:
     """Run the command line; the entry point of the program ``everyway``."""
+    gc.disable()  # imports create many long-lived objects
     from everyway.explorer.control.memory import reduced_gc
 
-    with reduced_gc():  # also during imports, which create many long-lived objects
+    with reduced_gc():
+        gc.enable()
         try:
             _run()
         finally:

@@ -124,10 +124,10 @@ def wants_automatic_search(context: typer.Context, subject: Any, *, is_asked: bo
 
 def untried_parameters(context: typer.Context, subject: Any) -> str:
     """Return a hint if a command line without bounds has checked a model only with its default parameters."""
-    has_parameters = isinstance(subject, Model) and any(axis.kind != "narrows" for axis in axes_of(subject))
-    if _given_options(context) - _NEUTRAL_OPTIONS or context.args or not has_parameters:
+    if _given_options(context) - _NEUTRAL_OPTIONS or context.args or not isinstance(subject, Model):
         return ""
-    return "larger parameters were not tried: --climb raises them"
+    has_parameters = any(axis.kind != "narrows" for axis in axes_of(subject))
+    return "larger parameters were not tried: --climb raises them" if has_parameters else ""
 
 
 def _given_options(context: typer.Context) -> set[str]:

@@ -49,6 +49,13 @@ class GrowingArray:
     def __init__(self, dtype: Any, width: int = 0) -> None:
         self._room: Array = np.zeros(1 << 8, dtype)
         self.count, self.width = 0, width
+        self._address = 0
+
+    @property
+    def address(self) -> int:
+        """The address of the items, for the kernel. It is valid until the array grows."""
+        self._address = self._address or kernel.address_of(self._room)
+        return self._address
 
     @property
     def items(self) -> Array:
@@ -80,9 +87,10 @@ class GrowingArray:
 
     def add(self, items: Any) -> None:
         """Append some items."""
-        self.make_room(len(items))
-        self.count += len(items)
-        self.write(slice(self.count - len(items), None), items)
+        if more := len(items):
+            self.make_room(more)
+            self.count += more
+            self.write(slice(self.count - more, None), items)
 
     def make_room(self, more: int, memory: MemoryBudget | None = None, width: int = 0) -> None:
         """Reserve space for ``more`` items, and for widening all items to ``width``.
@@ -91,6 +99,7 @@ class GrowingArray:
         """
         needed, size = (self.count + more) * max(1, width, self.width), len(self._room)
         if needed > size:
+            self._address = 0
             self._resize(max(needed, size + max(size >> 5, min(size, SLICE_SIZE))), memory)
 
     def _resize(self, size: int, memory: MemoryBudget | None) -> None:
@@ -140,6 +149,11 @@ class RowSet:
     def rows(self) -> Rows:
         """All rows."""
         return self.column.items
+
+    @property
+    def address(self) -> int:
+        """The address of the rows, for the kernel."""
+        return self.column.address
 
     @property
     def nbytes(self) -> int:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
-from functools import partial
+from functools import cached_property, partial
 from typing import Any, TypeVar
 
 import numpy as np
@@ -35,6 +35,8 @@ from .worker import EdgeBuffer, Edges, Worker
 T = TypeVar("T")
 MAX_READ_BLOCK = 1 << 13
 """Number of stored states that are expanded again at once."""
+MAX_CACHED_VISITS = 200
+"""Number of steps that are kept from earlier paths."""
 
 
 class ExploredStates(BoundedSearch):
@@ -153,10 +155,20 @@ class ExploredStates(BoundedSearch):
         path = [Visit(None, self.starts[number])]
         for some in slices(len(numbers), MAX_READ_BLOCK):
             for world in self.tables.worlds_of(self.store.read("rows", np.array(numbers[::-1][some]))):
-                path.append(self._step_to(path[-1].state, self.tables.decode(world)))
+                ends = path[-1].state, self.tables.decode(world)
+                if (visit := self._visits.get(ends)) is None:
+                    visit = self._step_to(*ends)
+                    if len(self._visits) < MAX_CACHED_VISITS:
+                        self._visits[ends] = visit
+                path.append(visit)
         if prop is not None:
             path.append(self._breaking(prop, path[-1].state))
         return tuple(path)
+
+    @cached_property
+    def _visits(self) -> dict[tuple[Any, Any], Visit]:
+        """The results of ``_step_to``, because the paths for several properties often begin alike."""
+        return {}
 
     def steps_from(self, world: Any) -> Iterator[tuple[Any, Any]]:
         """Yield the steps of the reference semantics, under the time limit: a late timeout needs a look-ahead."""

@@ -250,13 +250,18 @@ static void follow_further(const Tables *tables, Steps *steps, const Origin *fro
   BY_WIDTH(tables->words, follow, tables, steps, *from, before, list, row);
 }
 
+/* A source with the list of moves that it offers in a state. */
+typedef struct {
+  int32_t source, list;
+} Offer;
+
 /* Take the lists of moves that the sources offer in a state. If `asleep` is given, most are only counted. */
-INLINE void take(const Tables *restrict tables, Steps *restrict steps, Origin from, const int32_t *lists,
-                 int64_t sources, const _Bool *asleep, int64_t *after, int64_t words) {
+INLINE void take(const Tables *restrict tables, Steps *restrict steps, Origin from, const Offer *offers,
+                 int64_t count, const _Bool *asleep, int64_t *after, int64_t words) {
   _Bool is_busy = 0;
-  for (from.source = 0; from.source < sources; from.source++) {
-    int32_t list = lists[from.source];
-    if (!list) continue;
+  for (const Offer *offer = offers; offer < offers + count; offer++) {
+    int32_t list = offer->list;
+    from.source = offer->source;
     from.sleeps = asleep && asleep[from.source];
     if (asleep && tables->moves[list].is_skipped[from.sleeps]) {
       steps->skipped[list] += from.counts;
@@ -271,15 +276,18 @@ INLINE void take(const Tables *restrict tables, Steps *restrict steps, Origin fr
 INLINE void expand(const Tables *restrict tables, Steps *restrict steps, const int64_t *rows, int64_t count,
                    const int64_t *lookups, int64_t sources, const uint16_t *by, const _Bool *sleeps, int64_t words) {
   int64_t after[words];
-  int32_t lists[sources + 1];
+  Offer offers[sources + 1];
   for (int64_t at = 0; at < count; at++) {
     const int64_t *row = rows + at * words, written = steps->count;
     const _Bool *asleep = by ? sleeps + by[at] * sources : 0;
-    for (int64_t source = 0; source < sources; source++)
-      lists[source] = list_of(tables, tables->lookups + lookups[source], row, at, words);
-    take(tables, steps, (Origin){.row = row, .at = at, .counts = 1}, lists, sources, asleep, after, words);
+    int64_t n = 0;
+    for (int64_t source = 0; source < sources; source++) {
+      offers[n] = (Offer){source, list_of(tables, tables->lookups + lookups[source], row, at, words)};
+      n += offers[n].list != 0; /* A branch would be mispredicted often. */
+    }
+    take(tables, steps, (Origin){.row = row, .at = at, .counts = 1}, offers, n, asleep, after, words);
     if (__builtin_expect(tables->misses->rows[at], 0)) {
-      if (by) take(tables, steps, (Origin){.row = row, .at = at, .counts = -1}, lists, sources, asleep, after, words);
+      if (by) take(tables, steps, (Origin){.row = row, .at = at, .counts = -1}, offers, n, asleep, after, words);
       steps->count = written;
     }
   }
@@ -301,29 +309,35 @@ typedef struct {
   int64_t lookup, to;
 } Swap;
 
-INLINE void swap(const Tables *tables, const Swap *swaps, int64_t parts, const int64_t *row, int64_t at,
-                 int64_t *after) {
-  for (int64_t word = 0; word < tables->words; word++) after[word] = 0;
-  for (int64_t part = 0; part < parts; part++) {
-    const Lookup *to = tables->lookups + swaps[swaps[part].to].lookup;
-    int64_t value = entry(tables, tables->lookups + swaps[part].lookup, row, at, tables->words);
-    after[to->word] |= value << to->shift;
+/* A `Swap` with its lookups resolved. */
+typedef struct {
+  Lookup from;
+  int32_t word, shift; /* The position of the receiving part. */
+} Transfer;
+
+INLINE void swap(const Tables *tables, const Transfer *transfers, int64_t parts, const int64_t *row, int64_t at,
+                 int64_t *restrict after, int64_t words) {
+  int64_t first = 0, second = 0; /* Short rows stay in registers. */
+  for (int64_t word = 0; word < words; word++) after[word] = 0;
+  for (const Transfer *one = transfers; one < transfers + parts; one++) {
+    int64_t bits = (int64_t)entry(tables, &one->from, row, at, words) << one->shift;
+    if (words == 1) first |= bits;
+    else if (words == 2) first |= bits & (one->word - 1), second |= bits & -one->word;
+    else after[one->word] |= bits;
   }
+  if (words <= 2) after[0] = first;
+  if (words == 2) after[1] = second;
 }
 
-/* Sort the nodes of each row by key, in place, by swapping neighbours. Flag rows in which tied nodes differ.
-
-   `swaps` has a line for each node and its successor, with lookups of 0 if they are not interchangeable. A row that
-   misses an entry is left partly sorted, and so are its keys. */
-void everyway_sort(const Tables *tables, int64_t *rows, int64_t count, int64_t *keys, int64_t nodes, const Swap *swaps,
-                   int64_t parts, _Bool *is_tied) {
-  int64_t words = tables->words, after[words];
+INLINE void sort(const Tables *tables, int64_t *rows, int64_t count, int64_t *keys, int64_t nodes,
+                 const Transfer *transfers, int64_t parts, _Bool *is_tied, int64_t words) {
+  int64_t after[words];
   for (int64_t at = 0; at < count; at++) {
     int64_t *row = rows + at * words, *key = keys + at * nodes;
     const _Bool *is_missing = tables->misses->rows + at;
     for (int64_t sorted = 1; sorted < nodes && !*is_missing; sorted++)
-      for (int64_t k = sorted - 1; k >= 0 && swaps[k * parts].lookup && key[k] > key[k + 1]; k--) {
-        swap(tables, swaps + k * parts, parts, row, at, after);
+      for (int64_t k = sorted - 1; k >= 0 && transfers[k * parts].from.number && key[k] > key[k + 1]; k--) {
+        swap(tables, transfers + k * parts, parts, row, at, after, words);
         if (*is_missing) break;
         int64_t greater = key[k];
         key[k] = key[k + 1], key[k + 1] = greater;
@@ -331,11 +345,24 @@ void everyway_sort(const Tables *tables, int64_t *rows, int64_t count, int64_t *
       }
     if (*is_missing) continue;
     for (int64_t k = 0; k + 1 < nodes; k++)
-      if (swaps[k * parts].lookup && key[k] == key[k + 1]) {
-        swap(tables, swaps + k * parts, parts, row, at, after);
+      if (transfers[k * parts].from.number && key[k] == key[k + 1]) {
+        swap(tables, transfers + k * parts, parts, row, at, after, words);
         is_tied[at] |= !is_equal(row, after, words);
       }
   }
+}
+
+/* Sort the nodes of each row by key, in place, by swapping neighbours. Flag rows in which tied nodes differ.
+
+   `swaps` has a line for each node and its successor, with lookups of 0 if they are not interchangeable. `transfers` is
+   scratch space with as many items. A row that misses an entry is left partly sorted, and so are its keys. */
+void everyway_sort(const Tables *tables, int64_t *rows, int64_t count, int64_t *keys, int64_t nodes, const Swap *swaps,
+                   int64_t parts, _Bool *is_tied, Transfer *transfers) {
+  for (int64_t at = 0; at < nodes * parts; at++) {
+    const Lookup *to = tables->lookups + swaps[at - at % parts + swaps[at].to].lookup;
+    transfers[at] = (Transfer){tables->lookups[swaps[at].lookup], to->word, to->shift};
+  }
+  BY_WIDTH(tables->words, sort, tables, rows, count, keys, nodes, transfers, parts, is_tied);
 }
 
 /* A part of some rows, and what each of its values adds to the signatures of the nodes. */
@@ -346,16 +373,20 @@ typedef struct {
 
 INLINE void sum(const Summand *summands, int64_t parts, const int64_t *rows, int64_t count, int64_t words,
                 int64_t *restrict sums, _Bool *restrict is_missing, int64_t nodes) {
-  for (int64_t at = 0; at < count; at++, rows += words, sums += nodes)
-    for (int64_t part = 0; part < parts; part++) {
-      Summand one = summands[part];
-      const int64_t *terms = one.terms + (rows[one.word] >> one.shift & one.mask) * nodes;
-      if (__builtin_expect(terms[0] < 0, 0)) is_missing[part] = 1;
-      for (int64_t node = 0; node < nodes; node++) sums[node] += terms[node];
+  for (int64_t at = 0; at < count; at++, rows += words, sums += nodes) {
+    int64_t own[nodes], signs = 0;
+    for (int64_t node = 0; node < nodes; node++) own[node] = 0;
+    for (const Summand *one = summands; one < summands + parts; one++) {
+      const int64_t *terms = one->terms + (rows[one->word] >> one->shift & one->mask) * nodes;
+      signs |= terms[0];
+      for (int64_t node = 0; node < nodes; node++) own[node] += terms[node];
     }
+    copy(sums, own, nodes);
+    is_missing[at] = signs < 0;
+  }
 }
 
-/* Add up the signature of each node in each row, and flag the parts for which terms are missing. */
+/* Add up the signature of each node in each row, and flag the rows for which terms are missing. */
 void everyway_signatures(const Summand *summands, int64_t parts, const int64_t *rows, int64_t count, int64_t words,
                          int64_t *sums, _Bool *is_missing, int64_t nodes) {
   if (nodes == 3) sum(summands, parts, rows, count, words, sums, is_missing, 3); /* The most common group. */

@@ -44,26 +44,29 @@ def _load_library(folder: Path) -> ctypes.CDLL:
 
 
 library = _load_library(Path(__file__).parent)
-_Start = ctypes.c_char * 0
+_view, _address = (ctypes.c_char * 0).from_buffer, ctypes.addressof
 
 
-def _as_int(value: Any) -> int:
-    """Convert an argument: an integer stays, None becomes a null pointer, an array or struct becomes its address."""
-    if value is None or type(value) is int:
-        return value or 0
-    return ctypes.addressof(_Start.from_buffer(value))
+def address_of(value: Any) -> int:
+    """Return the address of a contiguous array, or of a struct."""
+    return _address(_view(value))
+
+
+def _integers(values: Sequence[Any]) -> list[int]:
+    """Convert arguments: an integer stays, None becomes a null pointer, an array or struct becomes its address."""
+    return [one if type(one) is int else 0 if one is None else _address(_view(one)) for one in values]
 
 
 def struct(*fields: Any) -> Any:
     """Return a C struct of integers and pointers. It keeps the objects that it points to alive."""
-    made: Any = (ctypes.c_int64 * len(fields))(*map(_as_int, fields))
+    made: Any = (ctypes.c_int64 * len(fields))(*_integers(fields))
     made.fields = fields
     return made
 
 
 def call(function: Any, *arguments: Any) -> Any:
     """Call a function of the kernel with integers, arrays and structs."""
-    return function(*map(ctypes.c_int64, map(_as_int, arguments)))
+    return function(*map(ctypes.c_int64, _integers(arguments)))
 
 
 # Sets of rows.
@@ -75,8 +78,8 @@ class HashedRows(Protocol):
     slots: Array
 
     @property
-    def rows(self) -> Rows:
-        """All rows."""
+    def address(self) -> int:
+        """The address of the rows."""
 
     @property
     def words(self) -> int:
@@ -89,7 +92,7 @@ class HashedRows(Protocol):
 
 def row_set_struct(row_set: HashedRows) -> Any:
     """Return the kernel's view of a set of rows."""
-    return struct(row_set.rows, row_set.slots, len(row_set.slots) - 1, row_set.words, row_set.count)
+    return struct(row_set.address, row_set.slots, len(row_set.slots) - 1, row_set.words, row_set.count)
 
 
 def find(row_set: HashedRows, rows: Rows) -> Numbers:
@@ -117,23 +120,22 @@ def fill(row_set: HashedRows) -> None:
 
 
 def signatures(
-    rows: Rows, places: Sequence[tuple[int, int, int]], terms: Sequence[Array], nodes: int
-) -> tuple[Numbers, list[int]]:
-    """Return each node's sum of terms in each row, and the parts for which terms are missing.
+    rows: Rows, places: Sequence[tuple[int, int, int]], terms: Sequence[int], nodes: int
+) -> tuple[Numbers, Numbers]:
+    """Return each node's sum of terms in each row, and the positions of the rows for which terms are missing.
 
     Args:
         rows: the states.
         places: the word, shift and mask of each part.
-        terms: for each part, a line for each value, with a term for each node; -1 if it has not been computed.
+        terms: for each part, the address of a table with a line for each value and a term for each node; -1 if it has
+            not been computed.
         nodes: the number of nodes.
     """
-    sums, is_missing = np.zeros((len(rows), nodes), np.int64), np.zeros(len(places), np.bool_)
-    summands = np.array(
-        [(*place, _as_int(some)) for place, some in zip(places, terms, strict=True)], np.int64
-    )
+    sums, is_missing = np.empty((len(rows), nodes), np.int64), np.empty(len(rows), np.bool_)
+    summands = np.array([(*place, some) for place, some in zip(places, terms, strict=True)], np.int64)
     rows = np.ascontiguousarray(rows)
     call(library.everyway_signatures, summands, len(places), rows, *rows.shape, sums, is_missing, nodes)
-    return sums, is_missing.nonzero()[0].tolist()
+    return sums, is_missing.nonzero()[0]
 
 
 # Cache keys of properties.
@@ -158,10 +160,13 @@ class KeyField(NamedTuple):
 def keys(key_fields: Sequence[KeyField], count: int, columns: int) -> tuple[Rows, list[int]]:
     """Return the cache key of each of ``count`` rows, and the indices of the fields for which a code is missing."""
     found, is_missing = np.zeros((count, columns), np.int64), np.zeros(len(key_fields), np.bool_)
-    seen = np.array(
-        [(_as_int(key_field.rows), *key_field[1:-1], _as_int(key_field.codes)) for key_field in key_fields],
-        np.int64,
-    )
+    words: list[int] = []
+    previous, address = None, 0
+    for key_field in key_fields:
+        if key_field.rows is not previous:
+            previous, address = key_field.rows, address_of(key_field.rows)
+        words += address, *key_field[1:-1], address_of(key_field.codes)
+    seen = np.array(words, np.int64)
     call(library.everyway_keys, seen, len(key_fields), found, count, columns, is_missing)
     return found, is_missing.nonzero()[0].tolist()
 

@@ -13,6 +13,8 @@ MAX_MISSES = 1 << 14
 """Number of missing entries, counting duplicates, that one kernel call can report."""
 MAX_FAN_OUT = 32
 """Upper limit on the steps per state for which output buffers are allocated in advance."""
+TRANSFER_WORDS = 5
+"""The size of the kernel's ``Transfer``."""
 UNCHECKED_STEPS, COPIES = 1 << 14, 4
 """With more steps than this, memory is claimed for the ``COPIES`` copies made on their way into the store."""
 
@@ -21,14 +23,14 @@ def _run_loop(function: Any, model: TransitionTables, rows: Rows, *arguments: An
     """Run a kernel loop and evaluate the entries that it missed; return the positions of the rows to redo."""
     queries, is_missing = np.empty(MAX_MISSES, np.int64), np.zeros(len(rows), np.bool_)
     missing = struct(MAX_MISSES, 0, queries, is_missing)
-    tables = struct(
-        *(model.lookups.items, model.moves.items, model.puts.items, model.entries.items, model.deltas.items),
-        *(model.layout.words, row_set_struct(model.sparse_keys), model.sparse_entries.items, missing),
-    )
+    arrays = model.lookups, model.moves, model.puts, model.entries, model.deltas
+    sparse = row_set_struct(model.sparse_keys), model.sparse_entries.address
+    tables = struct(*[one.address for one in arrays], model.layout.words, *sparse, missing)
     call(function, tables, rows, len(rows), *arguments)
-    del tables  # releases the views, so that the arrays can grow in place
     if count := missing[1]:
-        model.evaluate([divmod(query, 1 << 32) for query in sorted(set(queries[:count].tolist()))])
+        found = np.sort(queries[:count])
+        found = found[np.append(True, found[1:] != found[:-1])]
+        model.evaluate([divmod(query, 1 << 32) for query in found.tolist()])
     return is_missing.nonzero()[0]
 
 
@@ -115,10 +117,18 @@ def sort(model: TransitionTables, rows: Rows, keys: Numbers, swaps: Numbers) -> 
 
     Raises ``RowOverflowError`` if a new value does not fit into the row layout.
     """
-    found, is_tied = np.empty_like(rows), np.empty(len(rows), np.bool_)
-    at = left = np.arange(len(rows))
+    scratch = np.empty((*swaps.shape[:2], TRANSFER_WORDS), np.int64)
+    found, keys, is_tied = rows.copy(), np.array(keys, np.int64, order="C"), np.zeros(len(rows), np.bool_)
+
+    def run(rows: Rows, keys: Numbers, ties: Mask) -> Numbers:
+        return _run_loop(
+            library.everyway_sort, model, rows, keys, len(swaps), swaps, swaps.shape[1], ties, scratch
+        )
+
+    at = left = run(found, keys, is_tied)
     while len(left):
-        at, rows, keys, ties = at[left], rows.take(left, 0), keys.take(left, 0), np.zeros(len(left), np.bool_)
-        left = _run_loop(library.everyway_sort, model, rows, keys, len(swaps), swaps, swaps.shape[1], ties)
+        rows, keys, ties = found.take(at, 0), keys.take(left, 0), np.zeros(len(at), np.bool_)
+        left = run(rows, keys, ties)
         found[at], is_tied[at] = rows, ties
+        at = at.take(left)
     return found, is_tied

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import partial
-from itertools import repeat
+from itertools import repeat, starmap
 from typing import Any
 
 import numpy as np
@@ -55,10 +55,14 @@ class ProtocolParts:
         """For each node and each of its values, whether the node is down."""
         self._mailboxes: dict[tuple[tuple[int, int], ...], Mailbox] = {}
         """By the sender and the ``id()`` of each link, which the mailbox keeps alive."""
+        self._node_numbers: dict[tuple[int, Node, bool, Node | None], int] = {}
+        """The value numbers of nodes again, under keys that are faster to build and to compare."""
+        self._link_numbers: dict[tuple[int, Mailbox], dict[int, int]] = {}
+        """For a node and its mailbox, the value number of each channel that is not empty."""
         faults, model = system.faults, self.model
         self.can_crash, self._resets_nodes = bool(faults.crashes), faults.resets_nodes
         first = next(iter(system.initial()))
-        values = self._node_values(first)
+        values = starmap(NodeValue, self._node_values(first))
         self.nodes = [
             model.part(f"node {name}", value) for name, value in zip(self.names, values, strict=True)
         ]
@@ -78,12 +82,16 @@ class ProtocolParts:
         self.channels: dict[tuple[int, int], int] = {}
         """The part that holds the messages in flight, by sender and receiver."""
 
-    def _node_values(self, world: World) -> list[NodeValue]:
-        start = self.system._starts[world.start]
-        return [
-            NodeValue(state, is_up, start[name] if self._resets_nodes else None)
-            for name, state, is_up in zip(self.names, world.states, world.up, strict=True)
-        ]
+    def _node_values(self, world: World) -> Iterator[tuple[Node, bool, Node | None]]:
+        """Yield the fields of each node's ``NodeValue``."""
+        initial = self.system._starts[world.start].values() if self._resets_nodes else repeat(None)
+        return zip(world.states, world.up, initial, strict=False)
+
+    def _node_number(self, part: int, state: Node, is_up: bool, initial: Node | None) -> int:
+        """Return the number of a node's value; a new value gets the next number."""
+        if (number := self._node_numbers.get(key := (part, state, is_up, initial))) is None:
+            number = self._node_numbers[key] = self.model.number(part, NodeValue(state, is_up, initial))
+        return number
 
     def _strikes(self, kind: str, struck: int | Envelope) -> bool:
         """Return whether a kind of fault may affect a node or a message, provided that budget is left."""
@@ -107,7 +115,7 @@ class ProtocolParts:
         """Return the value numbers of a world's parts; new values get new numbers."""
         model = self.model
         numbers = [
-            model.number(part, value)
+            self._node_number(part, *value)
             for part, value in zip(self.nodes, self._node_values(world), strict=True)
         ]
         numbers.append(model.number(self.left, world.left))
@@ -121,12 +129,16 @@ class ProtocolParts:
             numbers.append(model.number(self.clock, world.clock))
         if self.cut_links is not None:
             numbers.append(model.number(self.cut_links, world.cut_links))
-        contents = {}
+        contents: dict[int, int] = {}
         for to, mailbox in enumerate(world.mailboxes):
-            for sender, link in mailbox.by_sender():  # all ranks must number new parts alike
-                part = self.channel(self._position[sender], to)
-                contents[part] = model.number(part, link)
-        return numbers + [contents.get(part, 0) for part in range(len(numbers), len(model.parts))]
+            if (links := self._link_numbers.get((to, mailbox))) is None:
+                links = {}
+                for sender, link in mailbox.by_sender():  # all ranks must number new parts alike
+                    part = self.channel(self._position[sender], to)
+                    links[part] = model.number(part, link)
+                self._link_numbers[to, mailbox] = links
+            contents |= links
+        return [*numbers, *map(contents.get, range(len(numbers), len(model.parts)), repeat(0))]
 
     def world(self, row: Rows) -> World:
         """Return the world of a row."""

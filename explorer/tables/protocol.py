@@ -51,7 +51,7 @@ class ProtocolTables(ProtocolParts):
         self.encodings = 0
         self._memo: dict[Hashable, int] = {}
         self._known_variants: dict[Hashable, list[TableMove]] = {}
-        self._contents: dict[tuple[int, int], tuple[Envelope, ...]] = {}
+        self._contents: dict[tuple[int, int], frozenset[Envelope]] = {}
         self.awaited: list[tuple[frozenset[int], frozenset[int], frozenset[int]]] = [(frozenset(),) * 3]
         """What timeouts wait for, as triples: the reachable awaited nodes; the nodes whose messages and writes delay
         the timeout (all, if it names none); and the cells whose writes count."""
@@ -277,7 +277,7 @@ class ProtocolTables(ProtocolParts):
             def restarted(outcomes: Sequence[HandlerOutcome]) -> int:
                 if outcomes:
                     return self._moves(i, value, outcomes, spends, frozenset())
-                up = self.model.number(self.nodes[i], NodeValue(held.state, True, held.initial))
+                up = self._node_number(self.nodes[i], held.state, True, held.initial)
                 action = Action(Kind.RESTART, node=self.names[i])
                 return self.model.add_moves(TableMove(action, [(self.nodes[i], value, up)], spends))
 
@@ -398,9 +398,9 @@ class ProtocolTables(ProtocolParts):
 
     def _cached_lookup(self, key: Hashable, part: int, evaluate: Callable[[int], int]) -> int:
         """Return the lookup with this key, creating it on first use."""
-        if key not in self._memo:
-            self._memo[key] = self.model.add_lookup(part, evaluate)
-        return self._memo[key]
+        if (lookup := self._memo.get(key)) is None:
+            lookup = self._memo[key] = self.model.add_lookup(part, evaluate)
+        return lookup
 
     def _if_left(self, kind: str, then: int) -> int:
         """Return a lookup that continues with ``then`` if budget is left for a kind of fault."""
@@ -533,7 +533,7 @@ class ProtocolTables(ProtocolParts):
         part = self.nodes[i]
         held: NodeValue = self.model.parts[part].values[value]
         awaits = self._awaits(i, outcome, unheard) if outcome.action.kind is Kind.TIMEOUT else 0
-        after = self.model.number(part, NodeValue(outcome.state, True, held.initial))
+        after = self._node_number(part, outcome.state, True, held.initial)
         puts = [
             *self._written(outcome.action),
             *self._sent(outcome, outcome.action, outcome.state),
@@ -581,9 +581,10 @@ class ProtocolTables(ProtocolParts):
         key = ("again", i, value, outcome, tuple(spends), unheard, tuple(left), tuple(in_flight))
         return self._cached_lookup(key, part, evaluate)
 
-    def _messages_in(self, part: int, content: int) -> tuple[Envelope, ...]:
+    def _messages_in(self, part: int, content: int) -> frozenset[Envelope]:
         if (found := self._contents.get((part, content))) is None:
-            found = self._contents[part, content] = self.model.parts[part].values[content].content()
+            link = self.model.parts[part].values[content]
+            found = self._contents[part, content] = frozenset(link.content())
         return found
 
     def _cuts(
@@ -616,9 +617,7 @@ class ProtocolTables(ProtocolParts):
 
     def _down(self, i: int, state: Node, held: NodeValue) -> int:
         assert held.initial is not None
-        return self.model.number(
-            self.nodes[i], NodeValue(after_crash(state, held.initial), False, held.initial)
-        )
+        return self._node_number(self.nodes[i], after_crash(state, held.initial), False, held.initial)
 
     def _state(self, i: int, value: int) -> Node:
         held: NodeValue = self.model.parts[self.nodes[i]].values[value]
@@ -637,18 +636,24 @@ class ProtocolTables(ProtocolParts):
 
     def _sent(self, outcome: HandlerOutcome, action: Action, after: Node) -> list[int]:
         """Return the puts that add a step's messages to their channels and update the calls there."""
-        return [*map(self._put, action.sent), *self._changed(changes(outcome, action, after))]
+        puts = list(map(self._put, action.sent))
+        if changed := changes(outcome, action, after):
+            puts += self._changed(changed)
+        return puts
 
     def _written(self, action: Action) -> list[int]:
         """Return the puts that write a step's variables, whatever their old values."""
-        layout = self.system.roster.layout
-        return [self._write(self.cells[layout.place_of(entry)], entry.value) for entry in action.writes]
+        if not action.writes:
+            return []
+        return [self._write(self.cells[self.layout.place_of(entry)], entry.value) for entry in action.writes]
 
     def _write(self, part: int, value: Any) -> int:
         number = self.model.number(part, value)
         return self._cached_lookup(("write", part, number), part, lambda _: number)
 
     def _put(self, envelope: Envelope) -> int:
+        if (lookup := self._memo.get(("put", envelope))) is not None:
+            return lookup
         part = self._channel_of(envelope)
         values = self.model.parts[part].values
         return self._cached_lookup(
@@ -665,4 +670,5 @@ class ProtocolTables(ProtocolParts):
         return self.model.number(part, change.applied(self.model.parts[part].values[value]))
 
     def _channel_of(self, envelope: Envelope) -> int:
-        return self.channel(*(self._position[name] for name in envelope.ends))
+        sender, to = envelope.ends
+        return self.channel(self._position[sender], self._position[to])

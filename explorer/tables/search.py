@@ -19,7 +19,7 @@ from typing import Any, Protocol
 import numpy as np
 
 from everyway.explorer.control.limits import Limits
-from everyway.explorer.control.memory import DiskFullError, release_freed_memory
+from everyway.explorer.control.memory import DiskFullError, release_freed_memory, reuse_freed_memory
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.growth import Growth, growing_part
 from everyway.explorer.time_limit import ProgressCallback, SearchAborted
@@ -135,6 +135,8 @@ class TableSearch(ExploredStates):
     # The search.
 
     def _search(self) -> None:
+        if self.limits.max_memory is None:
+            reuse_freed_memory()
         while True:
             try:
                 if not self.starts:

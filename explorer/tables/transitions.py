@@ -8,6 +8,7 @@ of *moves*. A move changes some parts, and then either completes a step or conti
 
 from __future__ import annotations
 
+import struct
 import weakref
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
@@ -60,6 +61,8 @@ MOVE = np.dtype(
     align=True,
 )
 """The kernel's record of a ``TableMove``."""
+_pack_move = struct.Struct("=5i7?x").pack
+"""Returns the bytes of a ``MOVE``; much faster than NumPy's conversion of tuples."""
 
 Query = tuple[int, int]
 """A lookup and a value number; or a negative number for a ``journaled`` function, and its argument."""
@@ -399,8 +402,8 @@ class TransitionTables:
                 may_sleep = not is_cut and not (is_same and puts)
                 is_simple = may_sleep and run == 1 and not writes
                 flags = is_fault, is_repair, is_cut, writes, may_sleep, is_simple and is_same, is_simple
-            records.append((run, then, put, len(puts), awaits, *flags))
+            records.append(_pack_move(run, then, put, len(puts), awaits, *flags))
             all_puts += puts
-        self.moves.add(np.array(records, MOVE))
+        self.moves.add(np.frombuffer(b"".join(records), MOVE))
         self.puts.add(all_puts)
         self._differences.add(np.array(differences, np.int64).reshape(-1, 3))

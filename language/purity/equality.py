@@ -53,12 +53,12 @@ class SeenValues:
             # Some classes compare exactly (True differs from 1), so their fields may hold both.
             declared = () if getattr(kind, "_is_compared_exactly", False) else field_names(kind) or ()
             self._values[of, kind] = [(name, {}) for name in ("", *declared)]
-        (_, instances), *fields = self._values[of, kind]
-        first = instances.setdefault(state, state)
+        tables = self._values[of, kind]
+        first = tables[0][1].setdefault(state, state)
         if first is not state:
             refuse_difference(first, state, "a message" if kind is object else kind.__name__)
             return first
-        for name, known in fields:
+        for name, known in tables[1:]:
             value, count = getattr(state, name), len(known)
             found = known.setdefault(value, value)
             if found is not value:
@@ -120,17 +120,19 @@ def difference_of(one: Any, other: Any) -> tuple[str, Any, Any] | None:
     if one is other:
         return None
     if isinstance(one, frozenset):  # instrumented code uses a subclass for sets
-        if set(map(id, one)).issuperset(map(id, other)):
+        ids = set(map(id, one))
+        if ids.issuperset(map(id, other)):
             return None
-        counterparts = {item: item for item in other}
+        counterparts = {item: item for item in other if id(item) not in ids}
+        ids.difference_update(map(id, other))
         for item in one:
-            if (twin := counterparts[item]) is not item and (found := difference_of(item, twin)):
+            if id(item) in ids and (found := difference_of(item, counterparts[item])):
                 return found
         return None
     kind: Any = type(one)
     if kind is not type(other):
         return "", one, other
-    if kind is str or kind is int or getattr(kind, "_is_compared_exactly", False):
+    if kind is not tuple and (kind is str or kind is int or getattr(kind, "_is_compared_exactly", False)):
         return None
     if isinstance(one, tuple):
         for position, (left, right) in enumerate(zip(one, other, strict=True)):
@@ -139,12 +141,12 @@ def difference_of(one: Any, other: Any) -> tuple[str, Any, Any] | None:
         return None
     if isinstance(one, _COMPARED_BY_REPR):
         return None if repr(one) == repr(other) else ("", one, other)
-    if field_names(cast(Any, kind)) is None and isinstance(one, Mapping):
+    if (names := field_names(cast(Any, kind))) is None and isinstance(one, Mapping):
         values = (
             difference_of(one[key], other[key]) for key in one if key in other and one[key] == other[key]
         )
         return next(filter(None, values), None)
-    for name in _attributes(one):
+    for name in _attributes(one) if names is None else names:
         left, right = getattr(one, name, None), getattr(other, name, None)
         if left is not right:
             if left != right:
@@ -155,11 +157,8 @@ def difference_of(one: Any, other: Any) -> tuple[str, Any, Any] | None:
 
 
 def _attributes(value: Any) -> Iterable[str]:
-    """Return the names of an object's attributes, without attrs' cached hash."""
+    """Return the names of the attributes of an object whose class is not an attrs class."""
     kind: Any = type(value)
-    declared = field_names(kind)
-    if declared is not None:
-        return declared
     if dataclasses.is_dataclass(kind) and not hasattr(value, "__dict__"):
         return [declared.name for declared in dataclasses.fields(kind)]
     return () if isinstance(value, Enum) else getattr(value, "__dict__", ())
@@ -171,6 +170,7 @@ def field_names(kind: Any) -> tuple[str, ...] | None:
     return tuple(declared.name for declared in attrs.fields(kind)) if attrs.has(kind) else None
 
 
+_ATOMS = frozenset({str, int, bool, type(None)})
 _STATELESS = (type, Enum, FunctionType, BuiltinFunctionType, MethodType, ModuleType)
 
 
@@ -185,11 +185,12 @@ def _refuse_mutable(value: Any, place: str, depth: int = 0) -> None:
             f"If each state contains the previous one, keep less history; otherwise use a flat tuple."
         )
     kind: Any = type(value)
-    if kind is str or kind is int:
+    if kind in _ATOMS:
         return
     if isinstance(value, (tuple, frozenset)):
         for item in value:
-            _refuse_mutable(item, place, depth + 1)
+            if depth == MAX_NESTING or type(item) not in _ATOMS:
+                _refuse_mutable(item, place, depth + 1)
         return
     for name in field_names(kind) or ():
         _refuse_mutable(getattr(value, name), place, depth + 1)

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import itertools
 import math
+from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any
@@ -37,6 +38,8 @@ class Canonicalizer:
         self._columns, self._group_of, names = group.columns, group.group_of, group.tables.names
         self._contributions: list[GrowingArray] = []
         """For each part and value, its contribution to the signature of each node."""
+        self._contributed = Counter[int]()
+        """For each part, the number of values whose contributions have been computed."""
         self._swaps = np.zeros((len(self._columns), 0, 2), np.int64)
         """The effect on each part of swapping a node with the next one; see ``loops.sort``."""
         self._swap_lists: dict[int, list[list[int]]] = {}
@@ -113,18 +116,28 @@ class Canonicalizer:
         for contributions, held in zip(self._contributions, parts, strict=True):
             if contributions.count < len(held.values):
                 contributions.add(np.full((len(held.values) - contributions.count, nodes), NONE))
-        places, terms = list(map(layout.place, range(len(parts)))), [one.items for one in self._contributions]
+        places, terms = (
+            list(map(layout.place, range(len(parts)))),
+            [one.address for one in self._contributions],
+        )
         found, missing = kernel.signatures(rows, places, terms, nodes)
-        for part in missing:
-            values, listed = (
-                np.flatnonzero(np.bincount(layout.column(rows, part))),
-                self._listed_contributions,
-            )
-            new = values[terms[part][values, 0] == NONE].tolist()
-            terms[part][new] = [
-                listed.get((part, value)) or self._views(part, parts[part].values[value]) for value in new
-            ]
-        return kernel.signatures(rows, places, terms, nodes)[0] if missing else found
+        if len(missing):
+            rows = rows.take(missing, 0)
+            self._add_contributions(rows, places)
+            found[missing] = kernel.signatures(rows, places, terms, nodes)[0]
+        return found
+
+    def _add_contributions(self, rows: Rows, places: Sequence[tuple[int, int, int]]) -> None:
+        """Compute the missing contributions of the values in some rows."""
+        for part, (word, shift, mask) in enumerate(places):
+            terms, values = self._contributions[part].items, self._model.parts[part].values
+            if self._contributed[part] == len(values):
+                continue
+            numbers = rows[:, word] >> shift & mask
+            if new := list(set(numbers[terms[numbers, 0] == NONE].tolist())):
+                listed = self._listed_contributions
+                terms[new] = [listed.get((part, one)) or self._views(part, values[one]) for one in new]
+                self._contributed[part] += len(new)
 
     def _contribution(self, part: int, value: int) -> list[int]:
         if (part, value) not in self._listed_contributions:

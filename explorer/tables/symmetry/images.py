@@ -11,7 +11,7 @@ from typing import Any
 
 import numpy as np
 
-from everyway.explorer.tables.arrays import NONE, GrowingArray
+from everyway.explorer.tables.arrays import GrowingArray, distinct
 from everyway.explorer.tables.kernel import Numbers, Rows
 
 from .permutations import Permutations
@@ -52,8 +52,10 @@ class Images:
         self._numberings: list[Numbering] = []
         self._targets: dict[int, Numbers] = {}
         self._swapped_parts: dict[tuple[int, int], int] = {}
-        self._tables: dict[int, GrowingArray] = {}
-        """For each part and each of the model's value numbers, the number of its image under each permutation."""
+        self._images = GrowingArray(np.int32, len(self.permutations))
+        """A line for each value that has occurred, with the number of its image under each permutation."""
+        self._line_of: dict[int, int] = {}
+        """The lines by key: the part in the upper 32 bits, the model's value number in the lower."""
 
     @property
     def values(self) -> list[list[Any]]:
@@ -85,34 +87,37 @@ class Images:
         model, images = self._model, np.zeros((len(at), len(parts)), np.int64)
         columns = np.zeros(len(model.parts), np.int64)
         columns[list(parts)] = np.arange(len(parts))
-        starts = np.arange(len(at)) * len(parts)
-        for part in parts:
-            numbers = model.layout.column(rows, part).take(at)
-            if not model.parts[part].is_optional or numbers.any():
-                places = starts + columns.take(self.targets(part)).take(permutations)
-                images.put(places, self._of_values(part, numbers, permutations))
+        word, shift, mask = np.array(list(map(model.layout.place, parts)), np.int64).reshape(-1, 3).T
+        numbers = rows.take(at, 0).take(word, 1) >> shift & mask
+        is_used = numbers.any(0).tolist()
+        kept = [k for k, part in enumerate(parts) if is_used[k] or not model.parts[part].is_optional]
+        if kept:
+            sources = [parts[k] for k in kept]
+            targets = columns.take([self.targets(part) for part in sources]).T.take(permutations, 0)
+            lines = self._lines(numbers.take(kept, 1) | np.array(sources) << 32)
+            found = self._images.items.take(lines * len(self.permutations) + permutations[:, None])
+            images.put(targets + len(parts) * np.arange(len(at))[:, None], found)
         return images
 
-    def _of_values(self, part: int, numbers: Numbers, permutations: Numbers) -> Numbers:
-        values, order = self._model.parts[part].values, len(self.permutations)
-        if part not in self._tables:
-            self._tables[part] = GrowingArray(np.int32, order)
-        table = self._tables[part]
-        if table.count < len(values):
-            table.add(np.full((len(values) - table.count, order), NONE))
-        images: Numbers = table.items.take(numbers * order + permutations)
-        if new := set(numbers[images == NONE].tolist()):
+    def _lines(self, keys: Numbers) -> Numbers:
+        """Return the line in ``_images`` for each of some keys, adding the missing ones."""
+        which, first = distinct(keys.reshape(-1, 1))
+        wanted = keys.take(first).tolist()
+        if new := [key for key in wanted if key not in self._line_of]:
             self._cover_parts()
-            targets = self.targets(part).tolist()
-            numberings = [self._numberings[target] for target in targets]
-            for number in new:
-                table.items[number] = self._orbit(
-                    values[number],
-                    numberings,
-                    lambda before, column, value: self._group.swapped_value(targets[before], column, value),
-                )
-            images = table.items.take(numbers * order + permutations)
-        return images
+            self._images.add([self._orbit_of_value(*divmod(key, 1 << 32)) for key in new])
+            self._line_of.update(
+                zip(new, range(self._images.count - len(new), self._images.count), strict=True)
+            )
+        return np.array([self._line_of[key] for key in wanted], np.int64).take(which).reshape(keys.shape)
+
+    def _orbit_of_value(self, part: int, number: int) -> list[int]:
+        targets = self.targets(part).tolist()
+        return self._orbit(
+            self._model.parts[part].values[number],
+            [self._numberings[target] for target in targets],
+            lambda before, column, value: self._group.swapped_value(targets[before], column, value),
+        )
 
     def of_actions(self, actions: Sequence[Any], numbering: Numbering) -> Numbers:
         """Return the numbers of some actions' images: a line for each permutation, and a column for each action."""

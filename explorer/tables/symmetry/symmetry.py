@@ -287,7 +287,7 @@ class Symmetry(Permutations):
         self._compare(orbit, results, summary, describe, rename_need)
         # After a whole orbit, none of its members needs another check.
         tried = list(orbit.members.values()) if is_whole else [first]
-        self._checked.update((kind, *map(id, one)) for one in tried)
+        self._checked.update([(kind, *map(id, one)) for one in tried])
         if is_whole and self.has_call_budget:
             self._closed.update((kind, one) for one in tried)
         return True
@@ -315,8 +315,7 @@ class Symmetry(Permutations):
                 raise NotSymmetricError(describe(enumerated(list(names))))
 
     def _renamed_arguments(self, arguments: Arguments, names: Mapping[str, str]) -> Arguments:
-        of = self.aliases.of
-        return tuple([of(value, names) for value in arguments])
+        return tuple(map(self.aliases.of, arguments, itertools.repeat(names)))
 
     def _orbit_of(
         self, first: Arguments, renamed: Renaming, *, is_observer: bool
@@ -353,33 +352,29 @@ class Symmetry(Permutations):
     def _step(self, outcome: HandlerOutcome, names: Mapping[str, str]) -> Hashable:
         """Return a comparable form of one permuted outcome."""
         action, of = outcome.action, self.aliases.of
-
-        def under(value: Any) -> int:
-            return id(of(value, names))
-
-        step = action.handler, action.chance, under(outcome.state), self._put(action, under)
+        step = action.handler, action.chance, id(of(outcome.state, names)), self._put(action, names)
         if not (outcome.awaited or outcome.interrupted or action.writes or outcome.touched):
             return step
         return (
             step,
             frozenset(names.get(name, name) for name in outcome.awaited),
-            frozenset((self._put(cut, under), cut.wrote) for cut in outcome.interrupted),
-            frozenset(map(under, action.writes)),
-            frozenset(under(self.tables.layout.cells[place]) for place in outcome.touched),
+            frozenset((self._put(cut, names), cut.wrote) for cut in outcome.interrupted),
+            frozenset(id(of(entry, names)) for entry in action.writes),
+            frozenset(id(of(self.tables.layout.cells[place], names)) for place in outcome.touched),
         )
 
-    def _put(self, action: Action, under: Callable[[Any], int]) -> Hashable:
+    def _put(self, action: Action, names: Mapping[str, str]) -> Hashable:
         """Return a comparable form of a step's messages. Their order counts only on ordered networks."""
         if not action.sent:
             return ()
-        system = self.tables.system
+        system, of = self.tables.system, self.aliases.of
         queues: dict[str, tuple[int, ...]] = {}
         others = []
         for envelope in action.sent:
             if system.network_between(*envelope.ends).is_ordered:
-                queues[envelope.to] = (*queues.get(envelope.to, ()), under(envelope))
+                queues[envelope.to] = (*queues.get(envelope.to, ()), id(of(envelope, names)))
             else:
-                others.append(under(envelope))
+                others.append(id(of(envelope, names)))
         return frozenset(queues.values()), tuple(sorted(others))
 
 
