@@ -1,9 +1,13 @@
 """The lock server's properties as unit tests, as a team would keep them beside its code."""
 
+import pytest
 from lock_server import DurableLockService, LockService, there_is_a_queue
 
 from everyway import at_most
 from everyway.testing import assert_holds, assert_violated
+
+# Without faults no answer is late, so no timeout fires.
+pytestmark = pytest.mark.filterwarnings("ignore:.*no timeout ever fired")
 
 
 def test_mutual_exclusion_holds_without_faults() -> None:

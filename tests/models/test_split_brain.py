@@ -7,7 +7,7 @@ import pytest
 from everyway import Outcome, check, possible
 from everyway.models import split_brain
 from everyway.models.split_brain import AnonymousElection, Election, SplitBrain, Stand, Voter, leaders
-from everyway.testing import assert_holds, assert_violated
+from everyway.testing import NoticeWarning, assert_holds, assert_violated
 
 VARIANTS = SplitBrain.variants()
 NOT_SMALLER, TIE_BREAK = VARIANTS["as-noted"], VARIANTS["tie-break"]
@@ -169,7 +169,8 @@ def test_a_restarted_node_leads_again_under_any_partition():
 
 def test_the_network_itself_does_not_fail():
     for fault in ("losses", "duplicates", "suspicions"):
-        assert assert_holds(SplitBrain(), **{fault: 1}).statistics.states == 132
+        with pytest.warns(NoticeWarning, match=f"{fault} cannot occur in this model"):
+            assert assert_holds(SplitBrain(), **{fault: 1}).statistics.states == 132
 
 
 @pytest.mark.slow
