@@ -20,11 +20,11 @@ class Interval:
 
     @property
     def is_any(self) -> bool:
-        """Whether the interval is unbounded: any time from zero."""
+        """Whether the interval allows every duration: it starts at zero and has no upper bound."""
         return not self.low and self.high is None
 
     def drifting(self, drift: Fraction) -> Interval:
-        """Return the interval in real time if measured by a clock that drifts by up to ``drift``."""
+        """Return the interval widened by a clock's relative error ``drift``, such as 0.01."""
         return Interval(self.low * (1 - drift), None if self.high is None else self.high * (1 + drift))
 
     def __str__(self) -> str:
@@ -103,6 +103,6 @@ def format_time(time: Fraction, unit: str | None = None) -> str:
 
 
 def _digits(time: Fraction, unit: str) -> str:
-    """Format a time as a number of units, to three decimals."""
+    """Format a time in the given unit, with up to three decimals and without the unit's symbol."""
     number = time / SECONDS_PER_UNIT[unit]
     return f"{float(number):,.3f}".rstrip("0").rstrip(".")

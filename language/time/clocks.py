@@ -38,7 +38,10 @@ class Situation:
 
 @frozen
 class Matching:
-    """One way to match the messages after a step with those before it, as equal messages may have different ages."""
+    """A mapping from the messages in flight after a step to those before it.
+
+    A step can have several, because equal messages may have different ages.
+    """
 
     used: int | None
     """Position of the copy delivered, dropped, lost or duplicated; None if it has no clock."""
@@ -56,7 +59,7 @@ class Clocks:
         self._situations: dict[World, Situation] = {}
 
     def situation(self, world: World) -> Situation:
-        """Return the situation in a world (cached)."""
+        """Return a world's enabled steps and running clocks. The result is cached."""
         found = self._situations.get(world)
         if found is None:
             steps = tuple(self.system.steps(world))
@@ -81,7 +84,7 @@ class Clocks:
         return tuple(envelope for envelope, _ in self._ordered([(one, None) for one in world.in_flight()]))
 
     def heads(self, copies: tuple[Envelope, ...], situation: Situation) -> Iterator[int]:
-        """Yield the positions of the copies that can arrive now; in a queue only the oldest can."""
+        """Yield the positions of the messages that can be delivered now; on a FIFO link, only the oldest."""
         seen: set[tuple[NodeId, NodeId]] = set()
         for position, envelope in enumerate(copies):
             channel = (envelope.sender, envelope.to)

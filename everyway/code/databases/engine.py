@@ -32,7 +32,7 @@ class Content(Protocol):
 
     @property
     def is_loadable(self) -> bool:
-        """Whether the engine can load it without replaying the calls that made it."""
+        """Whether the engine can load this content directly, without replaying the calls that produced it."""
 
     def rows(self) -> Mapping[str, Sequence[Sequence[Any]]]:
         """Return the rows of each table."""
@@ -169,7 +169,7 @@ class Engine(ABC):
 
     @abstractmethod
     def open(self, content: Content | None) -> AbstractAsyncContextManager[Session]:
-        """Open a session on a database with this content; if that is None, with the content that the schema creates."""
+        """Open a session on a database with the given content. None stands for the schema's initial content."""
 
     @abstractmethod
     def query(self, state: DatabaseState, sql: str, parameters: Sequence[Any]) -> list[tuple[Any, ...]]:
@@ -231,7 +231,10 @@ class Engine(ABC):
         return after, message
 
     async def _confirm_new_adapter(self, request: Request) -> None:
-        """Raise ``ModelError`` unless a new adapter equals the first one, which replay relies on."""
+        """Raise ``ModelError`` if a newly created adapter has other attributes than the first one had.
+
+        Replay creates new adapters, so they must all start in the same state.
+        """
         async with self.open(None) as session:
             attributes, _ = await snapshot_adapter(session.adapter, session.connections)
         if self._new_session is not None and attributes != self._new_session[1]:

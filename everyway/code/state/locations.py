@@ -47,7 +47,7 @@ class Location:
         self.initial = self.read()
 
     def read(self) -> list[Any]:
-        """Return the objects in it."""
+        """Return the objects that the location holds now."""
         raise NotImplementedError
 
     def write(self) -> None:
@@ -58,7 +58,7 @@ class Location:
         return ()
 
     def has_changed(self) -> bool:
-        """Return whether it holds other objects than it did initially."""
+        """Return whether the location's content differs from its initial content, compared by identity."""
         now = self.read()
         return len(now) != len(self.initial) or not all(map(is_, now, self.initial))
 
@@ -67,7 +67,7 @@ class Location:
         return tuple(self.read())
 
     def children(self) -> list[Any]:
-        """Return the objects in it that may have locations of their own."""
+        """Return the contained objects that may have locations of their own."""
         return self.initial
 
 
@@ -102,7 +102,7 @@ class Members(Items):
         return set(map(id, self.read())) != set(map(id, self.initial))
 
     def change(self) -> Any:
-        """Return a copy."""
+        """Return a copy of the current set."""
         return set(self.read())
 
 
@@ -213,7 +213,7 @@ class Slots(Location):
 
 
 class Cache(Location):
-    """The entries of a ``functools.lru_cache``. It can only be cleared, so it starts empty where that is harmless."""
+    """The entries of a ``functools.lru_cache``. Only an empty cache can be restored, so it is cleared first if safe."""
 
     def __init__(self, owner: Any, *, is_users: bool) -> None:
         entries = cache_entries(owner)
@@ -257,7 +257,7 @@ class Fingerprint(Location):
         return self.read() != self.initial
 
     def children(self) -> list[Any]:
-        """Return nothing: the fingerprint covers what the object holds."""
+        """Return no children, because the fingerprint already covers the object's content."""
         return []
 
 

@@ -105,11 +105,11 @@ class ValueSnapshot:
         """Context variables with their values at the start; these are left out while unchanged."""
 
     def name(self, names: Mapping[int, Any]) -> None:
-        """Add placeholders, by id, for further objects whose contents are not compared."""
+        """Register objects, by id, that the snapshot represents by a placeholder instead of their content."""
         self._numbers.update({key: ("known", name) for key, name in names.items()})
 
     def has_visited(self, value: Any) -> bool:
-        """Return whether a mutable object is part of the values so far."""
+        """Return whether the snapshot has already reached a mutable object."""
         return id(value) in self._numbers
 
     def of(self, value: Any) -> Any:
@@ -121,7 +121,7 @@ class ValueSnapshot:
         return tuple(found)
 
     def _reference(self, value: Any) -> Any:
-        """Return the representation of an immutable value, or the number of an object whose content follows later."""
+        """Represent an immutable value directly, and a mutable object by a number; its content is recorded later."""
         kind = type(value)
         if kind is str or value is None:
             return value

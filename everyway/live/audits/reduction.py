@@ -36,9 +36,9 @@ def run_random_schedules(runner: Runner, tally: Tally, give_up: float) -> Iterat
 def is_unpredicted(
     runner: Runner, result: ScheduleResult, seen: Collection[int | None], give_up: float
 ) -> bool:
-    """Return whether a schedule has an outcome that the search should have seen, but has not.
+    """Return whether a random schedule has a reproducible outcome that the reduced search missed.
 
-    An outcome that differs each time, as with a transaction id in it, says nothing about the reduction.
+    An outcome that changes from run to run, such as one with a transaction id, is no evidence against the reduction.
     """
     if result.outcome in seen:
         return False

@@ -67,7 +67,7 @@ class StoredCheckpoint:
 
     @property
     def number(self) -> int:
-        """The sequence number; a newer checkpoint has a greater one."""
+        """The sequence number, which is greater in a newer checkpoint."""
         return int(self.contents.get("number", 0))
 
     @property
@@ -84,7 +84,7 @@ class StoredCheckpoint:
             return True
 
     def array(self, name: str) -> Array:
-        """Return one of the arrays, memory-mapped."""
+        """Return the checkpoint's array of this name, memory-mapped."""
         found: Array = np.load(self.folder / f"{name}.npy", mmap_mode="r", allow_pickle=False)
         return found
 
@@ -125,7 +125,7 @@ class StoredCheckpoint:
 
     @property
     def layout(self) -> RowLayout:
-        """The layout of its rows."""
+        """The layout of the stored state rows."""
         word, shift, mask = np.array(self.array("layout"), np.int64)
         return RowLayout(word, shift, mask, self.array("rows").shape[1])
 
