@@ -140,19 +140,18 @@ class _GraphBuilder:
         position: int | None = None,
         *,
         is_broken: bool = False,
-    ) -> bool:
-        """Add a state if it is new; return whether it was."""
+    ) -> None:
+        """Add a state if it is new."""
         if state in self.keys:
             if is_broken:  # the path ends in a state that it visited before
                 known = self.keys[state]
                 self.states[known] = attrs.evolve(self.states[known], is_broken=True)
-            return False
+            return
         key = self.keys[state] = len(self.keys)
         parts = self.parts(state)
         old = parts if before is None else self.parts(before)
         changed = frozenset(name for name, value in parts if dict(old).get(name) != value)
         self.states.append(GraphState(key, parts, changed, position, is_broken, self._is_trapped(state)))
-        return True
 
     def add_edge(self, before: Any, action: Any, after: Any, step: int | None = None) -> None:
         self.edges.append(GraphEdge(self.keys[before], self.keys[after], self.label(action), step))
@@ -177,7 +176,7 @@ def to_graphviz(graph: StateGraph, theme: ThemeName = "light") -> graphviz.Digra
 
     colours = THEMES["light" if theme == "auto" else theme]
     length = sum(state.position is not None for state in graph.states)
-    runs_right = 0 < length <= _MAX_HORIZONTAL_STATES
+    runs_right = length <= _MAX_HORIZONTAL_STATES
     drawing = graphviz.Digraph(name="states")
     drawing.attr(rankdir="LR" if runs_right else "TB", bgcolor=colours.background)
     drawing.attr(nodesep="0.25", ranksep="0.55", pad="0.25", splines="spline")
@@ -189,9 +188,7 @@ def to_graphviz(graph: StateGraph, theme: ThemeName = "light") -> graphviz.Digra
     )
     drawing.attr("edge", fontname="Helvetica", fontsize="10.5", arrowsize="0.7")
     for state in graph.states:
-        drawing.node(
-            f"s{state.key}", _label(state, graph.more), **_node_style(state, colours, is_beside=length > 0)
-        )
+        drawing.node(f"s{state.key}", _label(state, graph.more), **_node_style(state, colours))
     for key, number in graph.more.items():
         if graph.states[key].position is None:
             continue  # an off-path state has the count in its label, to keep the graph small
@@ -205,7 +202,7 @@ def to_graphviz(graph: StateGraph, theme: ThemeName = "light") -> graphviz.Digra
     introduced = {state.key for state in graph.states if state.position is not None}
     for (source, target, step), labels in arrows.items():
         style = _edge_style(graph, colours, source, target, step)
-        if length and step is None and target in introduced:
+        if step is None and target in introduced:
             # Only the path and the first arrow to each off-path state affect the layout.
             style["constraint"] = "false"
         introduced.add(target)
@@ -271,8 +268,8 @@ def _wrap_evenly(label: str) -> list[str]:
     return lines
 
 
-def _node_style(state: GraphState, colours: Theme, is_beside: bool) -> dict[str, str]:
-    if state.position is None and is_beside:
+def _node_style(state: GraphState, colours: Theme) -> dict[str, str]:
+    if state.position is None:
         return {
             "fillcolor": colours.background,
             "color": colours.fault if state.is_trapped else colours.line,
@@ -280,9 +277,7 @@ def _node_style(state: GraphState, colours: Theme, is_beside: bool) -> dict[str,
             "fontsize": "9.5",
             "style": "rounded,filled,dashed" if state.is_trapped else "rounded,filled",
         }
-    style = {"fontcolor": colours.ink, "penwidth": "2.4" if state.is_broken else "1.6"}
-    if state.position is not None:
-        style["group"] = "path"
+    style = {"fontcolor": colours.ink, "penwidth": "2.4" if state.is_broken else "1.6", "group": "path"}
     if state.is_broken or state.is_trapped:
         return style | {"fillcolor": colours.glow, "color": colours.fault}
     shade = colours.tones["wait" if state.position else "idle"]
@@ -293,14 +288,13 @@ def _edge_style(
     graph: StateGraph, colours: Theme, source: int, target: int, step: int | None
 ) -> dict[str, str]:
     end, start = graph.states[target], graph.states[source]
-    has_path = any(state.position is not None for state in graph.states)
     if step is not None:
         breaks = not start.is_trapped if end.is_trapped else end.is_broken
         colour = colours.fault if breaks else colours.tones["wait"].edge
         return {"color": colour, "fontcolor": colours.ink, "penwidth": "2.4", "weight": "50"}
     if end.is_trapped:
         return {"color": colours.fault, "fontcolor": colours.soft, "style": "dashed"}
-    return {"color": colours.line if has_path else colours.arrow, "fontcolor": colours.soft}
+    return {"color": colours.line, "fontcolor": colours.soft}
 
 
 def save_graph(graph: StateGraph, path: str | Path, theme: ThemeName = "light") -> Path:

@@ -16,6 +16,7 @@ from typing import Any, TypeVar
 
 from attrs import evolve, fields
 
+from everyway.inspection.classes import with_subclasses
 from everyway.support.errors import EverywayError, ModelError, UsageError, did_you_mean
 from everyway.support.naming import enumerated, hyphenated, order_key
 
@@ -818,7 +819,7 @@ class System:
         nodes |= {base.__name__ for kind in self._kinds for base in kind.__mro__ if issubclass(base, Node)}
         handled = message_types(self._kinds)
         messages = {base.__name__ for kind in handled for base in kind.__mro__}
-        for kind in _with_subclasses(handled):
+        for kind in with_subclasses(*handled):
             messages |= {kind.__name__, hyphenated(kind.__name__)}
         for fault, budget in self.faults:
             known = nodes | messages if FAULTS[fault].target == "message" else nodes
@@ -1080,12 +1081,6 @@ def _interchangeable(protocol: Protocol, names: Sequence[NodeId]) -> tuple[tuple
 
 def _is_collection(value: Any) -> bool:
     return isinstance(value, Iterable) and not isinstance(value, (str, type))
-
-
-def _with_subclasses(kinds: Iterable[type]) -> Iterator[type]:
-    for kind in kinds:
-        yield kind
-        yield from _with_subclasses(type.__subclasses__(kind))
 
 
 def _actor(outcome: HandlerOutcome) -> NodeId:

@@ -603,6 +603,7 @@ class ProtocolTables(ProtocolParts):
     ) -> list[TableMove]:
         """Return the variants of a step that a crash interrupts."""
         held: NodeValue = self.model.parts[self.nodes[i]].values[value]
+        assert held.initial is not None
         unwritten: Any = (
             after_wipe(held.state, held.initial) if outcome.action.kind is Kind.WIPE else held.state
         )

@@ -7,7 +7,6 @@ values would behave differently in a state that the search skips as visited, and
 
 from __future__ import annotations
 
-import dataclasses
 from collections.abc import Hashable, Iterable, Mapping
 from datetime import date, time
 from decimal import Decimal
@@ -18,6 +17,7 @@ from typing import Any, cast
 
 import attrs
 
+from everyway.inspection.attributes import VALUES, attributes_of, instance_dict, slots_of
 from everyway.support.errors import ModelError
 from everyway.support.naming import shown
 
@@ -158,10 +158,8 @@ def difference_of(one: Any, other: Any) -> tuple[str, Any, Any] | None:
 
 def _attributes(value: Any) -> Iterable[str]:
     """Return the names of the attributes of an object whose class is not an attrs class."""
-    kind: Any = type(value)
-    if dataclasses.is_dataclass(kind) and not hasattr(value, "__dict__"):
-        return [declared.name for declared in dataclasses.fields(kind)]
-    return () if isinstance(value, Enum) else getattr(value, "__dict__", ())
+    is_opaque = isinstance(value, Enum) or type(value) in VALUES  # a path caches its text in a slot
+    return () if is_opaque else dict(attributes_of(value))
 
 
 @cache
@@ -195,13 +193,11 @@ def _refuse_mutable(value: Any, place: str, depth: int = 0) -> None:
     for name in field_names(kind) or ():
         _refuse_mutable(getattr(value, name), place, depth + 1)
     is_compared_by_identity = vars(object)["__eq__"] is kind.__eq__ and not isinstance(value, _STATELESS)
-    if is_compared_by_identity and (getattr(value, "__dict__", None) or _has_slots(kind)):
+    if is_compared_by_identity and (
+        instance_dict(value) or (slots_of(kind) and not isinstance(value, BaseException))
+    ):
         raise ModelError(
             f"{place} holds a {kind.__name__}, which is compared by identity and can be changed in place: changing it "
             f"would change states that were seen before.\n"
             f"Decorate {kind.__name__} with @frozen, and make a new one for each change."
         )
-
-
-def _has_slots(kind: type) -> bool:
-    return any(vars(base).get("__slots__") for base in kind.__mro__)

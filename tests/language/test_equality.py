@@ -3,11 +3,13 @@
 from dataclasses import dataclass
 from decimal import Decimal
 from enum import IntEnum
+from pathlib import PurePosixPath
 
 import pytest
 from attrs import field, frozen
 
 from everyway import Message, ModelError, Node, Observer, Protocol, always, check, choice, on, volatile
+from everyway.language.purity.equality import difference_of
 
 
 class Answer(IntEnum):
@@ -187,3 +189,23 @@ def test_equal_states_of_a_plain_system_must_be_alike():
 
     with pytest.raises(ModelError, match=r"the state\[0\] is 1 in one state and True in another"):
         check(Ways(), always_true)
+
+
+class Slotted:
+    __slots__ = ("key", "note")
+
+    def __init__(self, key, note):
+        self.key, self.note = key, note
+
+    def __eq__(self, other):
+        return self.key == other.key
+
+    def __hash__(self):
+        return hash(self.key)
+
+
+def test_equal_objects_differ_in_a_slot_but_equal_paths_do_not():
+    assert difference_of(Slotted(1, "a"), Slotted(1, "b")) == (".note", "a", "b")
+    printed = PurePosixPath("a/b")
+    str(printed)  # fills a slot
+    assert difference_of(printed, PurePosixPath("a/b")) is None
