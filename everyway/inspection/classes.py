@@ -4,12 +4,10 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
-from typing import TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 
-def with_subclasses(*kinds: type[T]) -> Iterator[type[T]]:
+def with_subclasses(*kinds: type) -> Iterator[type[Any]]:
     """Yield each class and all its direct and indirect subclasses, depth-first in order of definition."""
     for kind in kinds:
         yield kind
