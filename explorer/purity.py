@@ -11,7 +11,6 @@ import gc
 import itertools
 from collections import Counter
 from collections.abc import Sequence
-from functools import cached_property
 from typing import Any
 
 from attrs import define, field
@@ -31,6 +30,7 @@ from .disagreement import impure_property
 from .implicit import is_implicit
 from .sample import Step
 from .slips import find_slips
+from .tables.action_cache import ActionCache
 from .vacuity import Finding
 
 MAX_LISTED = 3
@@ -46,6 +46,32 @@ class _Case:
     answers: list[bool]
     order_free: dict[int, Sequence[Step]] = field(factory=dict)
     """The repeated steps of each action, by position, that iterates over no set in this state."""
+
+
+class _ActionRepeater:
+    """Repeats the actions of a ``Shared`` model in one set order, once per combination of the values read."""
+
+    def __init__(self, model: Shared) -> None:
+        self._acts, self._cache = acts(model), ActionCache(ActionRunner(model))
+        self._ordered: dict[int, object] = {}
+        """The results of the calls that iterated over a set, by ``id()``."""
+
+    def steps(self, case: _Case, copy: State) -> list[Step]:
+        """Like ``Shared.steps`` for a copy of the state. Actions in ``order_free`` are not run again."""
+        steps: list[Step] = []
+        cache, cells = self._cache, copy._cells
+        values = dict(enumerate(map(cache.values.of, case.state._cells)))
+        for position, act in enumerate(self._acts):
+            if (own := case.order_free.get(position)) is None:
+                outcomes = cache.run(act.name, act.arguments, values, cells)
+                assert isinstance(outcomes, list)  # no value is missing
+                own = [(taken, copy.after(writes)) for taken, writes in outcomes] if outcomes else ()
+                if set_order_was_used():
+                    self._ordered[id(outcomes)] = outcomes
+                elif id(outcomes) not in self._ordered:
+                    case.order_free[position] = own
+            steps += own
+        return steps
 
 
 class Purity:
@@ -109,8 +135,10 @@ class Purity:
         if self.needs_sample:
             cases = [_Case(state, steps, self._evaluate(state, steps)) for state, steps in sample]
             for order in SetOrder:
+                has_actions = getattr(type(self._system), "steps", None) is Shared.steps
+                repeater = _ActionRepeater(self._system) if has_actions else None
                 with self._system_code.instrumented(order), self._code.instrumented(order):
-                    cases = [case for case in cases if self._evaluate_again(case)]
+                    cases = [case for case in cases if self._evaluate_again(case, repeater)]
                 if not cases:
                     break
             functions = self._system_code.functions | self._code.functions
@@ -148,7 +176,7 @@ class Purity:
                 results.append(prop.is_premise_met(*arguments) and prop.judge(*arguments) is None)
         return results
 
-    def _evaluate_again(self, case: _Case) -> bool:
+    def _evaluate_again(self, case: _Case, repeater: _ActionRepeater | None) -> bool:
         """Repeat the evaluations on a state; return whether any iterated over a set, so that other orders matter."""
         state, steps = case.state, case.steps
         # Rebuild both states, so that they share no objects.
@@ -161,10 +189,10 @@ class Purity:
         was_used = set_order_was_used() or is_copy_ordered
         if not (self._confirms_steps and steps):
             return was_used
-        if self._runner is None or is_copy_ordered:
+        if repeater is None or is_copy_ordered:
             repeated = list(self._system.steps(copy))
         else:
-            repeated = self._repeat_actions(self._runner, copy, case.order_free)
+            repeated = repeater.steps(case, copy)
             was_used |= len(case.order_free) < len(acts(self._system))
         if not _are_same_steps(steps, repeated):
             raise ModelError(
@@ -173,28 +201,6 @@ class Purity:
                 code="impure",
             )
         return set_order_was_used() or was_used
-
-    def _repeat_actions(
-        self, runner: ActionRunner, state: State, order_free: dict[int, Sequence[Step]]
-    ) -> list[Step]:
-        """Like ``Shared.steps``. An action that iterates over no set is added to ``order_free``, and not run again."""
-        steps: list[Step] = []
-        read = state._read
-        for position, act in enumerate(acts(self._system)):
-            if (own := order_free.get(position)) is None:
-                outcomes = runner.outcomes(act, read)
-                own = [(taken, state.after(writes)) for taken, writes in outcomes] if outcomes else ()
-                if not set_order_was_used():
-                    order_free[position] = own
-            steps += own
-        return steps
-
-    @cached_property
-    def _runner(self) -> ActionRunner | None:
-        """Runs single actions; None unless the system's steps are those of actions on shared variables."""
-        return (
-            ActionRunner(self._system) if getattr(type(self._system), "steps", None) is Shared.steps else None
-        )
 
     def _steps_source(self) -> str:
         """Return the name of the code that computes steps."""

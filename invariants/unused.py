@@ -8,6 +8,7 @@ import symtable
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from functools import lru_cache
 from pathlib import Path
 from types import ModuleType
 from typing import Any
@@ -90,15 +91,22 @@ def _unreferenced(module: ModuleType) -> Iterator[tuple[str, Property]]:
     if not at_top and not in_classes:
         return
     source = "".join(linecache.getlines(module.__file__ or ""))
-    try:
-        table = symtable.symtable(source, module.__file__ or "", "exec")
-    except (SyntaxError, ValueError):  # being edited
+    if (unread := _unread_globals(source)) is None:
         return
-    defined = {symbol.get_name() for symbol in table.get_symbols() if symbol.is_assigned()}
-    unread = defined - set(_globals_read(table))
     yield from ((name, promise) for name, promise in at_top.items() if name in unread)
     mentioned = _names_in(source) if in_classes else set()
     yield from ((name, promise) for name, promise in in_classes.items() if source and name not in mentioned)
+
+
+@lru_cache(maxsize=32)
+def _unread_globals(source: str) -> frozenset[str] | None:
+    """Return the names that a module assigns and never reads; None if it is being edited."""
+    try:
+        table = symtable.symtable(source, "<model>", "exec")
+    except (SyntaxError, ValueError):
+        return None
+    defined = frozenset(symbol.get_name() for symbol in table.get_symbols() if symbol.is_assigned())
+    return defined.difference(_globals_read(table))
 
 
 def _globals_read(table: symtable.SymbolTable) -> Iterator[str]:

@@ -1,8 +1,8 @@
-"""Caches the results of actions on shared variables, so that symmetry checks repeat no call of the model."""
+"""Caches the results of actions on shared variables, so that the checks of symmetry and purity repeat no call."""
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Mapping
+from collections.abc import Hashable, Mapping, Sequence
 from typing import Any, NamedTuple, cast
 
 from everyway.explorer.renaming import RenamingCache
@@ -34,10 +34,13 @@ class ActionCache:
         self.values = RenamingCache(is_exact=True)
         """Interns values and arguments. The trees know them by ``id()``."""
 
-    def run(self, name: str, arguments: tuple[Any, ...], values: Mapping[int, Any]) -> Steps | NeedsCell:
+    def run(
+        self, name: str, arguments: tuple[Any, ...], values: Mapping[int, Any], copies: Sequence[Any] = ()
+    ) -> Steps | NeedsCell:
         """Return an action's steps, given the values of some cells; or the next cell that it reads.
 
-        The arguments and the values must be interned.
+        The arguments and the values must be interned. If the action has to run, it reads ``copies`` of the values, if
+        there are any.
         """
         root = name, id(arguments)
         node = self._trees.get(root)
@@ -46,9 +49,15 @@ class ActionCache:
             if cell not in values:
                 return NeedsCell(cell)
             node = subtrees.get(id(values[cell]))
-        return self._call(Act(name, arguments), values, root) if node is None else cast("Steps", node)
+        return (
+            self._call(Act(name, arguments), values, copies or values, root)
+            if node is None
+            else cast("Steps", node)
+        )
 
-    def _call(self, act: Act, values: Mapping[int, Any], key: Hashable) -> Steps | NeedsCell:
+    def _call(
+        self, act: Act, values: Mapping[int, Any], given: Mapping[int, Any] | Sequence[Any], key: Hashable
+    ) -> Steps | NeedsCell:
         """Call an action, and add the path of its reads to its tree."""
         reads: dict[int, None] = {}
 
@@ -56,7 +65,7 @@ class ActionCache:
             reads[cell] = None
             if cell not in values:
                 raise MissingCell(cell)
-            return values[cell]
+            return given[cell]
 
         result: Steps | NeedsCell
         try:

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from attrs import evolve
 
 from everyway.explorer.bottleneck import MIN_VALUES, Bottleneck, diagnose, is_bottleneck
 
 from .parts import NodeValue
 from .protocol import ProtocolTables
-from .shared import SharedTables
+
+if TYPE_CHECKING:
+    from .shared import SharedTables
 
 
 class BottleneckFinder:
@@ -22,7 +26,7 @@ class BottleneckFinder:
         """Return the bottleneck of the search, if it has one after this many states."""
         tables, parts = self._tables, self._tables.model.parts
         # A split variable keeps the values that it had before the split, but they are no longer used.
-        split = tables.variables.elements if isinstance(tables, SharedTables) else ()
+        split = () if isinstance(tables, ProtocolTables) else tables.variables.elements
         counts = [0 if at in split else len(part.values) for at, part in enumerate(parts)]
         count = max(counts)
         if not is_bottleneck(count, states):

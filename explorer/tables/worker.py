@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Container, Iterator, Sequence
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, cast
 
 import numpy as np
 from attrs import define, evolve, field
@@ -23,7 +23,6 @@ from .expansion import Expander
 from .kernel import Mask, Numbers, Rows
 from .properties import FOUND, PREMISE, STATE_KINDS, PropertyTables
 from .protocol import ProtocolTables
-from .shared import SharedTables
 from .states import Successors
 from .steps import Steps
 from .symmetry.symmetry import symmetry_of
@@ -158,7 +157,11 @@ class Worker:
         symmetry: bool = False,
         known: Worker | None = None,
     ) -> None:
-        kind: Any = SharedTables if isinstance(system, Shared) else ProtocolTables
+        kind: Any = ProtocolTables
+        if isinstance(system, Shared):
+            from .shared import SharedTables  # a protocol should not wait for this import
+
+            kind = SharedTables
         self.tables: ProtocolTables = known.tables if known else kind(system, time_limit)
         self.property_tables: PropertyTables = known.property_tables if known else PropertyTables(self.tables)
         self.properties, self.model, self.tables.time_limit = properties, self.tables.model, time_limit
@@ -167,8 +170,8 @@ class Worker:
         if self.symmetry is not None:
             self.tables.symmetry = self.symmetry
         # After symmetry: journaled functions are numbered in order, and checkpoints store these numbers.
-        if isinstance(self.tables, SharedTables) and not known:
-            self.tables.allow_splitting(properties)
+        if isinstance(system, Shared) and not known:
+            cast("SharedTables", self.tables).allow_splitting(properties)
         self._skips = SKIPS and not self.tables.observers and not self._of_kinds(PropertyKind.EVERY_STEP)
 
     def _of_kinds(self, *kinds: PropertyKind) -> list[tuple[int, Property]]:

@@ -355,7 +355,7 @@ def _instrumented(file: str, source: str) -> dict[tuple[str, int, int], CodeType
     try:
         tree = ast.parse(source)
         tree = _Instrumenter(discarded_expressions(tree)).visit(tree)
-        module = compile(ast.fix_missing_locations(tree), file, "exec", dont_inherit=True)
+        module = compile(tree, file, "exec", dont_inherit=True)
     except (SyntaxError, ValueError):  # not Python, or being edited
         return {}
     return codes_in(module)
@@ -395,7 +395,9 @@ class _Instrumenter(ast.NodeTransformer):
     def visit(self, node: ast.AST) -> Any:
         changed = super().visit(node)
         if isinstance(node, ast.expr) and node in self._discarded:
-            return self._hook_call("check_discarded", node, changed, ast.Constant(node.lineno))
+            return self._hook_call(
+                "check_discarded", node, changed, ast.copy_location(ast.Constant(node.lineno), node)
+            )
         return changed
 
     def visit_Call(self, node: ast.Call) -> ast.AST:

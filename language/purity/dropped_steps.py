@@ -40,17 +40,22 @@ def discarded_expressions(tree: ast.AST) -> Iterator[ast.expr]:
 
 
 def _discarded_in(function: ast.FunctionDef) -> Iterator[ast.expr]:
-    read = _names_read(function)
+    nodes = _own_nodes(function)
+    read = (
+        _names_read(function)
+        if any(isinstance(node, (ast.Assign, ast.AnnAssign)) for node in nodes)
+        else set()
+    )
     if not read.isdisjoint({"locals", "vars", "eval"}):
         read |= {node.id for node in ast.walk(function) if isinstance(node, ast.Name)}
-    for node in _own_nodes(function):
+    for node in nodes:
         if isinstance(node, ast.Expr):
             yield node.value
         elif isinstance(node, ast.BoolOp) and isinstance(node.op, ast.And):
             yield from (value for value in node.values[:-1] if _first_method(value))
         elif (assigned := _assignment(node)) and assigned[0] not in read:
             yield assigned[1]
-    for node in [function, *_own_nodes(function)]:
+    for node in [function, *nodes]:
         if isinstance(node, (ast.FunctionDef, ast.If, ast.For, ast.While, ast.match_case)):
             for block in (node.body, getattr(node, "orelse", [])):
                 yield from _overwritten(block)
@@ -69,12 +74,14 @@ def _overwritten(block: list[ast.stmt]) -> Iterator[ast.expr]:
             yield one[1]
 
 
-def _own_nodes(function: ast.AST) -> Iterator[ast.AST]:
-    """Yield the nodes of a function's body, without those of nested functions and classes."""
-    for node in ast.iter_child_nodes(function):
-        if not isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef)):
-            yield node
-            yield from _own_nodes(node)
+def _own_nodes(function: ast.AST) -> list[ast.AST]:
+    """Return the nodes of a function's body, without operators and those of nested functions and classes."""
+    nodes = [function]
+    for parent in nodes:
+        for node in ast.iter_child_nodes(parent):
+            if node._fields and not isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef)):
+                nodes.append(node)
+    return nodes[1:]
 
 
 def _names_read(tree: ast.AST) -> set[str]:
