@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Callable
 from functools import lru_cache
 from typing import Any
 
@@ -33,7 +34,7 @@ class CountedAction:
     """For steps of plain transition systems: the action as text."""
 
 
-_counted_action = lru_cache(maxsize=256)(CountedAction)
+_counted_action: Callable[..., CountedAction] = lru_cache(maxsize=256)(CountedAction)
 
 
 @define

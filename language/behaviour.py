@@ -314,9 +314,10 @@ class Behaviour:
         """Run a handler on copies of its arguments, whose sets iterate in the current ``SetOrder``."""
         if (state := copies.get(id(invocation.state))) is None:
             state = copies[id(invocation.state)] = rebuild(invocation.state)
-        if invocation.envelope is None:
-            arguments = _arguments(invocation)
-        elif (arguments := copies.get(id(invocation.envelope))) is None:
+        arguments = (
+            _arguments(invocation) if invocation.envelope is None else copies.get(id(invocation.envelope))
+        )
+        if arguments is None:
             arguments = copies[id(invocation.envelope)] = rebuild(_arguments(invocation))
         seen = invocation.seen and frozenset(map(rebuild, invocation.seen))
         try:

@@ -14,7 +14,7 @@ from functools import partial
 from operator import attrgetter
 from typing import Any, TypeVar
 
-from attrs import evolve, fields
+from attrs import evolve, fields_dict
 
 from everyway.inspection.classes import with_subclasses
 from everyway.support.errors import EverywayError, ModelError, UsageError, did_you_mean
@@ -1092,7 +1092,7 @@ def _changes_state(before: World, after: World) -> bool:
     return before.states != after.states or before.mailboxes != after.mailboxes or before.cells != after.cells
 
 
-_WORLD_FIELDS = {declared.name: place for place, declared in enumerate(fields(World))}
+_WORLD_FIELDS = {name: place for place, name in enumerate(fields_dict(World))}
 _fields_of_world = attrgetter(*_WORLD_FIELDS)
 
 

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import gc
 import subprocess
 import sys
+import weakref
 
 import pytest
 from attrs import frozen
@@ -194,3 +196,18 @@ def test_an_array_that_may_be_copied_to_grow_needs_room_for_the_copy(monkeypatch
     with pytest.raises(MemoryError):
         array.make_room(1_000_001, memory.MemoryBudget(memory.RESERVE_BYTES + 500_000))
     array.make_room(1_000_001, memory.MemoryBudget(memory.RESERVE_BYTES + 1_500_000))
+
+
+def test_a_search_first_frees_the_cyclic_garbage_of_earlier_ones(monkeypatch):
+    class Tables:
+        def __init__(self):
+            self.owner = self
+
+    before = gc.get_threshold()
+    with memory.reduced_gc():
+        monkeypatch.setattr(memory, "GC_THRESHOLD_BETWEEN_SEARCHES", gc.get_count()[0] + 1_000)
+        earlier = [weakref.ref(Tables()) for _ in range(2_000)]
+        assert all(tables() is not None for tables in earlier)
+        with memory.reduced_gc():
+            assert all(tables() is None for tables in earlier)
+    assert gc.get_threshold() == before

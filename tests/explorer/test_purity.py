@@ -1,6 +1,7 @@
 """Impure predicates, observers and plain systems are detected and named."""
 
 import time
+from functools import cached_property
 
 import pytest
 from attrs import frozen
@@ -10,10 +11,13 @@ from everyway import (
     Node,
     Observer,
     Protocol,
+    Shared,
+    action,
     always,
     check,
     choice,
     every_step,
+    on,
     simulate,
     volatile,
 )
@@ -127,3 +131,61 @@ def test_a_plain_system_may_take_its_steps_in_any_order_but_not_choose_by_it():
 def test_the_exact_type_of_a_set_does_not_depend_on_its_order():
     promise = always(lambda world: type(frozenset(node.id for node in world)) is frozenset, name="exact")
     assert repr(check(Counters(), promise).verdicts) == "(<exact holds>,)"
+
+
+def test_an_action_is_repeated_in_every_set_order_although_an_earlier_state_had_the_same_reads():
+    @frozen
+    class Election(Shared):
+        def variables(self):
+            return {"voters": frozenset({1, 2}), "round": 0, "first": 0}
+
+        @action()
+        def next_round(self, now):
+            if now.round < 2:
+                now.round += 1
+
+        @action()
+        def elect(self, now):
+            first = next(iter(now.voters))
+            if now.round == 2:
+                now.first = first
+
+    with pytest.raises(ModelError, match="returned something else when called again"):
+        check(Election(), [always(lambda state: state.round <= 2)])
+
+
+@frozen
+class Chooser(Node):
+    options: frozenset[int] = frozenset({1, 2})
+    chosen: int = volatile(0)
+
+    @cached_property
+    def first(self):
+        return next(iter(self.options))
+
+    @on(int)
+    def choose(self, number):
+        if self.first and number == 8:
+            return self.become(chosen=self.first)
+
+
+@frozen
+class Asker(Node):
+    has_asked: bool = volatile(False)
+
+    @choice
+    def ask(self):
+        step = self.become(has_asked=True)
+        for number in range(1, 9):
+            step = step.send("chooser", number)
+        return None if self.has_asked else step
+
+
+def test_a_set_order_that_an_earlier_call_stored_in_a_cached_property_is_detected():
+    @frozen
+    class Choosing(Protocol):
+        def nodes(self):
+            return {"asker": Asker(), "chooser": Chooser()}
+
+    with pytest.raises(ModelError, match=r"Chooser\.choose .* returned something else"):
+        check(Choosing(), [])

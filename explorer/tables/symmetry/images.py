@@ -89,7 +89,7 @@ class Images:
         columns[list(parts)] = np.arange(len(parts))
         word, shift, mask = np.array(list(map(model.layout.place, parts)), np.int64).reshape(-1, 3).T
         numbers = rows.take(at, 0).take(word, 1) >> shift & mask
-        is_used = numbers.any(0).tolist()
+        is_used = numbers.max(0, initial=0).tolist()
         kept = [k for k, part in enumerate(parts) if is_used[k] or not model.parts[part].is_optional]
         if kept:
             sources = [parts[k] for k in kept]
