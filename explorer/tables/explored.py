@@ -177,7 +177,11 @@ class ExploredStates(BoundedSearch):
     def _step_to(self, before: Any, after: Any) -> Visit:
         """Return the first step from ``before`` to ``after``, or to a state symmetric to it."""
         if self.symmetry is not None:
-            steps = list(self.steps_from(before))
+            steps: list[tuple[Any, Any]] = []
+            for step in self.steps_from(before):
+                steps.append(step)
+                if step[1] == after:  # the later steps do not matter, and late timeouts are expensive
+                    break
             for at in np.flatnonzero(self._are_alike(after, [reached for _, reached in steps])):
                 return Visit(*steps[at])
             raise NotSymmetricError("the steps out of a state depend on the names of nodes")
