@@ -51,9 +51,9 @@ class Expander(TimeoutFinder):
             others.append(self._steps_from(rows, tables.others))
         steps = ordinary
         if any(others):
-            steps = Steps.joined([ordinary, *others])
-            steps.sources[len(ordinary) :] = NOWHERE
-            steps = steps.only(np.argsort(steps.at, kind="stable"))
+            steps = Steps.merged(
+                [ordinary, *(evolve(one, sources=np.full(len(one), NOWHERE)) for one in others)]
+            )
         for observer in tables.observer_tables:
             observer.see(steps.rows, steps.moves)
         model.barrier()

@@ -302,6 +302,19 @@ void everyway_steps(const Tables *tables, const int64_t *rows, int64_t count, St
   BY_WIDTH(tables->words, expand, tables, steps, rows, count, lookups, sources, by, sleeps);
 }
 
+/* Merge two lists of steps that are sorted by `at`; on ties, those of the first list come first. */
+void everyway_merge(const Steps *first, const Steps *second, Steps *merged, int64_t words) {
+  int64_t i = 0, j = 0;
+  for (int64_t k = 0; k < first->count + second->count; k++) {
+    int is_first = j == second->count || (i < first->count && first->at[i] <= second->at[j]);
+    const Steps *from = is_first ? first : second;
+    int64_t at = is_first ? i : j;
+    i += is_first, j += !is_first;
+    merged->at[k] = from->at[at], merged->moves[k] = from->moves[at], merged->sources[k] = from->sources[at];
+    BY_WIDTH(words, copy, merged->rows + k * words, from->rows + at * words);
+  }
+}
+
 /* Symmetry. */
 
 /* The effect of swapping two nodes on a part: the lookup of its new value, and the part that receives it. */

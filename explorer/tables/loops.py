@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -49,7 +50,7 @@ def steps(
     lookups: Numbers,
     by: Numbers | None = None,
     sleeps: Mask | None = None,
-) -> tuple[list[Array], Skipped | None]:
+) -> tuple[Sequence[Array], Skipped | None]:
     """Return the steps that some sources offer in some states.
 
     Args:
@@ -79,11 +80,23 @@ def steps(
             skipped.busy[missing] = more.busy
             skipped = Skipped(more.moves, skipped.busy)
         missing = missing[left]
-    if len(found) > 1:
-        columns = [np.concatenate(column) for column in zip(*found, strict=True)]
-        order = np.argsort(columns[0], kind="stable")
-        columns = [column.take(order, 0) for column in columns]
-    return columns, skipped
+    return merged(found), skipped
+
+
+def merged(lists: Sequence[Sequence[Array]]) -> Sequence[Array]:
+    """Merge lists of steps, each as the four columns of ``steps``. The steps out of one state keep their order."""
+    *earlier, last = [columns for columns in lists if len(columns[0])] or lists[:1]
+    for columns in reversed(earlier):  # the later lists are the short ones
+        both = [[np.ascontiguousarray(column, np.int64) for column in some] for some in (columns, last)]
+        count, words = len(columns[0]) + len(last[0]), last[1].shape[1]
+        at, moves, sources = np.empty((3, count), np.int64)
+        last = [at, np.empty((count, words), np.int64), moves, sources]
+        call(
+            library.everyway_merge,
+            *[struct(0, len(some[0]), *some, None, None) for some in (*both, last)],
+            words,
+        )
+    return last
 
 
 def _known_steps(

@@ -54,6 +54,12 @@ class Steps:
         at, rows, moves, sources = map(np.concatenate, zip(*(steps._columns for steps in some), strict=True))
         return Steps(at, rows, moves, sources)
 
+    @staticmethod
+    def merged(some: Sequence[Steps]) -> Steps:
+        """Merge several ``Steps`` that are sorted by ``at``; the steps out of one state keep their order."""
+        at, rows, moves, sources = loops.merged([steps._columns for steps in some])
+        return Steps(at, rows, moves, sources)
+
 
 class StepFinder:
     """Finds the steps that given sources offer, and classifies them.

@@ -232,17 +232,14 @@ class TransitionTables:
         """Store a list of moves and return its entry: the number of the first move, or 0 for an empty list."""
         if not moves:
             return 0
-        if len(moves) == 1 and moves[0].then and not moves[0].changes and not moves[0].puts:
+        first, count = len(self.move_list), len(moves)
+        if count == 1 and moves[0].then and not moves[0].changes and not moves[0].puts:
             return continue_with(moves[0].then)
-        if len(moves) == 1:  # the common case
-            self.move_list.append(moves[0])
-            self.actions.append(moves[0].action)
-            self._runs.append(1)
-            return len(self.move_list) - 1
         self.move_list += moves
-        self.actions += [move.action for move in moves]
-        self._runs += [len(moves)] * len(moves)
-        return len(self.move_list) - len(moves)
+        for move in moves:
+            self.actions.append(move.action)
+            self._runs.append(count)
+        return first
 
     # Queries.
 
