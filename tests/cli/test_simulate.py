@@ -67,7 +67,7 @@ def test_exit_code_is_one_when_a_promise_is_violated(everyway):
 @pytest.mark.slow
 def test_the_same_seed_gives_the_same_report(everyway):
     def text(*words):
-        report = json.loads(everyway(*BROKEN, "--json", *words).stdout)
+        report = json.loads(everyway(*BROKEN, "--walks", "200", "--json", *words).stdout)
         for name in ("seconds", "memory", "peak_memory", "handler_calls", "values"):
             report["statistics"].pop(name, None)
         return report

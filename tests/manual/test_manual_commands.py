@@ -21,7 +21,7 @@ INLINE = re.compile(r"`(everyway [^`]+)`")
 PLACEHOLDER = re.compile(r"\b(?:MODEL|DIR|NAME|FILE|LOG|COMMAND)\b|\.\.\.|dask://")
 NEEDS_A_CLIENT = {"explore", "mcp"}
 NEEDS_NO_ARGUMENT = {"list", "learn", "doctor"}
-SMALLER = {"--managers 10": "--managers 4"}
+SMALLER = {"--managers 10": "--managers 4", "--stations 16": "--stations 4"}
 """Commands that only illustrate options run on a smaller instance."""
 BOUNDS = re.compile(
     r" --(?!variant|report|diagram|graph|json|brief|within|on\b|property|strict|checkpoint)\w"

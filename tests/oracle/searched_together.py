@@ -105,6 +105,7 @@ def drawn(count):
     return found
 
 
+@mock.patch("everyway.explorer.large.ranks.SPIN_SECONDS", 0.001)  # there are more ranks than cores
 @mock.patch.object(store, "MAX_BATCH", 20)
 @mock.patch.object(layout, "BITS_PER_WORD", 20)
 @mock.patch.object(team, "sources", mock.Mock(return_value={}))

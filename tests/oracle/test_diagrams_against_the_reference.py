@@ -115,7 +115,6 @@ def compare(case, properties, setting):
 
 @tried(12, 70, case=cases(), goal=st.integers(1, 5), setting=settings)
 def test_protocols_have_the_same_counts_and_verdicts(case, goal, setting):
-    # Drawing a case takes as long as comparing it, so each is used twice.
     if compare(case, properties_for(case, Question(goal, True)), setting):
         compare(with_histories(case), HISTORY_PROPERTIES, setting)
 
