@@ -49,8 +49,6 @@ class DeadMessages:
         self._are_faults_observed: dict[Envelope, bool] = {}
         self._observers: dict[Hashable, tuple[str, Observer]] = {}
         """One value of each class that an observer has had, with the observer's name."""
-        self.reduced_links = 0
-        """How often a link has been searched for dead messages."""
         self.update_observers()
         self.start_over()
 
@@ -162,7 +160,6 @@ class DeadMessages:
 
     def reduce_link(self, link: Link, value: int) -> Link:
         """Return a link without its dead messages, given the state of the receiver."""
-        self.reduced_links += 1
         messages: Any = link.messages
         if isinstance(messages, MessageSet):
             dead = {one for one in messages.sent if self.is_dead(one, value)}

@@ -9,6 +9,7 @@ import numpy as np
 from everyway.explorer.reads import Read
 from everyway.invariants.property import Property, PropertyKind
 from everyway.invariants.state_constraint import boundary_atom
+from everyway.language.system import System
 
 from .arrays import distinct
 from .kernel import Numbers, Rows
@@ -47,8 +48,13 @@ class PropertyTables:
 
     @property
     def evaluations(self) -> int:
-        """How often any property has been evaluated, because its result was not cached."""
-        return sum(cached.evaluations for cached in self._caches.values())
+        """How often any property of a protocol has been evaluated, because its result was not cached.
+
+        It does not depend on the transition tables. For shared variables it would, so there it is 0.
+        """
+        return isinstance(self._tables.system, System) * sum(
+            cached.evaluations for cached in self._caches.values()
+        )
 
     def of_states(self, prop: Property, rows: Rows) -> Numbers:
         """Return a property's result bits for each of some states."""

@@ -6,7 +6,7 @@ everything that the property has ever read. These values form a cache key, which
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import Any
 
 import numpy as np
@@ -165,10 +165,15 @@ class PropertyCache:
         self._answers.add(np.take(answers, self._known.add(rows)[1]))
 
     def refresh(self) -> None:
-        """Clear the cache if a new part or encoding may change what the reads return."""
+        """Update the key fields if a new part or encoding may change what the reads return."""
         tables = self._tables
         if self._revision != (revision := (tables.encodings, len(tables.model.parts))):
-            if self._revision[0] != revision[0] or any(map(tables.grows, self.reads)):
+            growing = {read.part for read in self.reads if tables.grows(read)}
+            if self._revision[0] == revision[0] and growing == {"messages"} and tables.symmetry is None:
+                # A new channel is empty in all earlier states, so their results stay valid with its code 0.
+                self.shown += [one for one in self._fields() if one not in self.shown]
+                self._widen()
+            elif self._revision[0] != revision[0] or growing:
                 self.symmetric = set()
                 self._rebuild_fields()
             self._revision = revision
@@ -210,8 +215,11 @@ class PropertyCache:
 
     def _rebuild_fields(self) -> None:
         """Rebuild the property's key fields from its reads, and clear the cache."""
+        self.shown, self.renamed_fields, self.image_fields = list(self._fields()), {}, None
+        self.clear()
+
+    def _fields(self) -> Iterator[tuple[int, int, Projection]]:
         model = self._tables.model
-        self.shown, self.renamed_fields, self.image_fields = [], {}, None
         for read in self.reads:
             side = MOVE if read.part == "action" else read.world
             for part, seen in [(0, attribute(read.field))] if side == MOVE else self._tables.shown(read):
@@ -219,8 +227,9 @@ class PropertyCache:
                     self.projections[key] = Projection(
                         model.actions if side == MOVE else model.parts[part].values, seen
                     )
-                self.shown.append((side, part, self.projections[key]))
-        self.clear()
+                    if read.part == "messages":
+                        self.projections[key].compute([0])  # the empty channel gets code 0
+                yield side, part, self.projections[key]
 
 
 def _result_function(prop: Property) -> Callable[..., int]:
