@@ -1,4 +1,4 @@
-"""Does `everyway check` find four famous bugs without bounds? And how fast is correct Raft covered with 4 terms?
+"""Does `everyway check` find five published bugs without bounds? And how fast is correct Raft covered with 4 terms?
 
     python benchmarks/deep_bugs.py [--seeds 5] [--only figure] [--workers 1] [--mutants]
 

@@ -1,9 +1,10 @@
-"""Four published bugs, each in a model with its default sizes and without parameters that narrow the search."""
+"""Five published bugs, each in a model with its default sizes and without parameters that narrow the search."""
 
 from __future__ import annotations
 
 from attrs import frozen
 from viewstamped import Diskless
+from zab import EarlyAcknowledgement
 
 from everyway.language import NodeId, Steps, on, parameter
 from everyway.models.paxos import Acceptor, Paxos, Prepare, Promise, Proposal
@@ -58,4 +59,5 @@ BUGS = {
     "Raft, membership": SingleServerChange,
     "Paxos, one ballot": OneBallot,
     "VR, recovery": Diskless,
+    "Zab, early ack": EarlyAcknowledgement,
 }
