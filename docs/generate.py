@@ -235,7 +235,7 @@ def bug_of(name: str, variant: str) -> str:
     if not found.mistakes:
         return MISSED
     first = found.mistakes[0]
-    return f"{first.verdict.property.name} | {first.combination} | {first.length}"
+    return f"{first.verdict.property.name} | {first.combination.describe()} | {first.length}"
 
 
 PICTURES = {

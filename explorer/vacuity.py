@@ -38,6 +38,7 @@ START_OUTSIDE_BOUNDARY = Finding(
 )
 DEAD_ACTION = "action-never-happened"
 """The code of the notice that an action of a ``Shared`` model was never enabled."""
+_NO_MESSAGES = "no node sends a message"
 
 
 @frozen
@@ -183,11 +184,18 @@ def _handlers(
 def _faults(system: System, statistics: Statistics, *, is_complete: bool) -> Iterator[Finding]:
     for kind, reason in faults_that_never_struck(system, statistics).items():
         if is_complete:
-            plural = FAULTS[kind].plural
-            text = f"{kind if plural.endswith(kind) else plural} cannot occur in this model: {reason}"
+            text = cannot_occur([kind], reason)
         else:
             text = f"{getattr(system.faults, kind).describe(kind)} was allowed, but none has struck"
         yield Finding("fault-never-spent", text)
+
+
+def cannot_occur(kinds: Sequence[str], reason: str) -> str:
+    """Return the sentence about faults that never struck in a complete search. Other bounds may allow them."""
+    names = enumerated([FAULTS[kind].plural for kind in kinds])
+    if reason == _NO_MESSAGES and any(FAULTS[kind].target == "link" for kind in kinds):
+        return f"{names} affect no message: none is sent within these bounds"  # a partition occurs even then
+    return f"{names} cannot occur within these bounds: {reason}"
 
 
 def faults_that_never_struck(system: System, statistics: Statistics) -> dict[str, str]:
@@ -215,7 +223,7 @@ def _why_never(kind: str, system: System, struck: Container[str], *, has_message
     named = f"the budget names only {enumerated(only)}, which it cannot strike" if only else ""
     match kind:
         case _ if FAULTS[kind].target != "node" and not has_messages:
-            return "no node sends a message"
+            return _NO_MESSAGES
         case "losses" | "duplicates":
             return (
                 _why_no_message_fault(kind, system)

@@ -6,6 +6,7 @@ counterexamples, the table of promises, and the verdict.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -14,7 +15,7 @@ from everyway.explorer import Outcome
 from everyway.explorer.frontier.frontier import Break, Frontier, Standing
 from everyway.reports.frontier_brief_json import frontier_in_brief
 from everyway.reports.frontier_json import as_json
-from everyway.reports.frontier_table import cell, columns, heading, legend, rows
+from everyway.reports.frontier_table import cell, columns, footnote, heading, legend, rows
 from everyway.reports.frontier_wording import (
     LineKind,
     commands,
@@ -129,7 +130,8 @@ def print_standings(frontier: Frontier, out: Console, ascii_only: bool, *, is_ve
     for ((mark, style), lines), names in groups.items():
         say(out, ", ".join(names), "bold", lead=f" {mark}", lead_style=style, column=3, ascii_only=ascii_only)
         for line, kind in lines:
-            say(out, line, _LINE_STYLES[kind], column=5, ascii_only=ascii_only)
+            words = re.sub(r"^(hold|survive)s ", r"\1 ", line) if len(names) > 1 else line
+            say(out, words, _LINE_STYLES[kind], column=5, ascii_only=ascii_only)
 
 
 def _print_table(frontier: Frontier, out: Console, ascii_only: bool) -> None:
@@ -156,7 +158,11 @@ def _print_table(frontier: Frontier, out: Console, ascii_only: bool) -> None:
             one = cell(standing, kind)
             text.append(_in_ascii(one.text, ascii_only).rjust(width), _LINE_STYLES[one.kind])
         out.print(text)
-    words = legend([cell(standing, kind) for standing in standings for kind in kinds])
+        if (note := footnote(standing, kinds)) is not None:
+            say(out, _in_ascii(note[0], ascii_only), _LINE_STYLES[note[1]], column=5, ascii_only=ascii_only)
+    cells = [cell(standing, kind) for standing in standings for kind in kinds]
+    has_parameters = bool(frontier.grown) or any(one.combination.parameters for one in frontier.all_breaks)
+    words = legend(cells, has_parameters=has_parameters)
     say(out, _in_ascii(words, ascii_only), "dim", column=3, ascii_only=ascii_only)
     out.print()
 

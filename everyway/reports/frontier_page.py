@@ -24,6 +24,7 @@ from .frontier_table import violations_under
 from .frontier_wording import (
     LineKind,
     cause,
+    describe_goal,
     describe_outcome,
     describe_setting,
     describe_standing,
@@ -158,7 +159,12 @@ def _article(frontier: Frontier, standings: Sequence[Standing], runs: Runs) -> I
         yield f"<tr><td></td>{numbers}</tr>"
         yield from (_row(frontier, first, kind) for kind in frontier.kinds)
         yield "</table>"
-    if first.property.kind is PropertyKind.POSSIBLE or not first.survived:
+    if first.property.kind is PropertyKind.POSSIBLE:
+        words, kind = describe_goal(first)
+        style = {LineKind.BUG: ' class="bad"', LineKind.KNOWN_LIMIT: ' class="limit"'}.get(kind, "")
+        yield f"<p{style}>{escaped(words)}</p></article>"
+        return
+    if not first.survived:
         yield from (
             f"<p>{escaped(line)}</p>"
             for line, kind in describe_standing(frontier, first)

@@ -10,8 +10,9 @@ from everyway.explorer.frontier.frontier import Break, Frontier, Standing
 from everyway.invariants.property import PropertyKind
 from everyway.language.faults import FAULTS
 
-from .frontier_wording import LineKind
+from .frontier_wording import LineKind, needs
 
+_MARKS = {LineKind.BUG: "✗ ", LineKind.KNOWN_LIMIT: "! "}
 _HEADINGS = {"restarts": ("crash +", "restart")}
 
 
@@ -27,8 +28,7 @@ class Cell(NamedTuple):
         """The cell as it is shown: "any", a number, a number after the mark of a violation, or "?"."""
         if self.kind is LineKind.UNDECIDED:
             return "?"
-        mark = {LineKind.BUG: "✗ ", LineKind.KNOWN_LIMIT: "! "}.get(self.kind, "")
-        return f"{mark}{'any' if self.number == ANY else self.number}"
+        return f"{_MARKS.get(self.kind, '')}{'any' if self.number == ANY else self.number}"
 
 
 def columns(frontier: Frontier) -> list[str]:
@@ -54,7 +54,8 @@ def cell(standing: Standing, kind: str) -> Cell:
     if broken := violations_under(standing, kind, ANY):
         number, is_bug = min(broken, key=lambda one: (not one[1], one[0]))
         return Cell(number, LineKind.BUG if is_bug else LineKind.KNOWN_LIMIT)
-    most = standing.budgets.most(kind)
+    # A kind that occurs only together with others changes nothing alone.
+    most = ANY if standing.budgets.holds(only(kind, ANY)) else standing.budgets.most(kind)
     return Cell(most, LineKind.PLAIN if most else LineKind.UNDECIDED)
 
 
@@ -73,13 +74,24 @@ def violations_under(standing: Standing, kind: str, count: int) -> list[tuple[in
     return [*found, despite] if kind == "restarts" and despite and despite[0] <= count else found
 
 
-def legend(cells: list[Cell]) -> str:
+def footnote(standing: Standing, kinds: list[str]) -> tuple[str, LineKind] | None:
+    """Return what breaks a promise if no cell of its row shows that: a combination of faults, or other parameters."""
+    if not standing.breaks:
+        return None
+    first = standing.breaks[0]
+    kind = LineKind.BUG if first.is_mistake else LineKind.KNOWN_LIMIT
+    is_shown = any(cell(standing, one).kind is kind for one in kinds)
+    return None if is_shown else (f"{_MARKS[kind]}{needs(first)}", kind)
+
+
+def legend(cells: list[Cell], *, has_parameters: bool) -> str:
     """Explain the kinds of cells that a table has."""
     meanings = {
-        LineKind.PLAIN: "faults of one kind survived",
+        LineKind.PLAIN: "N: survives N, and more are not decided",
         LineKind.BUG: "✗ N: broken by N",
         LineKind.KNOWN_LIMIT: "! N: known limit, broken by N",
         LineKind.UNDECIDED: "?: not decided",
     }
-    shown = {LineKind.PLAIN, *(one.kind for one in cells)}
-    return "; ".join(text for kind, text in meanings.items() if kind in shown)
+    shown = {one.kind for one in cells if one.number != ANY}
+    scope = "one kind of fault at a time" + ", with the default parameters" * has_parameters
+    return "; ".join([scope, *(text for kind, text in meanings.items() if kind in shown)])

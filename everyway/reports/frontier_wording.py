@@ -15,7 +15,7 @@ from everyway.explorer import Outcome
 from everyway.explorer.audit import AUDIT_FAILED
 from everyway.explorer.control.limits import DEFAULT_MAX_STATES
 from everyway.explorer.frontier.axes import ANY
-from everyway.explorer.frontier.budgets import Counts
+from everyway.explorer.frontier.budgets import Counts, only
 from everyway.explorer.frontier.climb import Ending
 from everyway.explorer.frontier.extent import is_single
 from everyway.explorer.frontier.frontier import (
@@ -23,11 +23,11 @@ from everyway.explorer.frontier.frontier import (
     Combination,
     Frontier,
     Standing,
-    cannot_occur,
     counted_faults,
     plural,
 )
 from everyway.explorer.frontier.work import DEFAULT_WORK
+from everyway.explorer.vacuity import cannot_occur
 from everyway.invariants.property import PropertyKind
 from everyway.language import FAULT_KINDS, Model, Network, System
 from everyway.support.naming import counted, enumerated
@@ -45,8 +45,8 @@ MAX_MIXED = 2
 """How many combinations of several faults or sizes are listed as covered, and as not covered."""
 
 _ENDINGS = {
-    Ending.BUG: "ended at the first bug: --within 1m keeps searching",
-    Ending.MAX_WORK: "the work budget is used up: --max-work 400 or --within 5m goes further",
+    Ending.BUG: "ended soon after finding a bug: --within 1m keeps searching",
+    Ending.MAX_WORK: "the work budget is used up: --max-work {work} or --within 5m goes further",
     Ending.MAX_SECONDS: "the time is up: a longer --within searches further",
     Ending.SLOW_MODEL: "the model is so slow that a safety time limit ended the search before its work budget, so a "
     "faster machine may find more; --within sets your own limit",
@@ -101,7 +101,7 @@ def _listed(combinations: Sequence[Combination]) -> str:
     single = [one for one in combinations if is_single([*one.faults, *one.parameters])]
     mixed = [one for one in combinations if one not in single]
     words = [one.describe() for one in (*single, *mixed[:MAX_MIXED])]
-    words = [re.sub(r"^nothing failing \((.*)\)$", r"\1", one) for one in words]
+    words = [re.sub(r"^no faults \((.*)\)$", r"\1", one) for one in words]
     more = len(mixed) - MAX_MIXED
     return "; ".join(words) + (f"; and {counted(more, 'other combination')}" if more > 0 else "")
 
@@ -132,7 +132,8 @@ def describe_outcome(frontier: Frontier) -> str:
         name = first.verdict.property.name
         others = {one.verdict.property.name for one in frontier.mistakes} - {name}
         also = f"; {counted(len(others), 'other promise')} broken too"
-        return f"bug found: {name} is broken {_needs(first)}" + also * bool(others)
+        what = "was never reached" if first.verdict.path is None else f"is broken {needs(first)}"
+        return f"bug found: {name} {what}" + also * bool(others)
     if frontier.fails_on_notices:
         return "no bug found, but --strict makes the check fail because of its notices"
     undecided = [one.property.name for one in frontier.standings if one.outcome is Outcome.UNKNOWN]
@@ -155,28 +156,27 @@ def describe_standing(
     """Yield the lines that describe the result for one promise; beside the table, only what that omits."""
     describe = _size if frontier.ended_by is None else cause  # the breaks of a preview cannot be replayed
     bugs = [one for one in standing.breaks if one.is_mistake]
+    if standing.property.kind is PropertyKind.POSSIBLE:
+        yield describe_goal(standing)
+        return
     for one in bugs[:MAX_LISTED]:
         yield f"broken {describe(one)}", LineKind.BUG
         if one is bugs[0] and one.verdict.why:
             yield one.verdict.why, LineKind.PLAIN
     if len(bugs) > MAX_LISTED:
         yield f"and by {counted(len(bugs) - MAX_LISTED, 'other combination')}", LineKind.BUG
-    if standing.property.kind is PropertyKind.POSSIBLE:
-        if standing.outcome is Outcome.HOLDS:
-            yield (
-                "possible" + (f" with {standing.needs.describe()}" if standing.needs else ""),
-                LineKind.PLAIN,
-            )
-        elif not bugs:
-            yield "not seen yet", LineKind.UNDECIDED
-        return
     if standing.survived:
         is_size_dependent = any(one.combination.parameters for one in bugs)
         scope = "with the default parameters, " * is_size_dependent
         if not is_beside_table or not any(one.size for one in standing.survived):
             yield scope + survived(standing, _occurring(frontier)), LineKind.PLAIN
         elif any(len(together) > 1 for together in standing.budgets.unlimited()):
-            yield f"{scope}survives {_unlimited(standing, _occurring(frontier))[0]}", LineKind.PLAIN
+            together = standing.budgets.unlimited()[0]
+            most = {
+                kind: standing.budgets.most(kind) for kind in _occurring(frontier) if kind not in together
+            }
+            alone = f"; separately, {enumerated(others, 'or')}" if (others := _each_kind(most)) else ""
+            yield f"{scope}survives {_unlimited(standing, _occurring(frontier))[0]}{alone}", LineKind.PLAIN
     elif not standing.breaks or standing.outcome is Outcome.UNKNOWN:
         yield _why_undecided(frontier, standing), LineKind.UNDECIDED
     if standing.known_limits:
@@ -187,6 +187,27 @@ def describe_standing(
             listed[MAX_LISTED - 1 :] = [f"and {len(listed) - MAX_LISTED + 1} more"]
         if listed:
             yield f"also by {'; '.join(listed)}", LineKind.KNOWN_LIMIT
+
+
+def describe_goal(standing: Standing) -> tuple[str, LineKind]:
+    """Describe the result for a ``possible`` promise: the faults that it needs, or those that were searched in vain."""
+    if standing.outcome is Outcome.HOLDS:
+        faults = f" with {standing.needs.describe()}" if standing.needs else ""
+        return f"possible{faults.replace('any number of', 'enough')}", LineKind.PLAIN
+    if not standing.breaks:
+        return "not seen yet", LineKind.UNDECIDED
+    first, tried = standing.breaks[0], _each_kind(standing.unreached)
+    start = f"with {first.combination.describe()}" if first.combination.faults else "without faults"
+    text = f"not reached {start}, nor with {enumerated(tried, 'or')}" if tried else f"not reached {start}"
+    return (text, LineKind.BUG) if first.is_mistake else (f"known limit: {text}", LineKind.KNOWN_LIMIT)
+
+
+def _each_kind(most: Counts) -> list[str]:
+    """Describe the largest budget of each kind of fault alone."""
+    names = {kind: "crashes with restart" if kind == "restarts" else plural(kind) for kind in most}
+    unlimited = [names[kind] for kind, count in most.items() if count == ANY]
+    numbered = [Combination(only(kind, count)).describe() for kind, count in most.items() if 0 < count < ANY]
+    return [*numbered, *([f"any number of {enumerated(unlimited, 'or')}"] if unlimited else [])]
 
 
 def _occurring(frontier: Frontier) -> list[str]:
@@ -205,7 +226,7 @@ def _why_undecided(frontier: Frontier, standing: Standing) -> str:
     if standing.known_limits:
         return "not decided within the protocol's assumptions"
     if frontier.ended_by is Ending.BUG:
-        return "not decided: the search ended at the first bug"
+        return "not decided: the search ended soon after finding a bug"
     return "not decided: no violation in a sample, but there are too many states to search them all"
 
 
@@ -217,14 +238,21 @@ def cause(found: Break) -> str:
     return f"{_size(found)}: {trace.sentence if trace is not None else 'there was no time to replay the run'}"
 
 
-def _needs(found: Break) -> str:
-    return f"{'by' if found.combination.faults else 'with'} {found.combination.describe()}"
+def needs(found: Break) -> str:
+    """Describe the faults and parameters of a break, as in "by 1 crash" or "without faults (items = 4)"."""
+    words, system = found.combination.describe(), found.check.system
+    if found.combination.faults:
+        return f"by {words}"
+    repeats = isinstance(system, System) and Network.SET in system.networks
+    return words.replace(
+        "no faults", "with no faults but those of the set network" if repeats else "without faults", 1
+    )
 
 
 def _size(found: Break) -> str:
     if found.verdict.path is None:
-        return f"{_needs(found)}: it never happens"
-    return _needs(found) + (f", {counted(found.length, 'step')}" if found.length else " from the start")
+        return f"{needs(found)}: it was not reached"
+    return needs(found) + (f", {counted(found.length, 'step')}" if found.length else " from the start")
 
 
 def survived(standing: Standing, kinds: Collection[str]) -> str:
@@ -257,7 +285,7 @@ def survived(standing: Standing, kinds: Collection[str]) -> str:
     parts += [_describe_survived(standing, one, kinds) for one in beyond[:MAX_BEYOND]]
     if len(beyond) > MAX_BEYOND:
         parts.append(f"and {counted(len(beyond) - MAX_BEYOND, 'other combination')}")
-    return f"survives {'; '.join(parts)}" if parts else "holds with nothing failing"
+    return f"survives {'; '.join(parts)}" if parts else "holds without faults"
 
 
 def _unlimited(standing: Standing, kinds: Collection[str]) -> list[str]:
@@ -301,14 +329,20 @@ def visited_lines(frontier: Frontier) -> Iterator[str]:
     if frontier.is_interrupted:
         yield "interrupted before the search was finished"
     elif frontier.ended_by in _ENDINGS:
-        yield _ENDINGS[frontier.ended_by]
+        yield _ENDINGS[frontier.ended_by].format(work=_larger_budget(frontier))
+
+
+def _larger_budget(frontier: Frontier) -> str:
+    """Return about four times the work of a search, as a multiple of the default budget."""
+    return f"{DEFAULT_WORK * max(1, round(4 * frontier.work / DEFAULT_WORK)):.0f}"
 
 
 def strength_lines(found: Strength | None) -> Iterator[str]:
     """Yield how many mutants the promises detected."""
     if found is not None and (found.noticed or found.unnoticed):
         bugs = counted(len(found.noticed) + len(found.unnoticed), "bug")
-        yield f"the promises detect {len(found.noticed)} of {bugs} injected into the model's code"
+        left = f"; {found.left} more {'was' if found.left == 1 else 'were'} not tried" * bool(found.left)
+        yield f"the promises detect {len(found.noticed)} of {bugs} injected into the model's code{left}"
 
 
 def deciding_commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]:
@@ -330,7 +364,7 @@ def deciding_commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]
     for kind, budget in faults.items():
         options += [f"--{kind}", f"{budget.limit}:{','.join(budget.only)}".removesuffix(":")]
     if all(prop.kind is PropertyKind.POSSIBLE for prop in undecided):
-        options += ["--max-work", f"{max(DEFAULT_WORK, 4 * frontier.work):.0f}"]  # it may need a fault
+        options += ["--max-work", _larger_budget(frontier)]  # it may need a fault
     elif frontier.ended_by is Ending.AUDIT:
         options += ["--engine", "reference"]
     else:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import math
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
@@ -16,14 +17,14 @@ from everyway.language.handler import Occasion, handlers_for
 from everyway.language.node import Process
 
 MAX_INCREASE = 3
-"""How far an axis extends above its default level."""
+"""How far above its default level an axis is sampled, and combined with others."""
 ANY = UNLIMITED
 """The level of a fault budget without a limit."""
 
 
 @frozen
 class Axis:
-    """A parameter or a fault budget, with the values that the search may give it. A level is an index into these."""
+    """A parameter or a fault budget, with the values that are sampled. A level is an index into these, or beyond."""
 
     name: str
     values: tuple[Any, ...]
@@ -33,8 +34,8 @@ class Axis:
     """The lowest level that the search tries."""
     kind: str = "fault"
     """``fault``; ``size`` for a number of nodes; or ``wider``, ``helps`` or ``narrows``, as in ``parameter(more=)``."""
-    is_bounded: bool = False
-    """Whether the last value is the largest that the model allows."""
+    highest: float = math.inf
+    """The highest level that the model allows."""
 
     @property
     def is_fault(self) -> bool:
@@ -42,14 +43,18 @@ class Axis:
         return self.kind == "fault"
 
     def setting(self, level: int) -> Any:
-        """Return the value of a parameter, or the ``Budget`` of a fault, whose level may lie beyond the last one."""
-        return evolve(self.values[0], count=level) if self.is_fault else self.values[level]
+        """Return the value of a parameter, or the ``Budget`` of a fault."""
+        return evolve(self.values[0], count=level) if self.is_fault else self.value(level)
 
     def value(self, level: int) -> Any:
-        """Return the value of a parameter or the count of a fault; the level may lie beyond the last one."""
+        """Return the value of a parameter or the count of a fault."""
         if self.is_fault:
             return level
         return self.values[level] if level < len(self.values) else self.values[0] + level
+
+    def level_of(self, value: int) -> int:
+        """Return the level that has a value or a count."""
+        return value if self.is_fault else abs(value - int(self.values[0]))
 
 
 def axes_of(system: Any) -> tuple[Axis, ...]:
@@ -88,7 +93,7 @@ def _parameter_axes(model: Model) -> Iterator[Axis]:
         if isinstance(usual, bool) and usual and parameter.more == "helps":
             continue  # it is on already, and such a parameter is never lowered
         if isinstance(usual, bool):
-            yield Axis(parameter.name, (usual, not usual), kind=parameter.more or "wider", is_bounded=True)
+            yield Axis(parameter.name, (usual, not usual), kind=parameter.more or "wider", highest=1)
         elif isinstance(usual, int):
             yield _integer_axis(model, parameter, usual)
 
@@ -100,9 +105,8 @@ def _integer_axis(model: Model, parameter: Parameter, usual: int) -> Axis:
     kind: str = parameter.more or ("size" if _counts_nodes(model, parameter.name, usual) else "wider")
     at = usual - first
     floor = at if kind in ("helps", "narrows") else 0
-    return Axis(
-        parameter.name, tuple(range(first, last + 1)), at, floor, kind, most is not None and last >= most
-    )
+    highest = math.inf if most is None else max(usual, int(most)) - first
+    return Axis(parameter.name, tuple(range(first, last + 1)), at, floor, kind, highest)
 
 
 def _counts_nodes(model: Model, name: str, usual: int) -> bool:

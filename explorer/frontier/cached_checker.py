@@ -27,9 +27,12 @@ from everyway.explorer.novelty.strategy import Strategy
 from everyway.explorer.purity import Purity
 from everyway.explorer.reduction.applicability import reducible_networks
 from everyway.explorer.reduction.search import ReducedSearch
+from everyway.explorer.sample import MAX_FIRST_STATES, MAX_WALK_STATES
 from everyway.explorer.statistics import Statistics
 from everyway.explorer.tables.order import Beam
+from everyway.explorer.tables.properties import PropertyTables
 from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.tables.symmetry.symmetry import MAX_FULL_PROPERTY_GROUP, interchangeable
 from everyway.explorer.tables.verdicts import decide_temporal, trapped
 from everyway.explorer.time_limit import ProgressCallback, SearchAborted
 from everyway.explorer.verdict import Outcome, Path, Verdict, Visit
@@ -114,6 +117,8 @@ class CheckResult:
     """How many states were found but not expanded by then."""
     lacks_dead_messages: bool = field(default=False, eq=False)
     """Whether a complete search that removes dead messages has found none."""
+    lacks_symmetry: bool = field(default=False, eq=False)
+    """Whether the declared symmetry has turned out not to hold."""
 
     def revised(self, audited: Audit) -> CheckResult:
         """Return the result with what an audit has refuted, and without any claim if that found a difference."""
@@ -144,7 +149,7 @@ class _Search(TableSearch):
 
     order: Beam
     discarded = Statistics()
-    max_work, known_moves = math.inf, 0
+    max_work, known_moves, counts_evaluations = math.inf, 0, False
 
     def __init__(self, budget: tuple[int, ...] | None, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
@@ -160,6 +165,8 @@ class _Search(TableSearch):
             int(np.count_nonzero(self.tally.moves)),
             sum(prop.kind is PropertyKind.TEMPORAL for prop in self.properties),
             is_reduced=isinstance(self, ReducedSearch),
+            is_symmetric=self.symmetry is not None,
+            evaluations=self.worker.property_tables.evaluations if self.counts_evaluations else 0,
         )
 
     def _must_stop(self, frontier: int = 0) -> bool:
@@ -217,13 +224,13 @@ class CachedChecker:
         on_progress: ProgressCallback | None = None,
         *,
         reduces: bool = False,
+        symmetry: bool = False,
+        counts_evaluations: bool = False,
         samples_predicates: bool = True,
         max_work: float = math.inf,
         known_moves: int = 0,
     ) -> CheckResult:
         """Search until every promise that is not skipped is decided.
-
-        Symmetry reduction is off: in small state spaces it costs more than it saves.
 
         Args:
             faults: the fault budgets.
@@ -232,18 +239,24 @@ class CachedChecker:
             limits: the limits of the search.
             on_progress: called several times a second.
             reduces: whether to remove dead messages, where that is exact.
+            symmetry: whether to use symmetry reduction otherwise, if it can be verified completely.
+            counts_evaluations: whether to count the calls of predicates. Their cached results are then discarded, as
+                the count must not depend on earlier checks.
             samples_predicates: whether to test the predicates for purity, unless an earlier check did. A check
                 that is unfinished and finds no violation leaves that to a later one.
             max_work: the work after which the search stops.
             known_moves: how many moves count as cached in that.
 
-        Raises ``ModelError`` if the model raises an exception or is impure.
+        Raises ``ModelError`` if the model raises an exception or is impure, and ``NotSymmetricError``.
         """
         self._allow(faults)
+        if counts_evaluations and self._worker is not None:
+            self._worker.property_tables = PropertyTables(self._worker.tables)
         properties = [prop for prop in self.properties if prop.name not in skipped]
         system = with_budgets(self._system, faults)
         purity = Purity(system, properties) if self._tests_purity else None
         is_reduced = reduces and bool(reducible_networks(self._system, properties, faults)[0])
+        symmetry = symmetry and not is_reduced and _can_use_symmetry(self._system, properties)
         kind = partial(_ReducedSearch, faults=faults) if is_reduced else _Search
         search = kind(
             budget_of(faults) if isinstance(self._system, System) else None,
@@ -253,11 +266,14 @@ class CachedChecker:
             limits=limits,
             on_progress=on_progress,
             stop_when_decided=True,
-            known=self._worker,
+            symmetry=symmetry,
+            known=None if symmetry else self._worker,  # symmetry is verified while the tables are filled
         )
         search.max_work, search.known_moves = max_work, known_moves
+        search.counts_evaluations = counts_evaluations
         search.run()
-        self._worker = search.worker
+        if not symmetry:
+            self._worker = search.worker
         broken: dict[str, Violation] = {}
         held: set[str] = set()
         with search.time_limit.replaying(), suppress(SearchAborted, MemoryError):
@@ -269,9 +285,11 @@ class CachedChecker:
                     broken[prop.name] = found
                 elif found is Outcome.HOLDS:
                     held.add(prop.name)
-        audited = Audit(())
+        audited, effort = Audit(()), search.effort
         if purity is not None:
-            is_due = samples_predicates and bool(search.is_complete or broken)
+            is_due = samples_predicates and purity.has_user_code and bool(search.is_complete or broken)
+            sample_size = min(search.statistics.states, MAX_FIRST_STATES + MAX_WALK_STATES)
+            effort = evolve(effort, purity_cases=is_due * sample_size * len(properties))
             is_sampled = is_due and bool(faults.crashes) not in self._sampled
             audited = audit(
                 system,
@@ -279,7 +297,7 @@ class CachedChecker:
                 verdicts_of(properties, broken, held),
                 purity,
                 starts=search._initial(),
-                min_work=None if is_sampled and purity.has_user_code else MIN_AUDIT_WORK,
+                min_work=None if is_sampled else MIN_AUDIT_WORK,
             )
             if is_sampled and audited.is_finished:
                 self._sampled.add(bool(faults.crashes))
@@ -302,7 +320,7 @@ class CachedChecker:
                 system, properties, search.statistics, actions, audited.findings if is_pure else ()
             ),
             stuck_call=search.time_limit.stuck_call,
-            effort=search.effort,
+            effort=effort,
             is_reduced=is_reduced,
             harmless={name: delaying_faults(system) for name in invariants if name in held},
             max_work=search.max_work if is_at_limit and max_work < math.inf else 0,
@@ -347,6 +365,13 @@ class CachedChecker:
             for kind, budget in faults
         ):
             self._system, self._worker = _with_every_fault(self._system, faults), None
+
+
+def _can_use_symmetry(system: Any, properties: Sequence[Property]) -> bool:
+    """Return whether there are interchangeable nodes, and so few that every permutation is tested."""
+    permutations = math.prod(math.factorial(len(group)) for group in interchangeable(system))
+    has_liveness = any(prop.kind is PropertyKind.TEMPORAL for prop in properties)
+    return 1 < permutations <= MAX_FULL_PROPERTY_GROUP and not has_liveness
 
 
 def verdicts_of(

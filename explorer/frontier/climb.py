@@ -40,6 +40,10 @@ MAX_DEPTH = 200
 """A beam search visits at most its width times this many states, because some state spaces are infinite."""
 MAX_RAISES = 3
 """Configurations with more levels above the default are not sampled."""
+MAX_HEAD_START_WORK = 14.0
+"""The novelty search starts when no small target is left, or at the latest after this much work."""
+MIN_ALTERNATING_BUDGET = 60.0
+"""With a smaller budget, half of this goes to the affordable targets first."""
 QUEUE_DEPTH = 6
 """How many checks are chosen ahead of the first result. It is fixed, so the choice is independent of the workers."""
 
@@ -134,6 +138,8 @@ class Climb(Evidence):
         self._has_skipped_checks = False
         """Whether a planned check did not fit into the budget."""
         self._running: deque[_Running] = deque()
+        self._pure: set[Hashable] = set()
+        """The ``_purity_key`` of each check that has tested the predicates."""
 
     @property
     def seconds(self) -> float:
@@ -233,7 +239,7 @@ class Climb(Evidence):
         if self._is_too_slow or self.difference:
             return False
         while len(self._running) < QUEUE_DEPTH and time.monotonic() < self._deadline:
-            if not self.plan.has_affordable_targets:
+            if self._is_time_for_novelty:
                 self._novelty.start()
             if (planned := self.plan.next(self._work_left)) is None:
                 break
@@ -251,6 +257,13 @@ class Climb(Evidence):
                 self._has_skipped_checks = True
         return bool(self._running)
 
+    @property
+    def _is_time_for_novelty(self) -> bool:
+        """Whether the novelty search should start to alternate with the checks."""
+        if self.budget.total < MIN_ALTERNATING_BUDGET:
+            return self.budget.used >= MIN_ALTERNATING_BUDGET / 2 or not self.plan.has_affordable_targets
+        return self.budget.used >= MAX_HEAD_START_WORK or not self.plan.has_small_targets
+
     def _submit_attempts(self) -> bool:
         """Start attempts of the novelty search; return whether there is a result to wait for."""
         if (
@@ -260,21 +273,35 @@ class Climb(Evidence):
             or not (self._running or self._has_skipped_checks or not self.plan.is_finished)
         ):
             return False
-        self._novelty.submit(self._reserved_work, are_checks_over=not self._running)
+        expected = sum(one.planned.expected_work for one in self._running if not one.is_recalled)
+        self._novelty.submit(self._reserved_work, expected)
         return self._novelty.is_running
 
     def _task(self, planned: Planned) -> Task | None:
         """Return the task of a planned check; None if the model rejects its configuration."""
         config = planned.config
         task = self._make_task(config, planned.work, planned.skipped, planned.width)
-        if task is None or planned.width not in (DIAGRAM_WIDTH, UNLIMITED_WIDTH):
-            return task
+        if task is None:
+            return None
         if planned.width == DIAGRAM_WIDTH:
             return evolve(task, diagram_work=planned.work)
         if self.space.is_relaxed(config):
             task = relaxed(task, self.check.system.timeouts)
-        known_moves = self.budget.known_moves(self._tables_of(config))
-        return evolve(task, max_work=planned.work, known_moves=known_moves)
+        known_moves, is_large = self.budget.known_moves(self._tables_of(config)), planned.width > FIRST_WIDTH
+        return evolve(
+            task,
+            max_work=planned.work if planned.width == UNLIMITED_WIDTH else math.inf,
+            known_moves=known_moves,
+            reduces=is_large and self.plan.reduces,  # in a small check, guesses cost more than they save
+            symmetry=planned.symmetry,
+            counts_evaluations=is_large or not known_moves,
+            # With a lowered parameter, that test would take longer than the check.
+            samples_predicates=not (self.space.is_lowered(config) or self._purity_key(config) in self._pure),
+        )
+
+    def _purity_key(self, config: Configuration) -> Hashable:
+        """Return a key for the checks that share a purity test. Many conditions are evaluated only after a crash."""
+        return self._tables_of(config), self.space.level("crashes", config) > 0
 
     def _tables_of(self, config: Configuration) -> Hashable:
         """Return a key that is equal for the configurations whose checks share their transition tables."""
@@ -296,11 +323,7 @@ class Climb(Evidence):
             None, None if width == UNLIMITED_WIDTH else width * MAX_DEPTH, seconds, self._max_memory
         )
         deadline, records_inputs = self._workers.worker_deadline(self._deadline), self.journal is not None
-        reduces = (
-            self.plan.reduces and width > FIRST_WIDTH
-        )  # in a small check, guesses cost more than they save
-        task = Task(self.template, model, faults, skipped, width, limits, deadline, records_inputs, reduces)
-        return evolve(task, is_lowered=self.space.is_lowered(config))
+        return Task(self.template, model, faults, skipped, width, limits, deadline, records_inputs)
 
     def _recall(self, config: Configuration, task: Task) -> CheckResult | None:
         """Return the result of a task from the journal; None if it must run."""
@@ -345,8 +368,8 @@ class Climb(Evidence):
                 self.plan.discard(planned)
                 return
         work = self._charge(config, result, is_recalled=is_recalled)
-        if self.add_result(config, result):
-            self.plan.samples.minimise(config)
+        if self.add_result(config, result) and not is_unlimited(config):
+            self.plan.samples.minimise(config, is_shrunk=False)
         for name, violation in result.broken.items() if is_unlimited(config) else ():
             if (finite := add_with_numbers(self, config, name, violation, self._deadline)) is not None:
                 self.plan.samples.minimise(finite)
@@ -356,6 +379,8 @@ class Climb(Evidence):
         """Count the work of a check, and return it."""
         work = self.budget.charge(result.effort, self._tables_of(config))
         self.budget.cpu_seconds += result.cpu_seconds
+        if result.effort.purity_cases and result.stopped_by in ("", StopReason.DECIDED):
+            self._pure.add(self._purity_key(config))
         if is_recalled:  # a resumed search has its whole budget for new checks
             self.budget.total += work
         else:

@@ -10,7 +10,7 @@ from attrs import evolve, frozen
 
 from everyway.language import Faults, Model, Protocol
 
-from .axes import ANY, Axis
+from .axes import ANY, MAX_INCREASE, Axis
 
 Configuration = tuple[int, ...]
 """A level for each axis: one value of every parameter and of every fault budget."""
@@ -131,8 +131,8 @@ class ConfigurationSpace:
     def simplifications(self, config: Configuration) -> Iterator[Configuration]:
         """Yield the configurations that show whether a violation is minimal.
 
-        These have one raised level less. One more restores the lowered bounds, because with too few retries nearly
-        any protocol fails.
+        These have one raised level less, or half as many. One more restores the lowered bounds, because with too few
+        retries nearly any protocol fails.
         """
         restored = tuple(
             max(level, axis.usual) if axis.kind == "wider" else level for axis, level in self._levels(config)
@@ -141,7 +141,27 @@ class ConfigurationSpace:
             yield restored
         for d, axis in enumerate(self.axes):
             if config[d] > axis.usual and axis.kind != "narrows":
-                yield moved(config, d, -1)
+                if (excess := config[d] - axis.usual) > MAX_INCREASE:
+                    yield self._without_spare_restarts(moved(config, d, -(excess // 2)))
+                yield self._without_spare_restarts(moved(config, d, -1))
+
+    def _without_spare_restarts(self, config: Configuration) -> Configuration:
+        crashes = self.level("crashes", config)
+        return tuple(
+            max(axis.usual, min(level, crashes)) if axis.name == "restarts" else level
+            for axis, level in self._levels(config)
+        )
+
+    def assumed(self) -> Iterator[Configuration]:
+        """Yield the largest budgets that each assumption names: alone, together, and with restarts."""
+        for assumption in self.model.assumes if isinstance(self.model, Protocol) else ():
+            limits = dict(assumption.at_most)
+            named = [axis for axis in self.axes if axis.is_fault and axis.name in limits]
+            yield from (self.alone(axis, limits[axis.name]) for axis in named if axis.name != "restarts")
+            for restarts in (0, limits.get("restarts", ANY)):
+                levels = {"crashes": limits.get("restarts", 0), **limits, "restarts": restarts}
+                together = (max(a.usual, levels.get(a.name, 0) if a.is_fault else 0) for a in self.axes)
+                yield self._without_spare_restarts(tuple(together))
 
     def _levels(self, config: Configuration) -> Iterator[tuple[Axis, int]]:
         return zip(self.axes, config, strict=True)

@@ -92,7 +92,7 @@ class Evidence:
         return self.template.check(evolve(self.model, **parameters), faults)
 
     def add_result(self, config: Configuration, result: CheckResult) -> bool:
-        """Record the result of a check; return whether it has a violation that was not implied by earlier ones.
+        """Record the result of a check; return whether it has a new violation, or reaches a goal with fewer faults.
 
         A violation under unlimited faults is not recorded; see ``shrunk_violations.add_with_numbers``.
         """
@@ -106,6 +106,9 @@ class Evidence:
             self._add_properties(self.check_at(config).properties)
         added = [self.add_violation(name, config, violation) for name, violation in result.broken.items()]
         for name in result.held:
+            added.append(
+                self.properties[name].kind is PropertyKind.POSSIBLE and self._may_need_less(name, config)
+            )
             self._add_held(name, config, result.harmless.get(name))
         self.sizes[config] = max(self.sizes.get(config, 1), result.states * (2 if result.is_cut else 1))
         if result.is_cut and config not in self.complete:
@@ -116,6 +119,11 @@ class Evidence:
             self.complete[config] = result.coverage
         self.add_difference(result.difference)
         return any(added)
+
+    def _may_need_less(self, name: str, config: Configuration) -> bool:
+        """Return whether a goal that is reached with some faults is not known to be reached with fewer."""
+        is_raised = config != self.space.default and self.space.has_default_parameters(config)
+        return is_raised and not any(is_below(other, config) for other in self.held[name])
 
     def _add_held(self, name: str, config: Configuration, harmless: frozenset[str] | None) -> None:
         self.held[name].add(config)
@@ -251,7 +259,10 @@ class Evidence:
             if config == space.default:
                 return config in self.held[name] or config in self.unreached[name]
             is_unreached = any(is_below(config, other) for other in self.unreached[name])
-            return bool(self.held[name]) or is_unreached or not space.has_default_parameters(config)
+            reached = self.held[name]  # once it is reached, only the fewest faults are still of interest
+            is_smaller = any(is_below(config, other) for other in reached) and not is_unlimited(config)
+            is_open = not reached or (is_smaller and self._may_need_less(name, config))
+            return is_unreached or not is_open or not space.has_default_parameters(config)
         if kind in REPAIRABLE and space.has_fewer_nodes(config):
             return True  # fewer nodes tolerate fewer faults: one of two acceptors is no majority
         repairs = self.restarts_repair[name]
@@ -260,7 +271,7 @@ class Evidence:
         return any(
             is_below(violated, config)
             and (violated != config or is_searched or violation.is_shortest)
-            and (kind not in REPAIRABLE or restarts <= space.level("restarts", violated))
+            and restarts <= space.level("restarts", violated)
             and (space.is_lowered(config) or not space.is_lowered(violated))
             for violated, violation in self.violations[name].items()
         ) or any(

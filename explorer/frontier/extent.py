@@ -15,7 +15,7 @@ from everyway.language import EverywayError, System
 from .axes import ANY
 from .budgets import MAX_ANY, CheckedBudget, Counts, Survival, only
 from .configurations import Configuration, is_below, is_unlimited, moved
-from .evidence import REPAIRABLE, Evidence
+from .evidence import Evidence
 
 
 class Extent:
@@ -59,6 +59,12 @@ class Extent:
         if self._evidence.properties[name].kind is PropertyKind.POSSIBLE:
             return bool(self._evidence.held[name])
         return self.survival(name, config).holds(self._counts(config))
+
+    def unreached(self, name: str) -> Counts:
+        """Return for each kind of fault that occurs the most with which a goal is known to be unreachable."""
+        configs = sorted(self._evidence.unreached[name] & self._checked.keys())
+        known = Survival(tuple(self._checked[one] for one in configs))
+        return {axis.name: most for axis in self._evidence.axes if (most := known.most(axis.name))}
 
     @property
     def independent_kinds(self) -> tuple[str, ...]:
@@ -113,13 +119,13 @@ class Extent:
         return self._with_any(checked, self._counts(config).keys() - counts.keys())
 
     def _with_any(self, checked: CheckedBudget, kinds: Collection[str]) -> CheckedBudget:
-        """Return a budget with any number of some faults. As many have occurred as are known to without others."""
+        """Return a budget with any number of some faults. Up to ``MAX_ANY`` have occurred, as without others."""
         if not kinds:
             return checked
         evidence = self._evidence
         names = [axis.name for axis in evidence.axes if axis.is_fault]
         counts = {**checked.counts, **{kind: ANY for kind in names if kind in kinds}}
-        alone = {kind: count for kind, count in evidence.occurred_alone.items() if kind in kinds}
+        alone = {kind: min(n, MAX_ANY) for kind, n in evidence.occurred_alone.items() if kind in kinds}
         # These can be repeated for ever if they occur once.
         repeated = {"duplicates", *(["crashes", "restarts"] if "restarts" in alone else [])}
         if evidence.space.faults is not None and evidence.space.faults.heals is None:
@@ -173,7 +179,7 @@ class Extent:
         return list(dict.fromkeys(found)) or ([usual] if self.is_decided(usual) else [])
 
     def not_covered(self) -> list[Configuration]:
-        """Return the smallest configurations with an undecided promise. A level may be one beyond its axis."""
+        """Return the smallest configurations with an undecided promise."""
         evidence = self._evidence
         if not self._names:
             return []
@@ -195,8 +201,7 @@ class Extent:
 
     def _above(self, config: Configuration) -> Iterator[Configuration]:
         for d, axis in enumerate(self._evidence.axes):
-            is_at_bound = axis.is_bounded and config[d] + 1 == len(axis.values)
-            if axis.kind != "narrows" and not is_at_bound:
+            if axis.kind != "narrows" and config[d] < axis.highest:
                 above = moved(config, d, 1)
                 is_possible = set(self._impossible).isdisjoint(self._raised(above))
                 if is_possible and self._can_crash(above):
@@ -230,7 +235,7 @@ class Extent:
 
     def _is_broken(self, name: str, config: Configuration) -> bool:
         evidence = self._evidence
-        repairs = evidence.properties[name].kind in REPAIRABLE
+        repairs = evidence.restarts_repair[name]
         restarts = self._counts(config).get("restarts", 0)
         return any(
             is_below(violated, config)

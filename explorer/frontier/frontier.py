@@ -13,6 +13,7 @@ from everyway.explorer.check import Check
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.reduction.applicability import reducible_networks
+from everyway.explorer.vacuity import cannot_occur
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import System
@@ -42,11 +43,6 @@ def plural(kind: str) -> str:
     return FAULTS[kind].plural
 
 
-def cannot_occur(kinds: Collection[str], reason: str) -> str:
-    """Return the sentence that reports faults that never occurred."""
-    return f"{enumerated([plural(kind) for kind in kinds])} cannot occur in this model: {reason}"
-
-
 @frozen
 class Combination:
     """Fault budgets and parameter values. Other parameters have their defaults, and no other faults occur."""
@@ -66,7 +62,8 @@ class Combination:
         return sum(count for kind, count in self.faults.items() if kind != "restarts")
 
     def __str__(self) -> str:
-        return self._with_parameters([counted_faults(count, kind) for kind, count in self.faults.items()])
+        faults = [counted_faults(count, kind) for kind, count in self.faults.items()]
+        return self._with_parameters(faults or ["nothing failing"])
 
     def describe(self, staying_down: str = "") -> str:
         """Return a description in which a crash with restart counts as one fault.
@@ -86,13 +83,13 @@ class Combination:
                 parts += [f"{counted_faults(restarted, kind)} with restart"] * (restarted > 0)
             elif kind != "restarts":
                 parts.append(counted_faults(count, kind))
-        return self._with_parameters(parts)
+        return self._with_parameters(parts or ["no faults"])
 
     def _with_parameters(self, faults: list[str]) -> str:
         parameters = ", ".join(
             f"{name.replace('_', ' ')} = {value}" for name, value in self.parameters.items()
         )
-        return f"{' + '.join(faults) or 'nothing failing'}{f' ({parameters})' if parameters else ''}"
+        return f"{' + '.join(faults)}{f' ({parameters})' if parameters else ''}"
 
 
 @frozen
@@ -143,6 +140,8 @@ class Standing:
     broken_despite_restarts: tuple[int, bool] | None = None
     """The fewest crashes that break it although each node may restart, and whether that is a bug. ``breaks`` omits this
     if as many crashes without restart break it too."""
+    unreached: Mapping[str, int] = field(factory=dict)
+    """For a ``possible`` promise that was never satisfied: the most faults of each kind under which that is known."""
 
     @builtins.property
     def known_limits(self) -> tuple[Break, ...]:
@@ -383,15 +382,15 @@ def _standing(climb: Climb, extent: Extent, prop: Property, breaks: tuple[Break,
 
     survived = tuple(Combination(counts) for counts in sorted(budgets.largest(), key=order))
     any_of = budgets.any_of(extent.independent_kinds)
-    return Standing(
-        prop, outcome, breaks, survived, any_of, budgets, needs, _despite_restarts(climb, prop.name)
-    )
+    despite = _despite_restarts(climb, prop.name)
+    unreached = {} if held else extent.unreached(prop.name)
+    return Standing(prop, outcome, breaks, survived, any_of, budgets, needs, despite, unreached)
 
 
 def _despite_restarts(climb: Climb, name: str) -> tuple[int, bool] | None:
     for axis in (axis for axis in climb.axes if axis.is_fault and axis.name == "restarts"):
-        for count in range(1, len(axis.values)):
-            if (config := climb.space.alone(axis, count)) in climb.violations[name]:
+        for config in sorted(climb.violations[name]):
+            if (count := climb.space.level("restarts", config)) and config == climb.space.alone(axis, count):
                 return count, climb.space.is_within_assumptions(name, config)
     return None
 
@@ -470,8 +469,7 @@ def _grown(climb: Climb) -> dict[str, Any]:
         held for name, held in climb.held.items() if climb.properties[name].kind is not PropertyKind.POSSIBLE
     ]
     for d, axis in enumerate(climb.axes):
-        for level in range(axis.usual, len(axis.values)):
-            config = (*climb.space.default[:d], level, *climb.space.default[d + 1 :])
-            if not axis.is_fault and level > axis.usual and asked and all(config in held for held in asked):
-                found[axis.name] = axis.values[level]
+        for config in sorted(set.intersection(*asked)) if asked and not axis.is_fault else ():
+            if config[d] > axis.usual and config == climb.space.alone(axis, config[d]):
+                found[axis.name] = axis.value(config[d])
     return found

@@ -189,7 +189,7 @@ class Journal:
 
     def _is_on_axes(self, levels: Sequence[int]) -> bool:
         return len(levels) == len(self._axes) and all(
-            axis.is_fault or level < len(axis.values) for axis, level in zip(self._axes, levels, strict=True)
+            level <= axis.highest for axis, level in zip(self._axes, levels, strict=True)
         )
 
     def _faults_at(self, levels: Sequence[int]) -> Faults:
@@ -247,7 +247,8 @@ class Journal:
             is_default = all(
                 axis.is_fault or level == axis.usual for axis, level in zip(self._axes, levels, strict=True)
             )
-            is_plain = width != DIAGRAM_WIDTH and not (self._results[key].max_work or is_unlimited(levels))
+            is_special = self._results[key].max_work or self._results[key].effort.is_symmetric
+            is_plain = width != DIAGRAM_WIDTH and not (is_special or is_unlimited(levels))
             if states > 0 and is_default and is_plain:
                 yield key
                 states -= self._results[key].states + RERUN_STATES // 10  # a check has a fixed cost too

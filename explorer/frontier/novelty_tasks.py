@@ -1,6 +1,6 @@
 """Runs the attempts of the novelty search beside the checks of the automatic search.
 
-Attempts get a fixed share of the work that the affordable targets have left. The result of an attempt is taken when the
+Attempts start after the cheapest checks, and get a fixed share of the work. The result of an attempt is taken when the
 checks have caught up with it, so the order of all results is the same on every machine, and no worker waits while
 another runs an attempt.
 """
@@ -30,7 +30,7 @@ from .shrunk_violations import add_sample
 from .tasks import ABORT_AFTER_SECONDS, Task, TaskFailure
 from .work import WorkBudget
 
-BUDGET_SHARE, REST_SHARE = 0.6, 0.85
+BUDGET_SHARE, REST_SHARE = 0.5, 0.85
 """The share of a work budget that is reserved for attempts, and the largest share of what is left when they start."""
 MAX_RUNNING = 3
 """How many attempts may run at once while they are behind the checks."""
@@ -70,7 +70,7 @@ class NoveltyTasks:
         self._is_finished = seed is None or not self._names
         self._schedule: Schedule | None = None
         self._running: deque[_Running] = deque()
-        self._used = 0.0
+        self._used = self._expected_of_checks = 0.0
         self.work_of_checks = 0.0
         """The work of the checks since the attempts started, without those that a journal has supplied."""
 
@@ -86,9 +86,14 @@ class NoveltyTasks:
     @property
     def reserved_work(self) -> float:
         """The part of the remaining budget that checks must not use."""
-        if self._is_finished or self._share is None or self._share == math.inf:
+        if self._is_paused or self._share is None or self._share == math.inf:
             return self._running_work
         return max(self._running_work, self._share - self._used)
+
+    @property
+    def _is_paused(self) -> bool:
+        """Whether no attempt may start. A later result can withdraw a bug, such as a goal that needs a fault."""
+        return self._is_finished or self._evidence.has_found_bug
 
     @property
     def _running_work(self) -> float:
@@ -101,21 +106,26 @@ class NoveltyTasks:
 
     @property
     def is_due(self) -> bool:
-        """Whether the checks have caught up with the oldest running attempt."""
-        return self.is_running and self._used + self._running[0].attempt.work <= self._earned_work
+        """Whether the checks have caught up with the middle of the oldest running attempt."""
+        return self.is_running and self._used + self._running[0].attempt.work / 2 <= self._earned_work
 
     @property
     def _earned_work(self) -> float:
-        """The work of attempts that corresponds to that of the checks so far."""
-        return self.work_of_checks * self._ratio
+        """The work of attempts that corresponds to that of the checks, so that they run beside a long one."""
+        return (self.work_of_checks + self._expected_of_checks) * self._ratio
 
-    def submit(self, reserved_by_checks: float, *, are_checks_over: bool) -> None:
-        """Start attempts until they are ahead of the checks, or the budget is used up."""
+    def submit(self, reserved_by_checks: float, expected_of_checks: float) -> None:
+        """Start attempts until they are ahead of the checks, or the budget is used up.
+
+        Args:
+            reserved_by_checks: the sum of the work limits of the running checks.
+            expected_of_checks: the work that these are expected to take.
+        """
+        self._expected_of_checks = expected_of_checks
         if self._share is None:
             return
-        self._is_finished = self._is_finished or self._evidence.has_found_bug
-        while not self._is_finished and len(self._running) < MAX_RUNNING:
-            if self._used + self._running_work > self._earned_work and not are_checks_over:
+        while not self._is_paused and len(self._running) < MAX_RUNNING:
+            if self._used + self._running_work > self._earned_work and reserved_by_checks:
                 return
             if self._schedule is None:
                 # A resumed search has more results by now, and so does not repeat the attempts of the earlier one.

@@ -2,8 +2,11 @@
 
 The ``targets.py`` come first: the cheap ones in the order of their importance, then the others by expected work. Each
 gets a narrow beam search, which finds most bugs and decides a small configuration, and then complete checks with
-growing work limits. Meanwhile the ``samples.py`` get a small share. When no affordable target is left, the novelty
-search starts, and the samples share the rest with the expensive targets.
+growing work limits. Meanwhile the ``samples.py`` get a small share. When no affordable target is left, they
+share the rest with the expensive targets.
+
+A check that hits its limit is repeated, on cached responses of the model. Limits grow geometrically, so that the
+repetitions take about half of the work of the last try at most.
 
 The choice depends only on the results so far and on counted work.
 """
@@ -26,31 +29,35 @@ from .configurations import Configuration, is_unlimited
 from .diagram_checks import DIAGRAM_WIDTH, DiagramPolicy
 from .evidence import Evidence
 from .samples import FIRST_CHECK_WORK, FIRST_WIDTH, URGENT, Samples
-from .targets import Target, Tier, combined, standard_targets
+from .targets import Target, Tier, assumed_targets, beyond, combined, standard_targets
 from .work import DEFAULT_WORK, WorkBudget, work_of
 
 CHEAP_WORK = 1.0
 """Targets that are expected to take less are checked in the order of their importance."""
+SMALL_WORK = 3.0
+"""Targets that are expected to take less are checked before the novelty search starts."""
 MIN_LIMIT, MAX_LIMIT, LIMIT_FACTOR = 0.5, 2_000.0, 3
 """The work limit of a complete check lies between these, and is this multiple of its estimate and of the last limit."""
-AFFORDABLE_WORK, DEFAULT_AFFORDABLE_WORK, RESTART_AFFORDABLE_WORK = 8.0, 35.0, 20.0
-"""The largest limit before the novelty search starts: for most targets, for the default configuration, on which the
-verdict depends, and for a crash with restart, which is behind most bugs that need a fault. They grow with a budget."""
-TARGET_SHARE, MIN_TARGET_WORK = 0.5, 30.0
-"""The novelty search starts at the latest when this share of the budget, and this much work, is used."""
+AFFORDABLE_WORK, IMPORTANT_AFFORDABLE_WORK = 8.0, 25.0
+"""The largest limit of an affordable target. The second is for the default configuration, on which the verdict depends,
+and for a crash with restart, which is behind most bugs that need a fault. They grow with a budget."""
+MIN_BEYOND_WORK, MAX_BEYOND_WORK = 0.3, 10.0
+"""Levels beyond the sampled ones get half as much work as all other checks, within these bounds. They grow with a budget."""
+MIN_SYMMETRY_STATES = 100_000
+"""A check that is expected to have this many states uses symmetry. With fewer, testing it costs more than it saves."""
 MAX_EXPENSIVE_RUNNING = 2
 """While this many targets are running, no other starts unless it is cheap: their results may offer a better one."""
 DIAGRAM_SAVING = 2
 """Diagrams are tried if an explicit check is expected to take this multiple of their work limit."""
 SAMPLE_SHARE = 0.2
-"""The work of the samples until then, relative to that of the targets."""
-TIER_WEIGHTS = {Tier.ANY_COMBINATION: 2, Tier.ONE_HIGHER: 2, Tier.FURTHER: 3}
+"""The work of the samples relative to that of the targets, while these are affordable."""
+TIER_WEIGHTS = {Tier.ANY_COMBINATION: 2, Tier.ONE_HIGHER: 2, Tier.FURTHER: 3, Tier.BEYOND: 3}
 """Factors on the expected work in the order of the targets, for those that matter less."""
 UNLIMITED_FAILURE_FACTOR = 2
 """Factor on the expected work for each unfinished check with unlimited faults, whose states may be infinitely many."""
 
 Role = Literal["urgent", "target", "sample", "expensive"]
-"""Why a check runs. An urgent one minimises a violation, and an expensive target runs beside the novelty search."""
+"""Why a check runs. An urgent one minimises a violation."""
 
 
 @frozen
@@ -66,6 +73,12 @@ class Planned:
     target: Target | None = None
     skipped: frozenset[str] = frozenset()
     """The names of the promises that need not be checked."""
+    symmetry: bool = False
+
+    @property
+    def expected_work(self) -> float:
+        """The work that it is expected to take."""
+        return self.work if self.target is None else min(self.work, self.target.estimate)
 
 
 class Plan:
@@ -84,6 +97,9 @@ class Plan:
         self._evidence, self._budget, space = evidence, budget, evidence.space
         targets = standard_targets(space) if goals is None else (Target(one, Tier.GOAL) for one in goals)
         self._targets = {one.config: one for one in targets}
+        if goals is None:
+            assumed = assumed_targets(space, self._default)
+            self._targets |= {one.config: one for one in assumed if one.config not in self._targets}
         self.samples = Samples(evidence, max_raises)
         self.samples.add(space.default)
         self.samples.add(space.smallest)
@@ -93,20 +109,34 @@ class Plan:
         """The configurations whose first beam search was chosen."""
         self._work: defaultdict[Role, float] = defaultdict(float)
         """The work so far, with the estimates of the running samples and expensive targets."""
+        self._beyond_work = 0.0
+        """The part of it that targets beyond the sampled levels have taken."""
         self._running = Counter[Role]()
+        self._uses_symmetry = True
         self.reduces = True
         """Whether complete checks and wide beams remove dead messages; false once a search has found none."""
 
     @property
     def has_affordable_targets(self) -> bool:
-        """Whether a target is running or waiting that comes before the novelty search."""
+        """Whether a target is running or waiting that is expected to fit its limit."""
         return bool(self._running["target"] or self._affordable(math.inf))
 
     @property
+    def has_small_targets(self) -> bool:
+        """Whether such a target is expected to take at most ``SMALL_WORK``."""
+        return any(one.estimate <= SMALL_WORK for one in self._pending())
+
+    @property
     def has_fault_targets(self) -> bool:
-        """Whether such a target only adds faults."""
-        waiting = [*self._affordable(math.inf), *(one for one in self._targets.values() if one.is_running)]
-        return any(one.tier < Tier.ONE_HIGHER for one in waiting)
+        """Whether such a target only adds faults, and is cheap if it adds several of a kind."""
+        return any(
+            self._evidence.space.has_default_parameters(one.config)
+            and not (one.is_further and one.estimate > CHEAP_WORK)
+            for one in self._pending()
+        )
+
+    def _pending(self) -> list[Target]:
+        return [*self._affordable(math.inf), *(one for one in self._targets.values() if one.is_running)]
 
     @property
     def is_finished(self) -> bool:
@@ -152,9 +182,8 @@ class Plan:
                 best = min(fitting, key=self._rank)
                 if not self.samples or work["expensive"] + self._limit(best) <= work["sample"]:
                     return self._check_of(best, "expensive", left)
-        if not self.samples:
+        if (beam := self.samples.pop({one.config for one in self._pending()})) is None:
             return None
-        beam = self.samples.pop()
         return Planned(beam.config, beam.width, beam.work, "urgent" if beam.priority == URGENT else "sample")
 
     def _check_of(self, target: Target, role: Role, max_limit: float) -> Planned:
@@ -167,10 +196,17 @@ class Plan:
             return Planned(config, DIAGRAM_WIDTH, work, role, target)
         limit = self._limit(target)
         # A limit just below the largest would leave no room for another try.
-        return Planned(config, UNLIMITED_WIDTH, max_limit if 2 * limit > max_limit else limit, role, target)
+        limit = max_limit if 2 * limit > max_limit else limit
+        smaller = (config,) if target.below is None else (config, target.below.config)
+        symmetry = (
+            self._uses_symmetry and max(evidence.sizes.get(one, 0) for one in smaller) >= MIN_SYMMETRY_STATES
+        )
+        return Planned(config, UNLIMITED_WIDTH, limit, role, target, symmetry=symmetry)
 
     def _needs_beam(self, target: Target) -> bool:
-        return target.config not in self._started and not is_unlimited(target.config)
+        return not (
+            target.config in self._started or is_unlimited(target.config) or target.tier is Tier.BEYOND
+        )
 
     def _is_fault_beam(self, target: Target) -> bool:
         """Return whether the next check of a target is a beam search on the tables of the default parameters."""
@@ -197,7 +233,11 @@ class Plan:
             return is_due and (below is None or below.is_closed) and self._is_affordable(target)
         if below is None:
             return target.tier is Tier.DEFAULT or evidence.checks > 0
-        if self._needs_beam(target) and target.tier is not Tier.FURTHER:
+        if target.tier is Tier.BEYOND:
+            others = self._work["target"] + self._work["sample"] - self._beyond_work
+            allowed = self._scale * min(max(others / 2, MIN_BEYOND_WORK), MAX_BEYOND_WORK)
+            return self._beyond_work < allowed and self._is_affordable(target)
+        if self._needs_beam(target) and not target.is_further:
             return evidence.checks > 0
         if self._is_fault_beam(target):
             return below.is_closed or below.beam_work > 0
@@ -215,28 +255,25 @@ class Plan:
         return target.tier is Tier.ONE_FAULT and target.kind == "restarts"
 
     def _affordable(self, left: float) -> list[Target]:
-        """Return the targets that can be checked now, before the novelty search and with the work that is left."""
-        share = max(TARGET_SHARE * self._budget.total, MIN_TARGET_WORK)
-        left = min(left, share - self._work["target"] - self._work["sample"])
+        """Return the targets that can be checked now, within their limits and the work that is left."""
         return [one for one in self._ready() if self._is_affordable(one) and self._least_limit(one) <= left]
 
     def _is_affordable(self, target: Target) -> bool:
         limit = self._max_limit(target)
         if target.tier is Tier.GOAL or self._least_limit(target) > limit:
             return False
-        if target.tier is Tier.DEFAULT or self._is_restart(target) or self._is_fault_beam(target):
+        if self._is_restart(target) or self._is_fault_beam(target):
             return True
-        is_first = target.tier is not Tier.FURTHER and not target.failures
+        is_first = not (target.is_further or target.failures)
         return (target.least_estimate if is_first else self._expected(target)) <= limit
 
     def _max_limit(self, target: Target) -> float:
-        if target.tier is Tier.DEFAULT:
-            return self._scale * DEFAULT_AFFORDABLE_WORK
-        return self._scale * (RESTART_AFFORDABLE_WORK if self._is_restart(target) else AFFORDABLE_WORK)
+        is_important = target.tier is Tier.DEFAULT or self._is_restart(target)
+        return self._scale * (IMPORTANT_AFFORDABLE_WORK if is_important else AFFORDABLE_WORK)
 
     def _rank(self, target: Target) -> tuple[float, int]:
         """Return the weighted work of the next check of a target, and its importance."""
-        is_further = target.tier is Tier.FURTHER
+        is_further = target.is_further
         is_cheap_beam = self._is_fault_beam(target) or (self._needs_beam(target) and not is_further)
         weighted = 0 if is_cheap_beam else TIER_WEIGHTS.get(target.tier, 1) * self._expected(target)
         return max((2 if is_further else 1) * CHEAP_WORK, weighted), target.tier
@@ -261,6 +298,8 @@ class Plan:
             names &= target.names
         properties = [evidence.properties[name] for name in names]
         if all(map(is_implicit, properties)) and evidence.has_found_bug:
+            return set()
+        if target is not None and target.tier is Tier.BEYOND and all(map(is_implicit, properties)):
             return set()
         if names and not evidence.adds_only_impossible_fault(config, properties):
             return names
@@ -300,12 +339,14 @@ class Plan:
         self._start(planned, -1)
         self._work[planned.role] += work
         self.reduces = self.reduces and not result.lacks_dead_messages
+        self._uses_symmetry = self._uses_symmetry and not result.lacks_symmetry
         if planned.width == DIAGRAM_WIDTH:
             self._diagrams.record(result)
         elif planned.width != UNLIMITED_WIDTH:
             self.samples.record(config, planned.width, result, work)
         if target is None or target.is_closed:
             return
+        self._beyond_work += work * (target.tier is Tier.BEYOND)
         target.work = max(target.work, work_of(result.effort))
         if planned.width == FIRST_WIDTH:
             target.beam_work = work_of(result.effort)
@@ -317,6 +358,21 @@ class Plan:
             target.is_closed = result.stopped_by != StopReason.MAX_STATES or planned.work >= MAX_LIMIT
         if target.tier is Tier.ANY_NUMBER and result.held:
             self._combine_unlimited()
+        elif target.is_further and target.is_closed and result.is_complete:
+            self._extend(target, result)
+
+    def _extend(self, target: Target, result: CheckResult) -> None:
+        """Add the next level of an axis, unless the last one has had no effect."""
+        evidence, below, coverage = self._evidence, target.below, result.coverage
+        if target.kind in FAULTS and evidence.space.has_default_parameters(target.config):
+            has_effect = coverage is not None and target.kind in coverage.exhausted
+        else:
+            has_effect = below is not None and result.states != evidence.sizes.get(below.config)
+        if has_effect and (higher := beyond(evidence.space, target, self._targets)) is not None:
+            # More restarts might repair a violation, but the table shows only the fewest faults that cause one.
+            goals = (name for name, configs in evidence.unreached.items() if target.config in configs)
+            higher.names = result.held.union(goals)
+            self._targets[higher.config] = higher
 
     def _combine_unlimited(self) -> None:
         """Replace the targets in which each promise meets all faults together that it survives in any number."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 import heapq
 import itertools
 import math
+from collections.abc import Container
 from typing import NamedTuple
 
 from everyway.explorer.control.stop_reason import StopReason
@@ -69,9 +70,15 @@ class Samples:
         """Whether the next search minimises a violation."""
         return bool(self._heap) and self._heap[0].priority == URGENT
 
-    def pop(self) -> Beam:
-        """Remove and return the next search."""
-        return heapq.heappop(self._heap)
+    def pop(self, pending: Container[Configuration]) -> Beam | None:
+        """Remove and return the next search. A wide one waits while its configuration is a pending target."""
+        waiting = []
+        while self._heap and self._heap[0].width > FIRST_WIDTH and self._heap[0].config in pending:
+            waiting.append(heapq.heappop(self._heap))
+        beam = heapq.heappop(self._heap) if self._heap else None
+        for one in waiting:
+            heapq.heappush(self._heap, one)
+        return beam
 
     def push(self, config: Configuration, width: int, work: float, *, is_urgent: bool = False) -> None:
         """Add a search."""
@@ -87,10 +94,13 @@ class Samples:
     def _is_wanted(self, config: Configuration) -> bool:
         return not self._space.has_spare_restarts(config) and self._space.raises(config) <= self._max_raises
 
-    def minimise(self, config: Configuration) -> None:
-        """Add the searches that show whether a new violation needs all faults, sizes and steps that it has."""
-        for simpler in (*self._space.simplifications(config), config):
-            if self._is_wanted(simpler):
+    def minimise(self, config: Configuration, *, is_shrunk: bool = True) -> None:
+        """Add the searches that show whether a new run needs all faults, sizes and steps that it has.
+
+        A run that was shrunk may lie in a configuration too large for a beam search.
+        """
+        for simpler in dict.fromkeys((*self._space.simplifications(config), config)):
+            if self._is_wanted(simpler) or not is_shrunk:
                 self._seen.add(simpler)
                 self.push(simpler, FIRST_WIDTH, FIRST_CHECK_WORK, is_urgent=True)
 

@@ -136,6 +136,6 @@ def _shrink(evidence: Evidence, found: Counterexample, should_stop: Callable[[],
 def _configuration_of(evidence: Evidence, found: Counterexample) -> Configuration:
     model, faults = model_and_faults(found.system)
     return tuple(
-        getattr(faults, axis.name).count if axis.is_fault else axis.values.index(getattr(model, axis.name))
+        getattr(faults, axis.name).count if axis.is_fault else axis.level_of(getattr(model, axis.name))
         for axis in evidence.axes
     )

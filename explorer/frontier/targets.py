@@ -1,12 +1,13 @@
 """Targets: the configurations that the automatic search tries to decide completely, and what each is expected to cost.
 
-In the order of their importance: no faults, each single fault, a crash with restart, any number of each fault, any
-number of all faults together, each parameter one higher, and further levels of each axis.
+In the order of their importance: no faults, each single fault, a crash with restart, the budgets that the
+assumptions name, any number of each fault and of all together, each parameter one higher, and further levels of each
+axis.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from enum import IntEnum
 
 from attrs import define
@@ -28,11 +29,14 @@ class Tier(IntEnum):
 
     DEFAULT = 0
     ONE_FAULT = 1
-    ANY_NUMBER = 2
-    ANY_COMBINATION = 3
-    ONE_HIGHER = 4
-    FURTHER = 5
-    GOAL = 6
+    ASSUMED = 2
+    ANY_NUMBER = 3
+    ANY_COMBINATION = 4
+    ONE_HIGHER = 5
+    FURTHER = 6
+    BEYOND = 7
+    """A level above those that are sampled."""
+    GOAL = 8
     """A configuration that the caller has named."""
 
 
@@ -64,13 +68,18 @@ class Target:
     """Whether it is decided, or cannot be."""
 
     @property
+    def is_further(self) -> bool:
+        """Whether it raises an axis that was raised before."""
+        return self.tier in (Tier.FURTHER, Tier.BEYOND)
+
+    @property
     def least_estimate(self) -> float:
         """The work that a complete check is expected to take at least."""
         if self.failures or self.below is None:
             return self.expected or self.work
         below, lower = self.below, self.below.below
         growth = GROWTH
-        if self.tier is Tier.FURTHER and lower is not None and lower.work:
+        if self.is_further and lower is not None and lower.work:
             growth = max(growth, below.work / lower.work)
         return max(self.work, growth * (below.work if below.is_closed and below.work else below.estimate))
 
@@ -100,12 +109,31 @@ def standard_targets(space: ConfigurationSpace) -> Iterator[Target]:
             yield (below := Target(space.alone(axis, level), tier, below, axis.name))
             firsts.setdefault(axis.name, below)
             tier = Tier.FURTHER
-        if (
-            axis.is_fault and axis.name == "duplicates"
-        ):  # counting them has no end; a set network often has few states
+        if axis.is_fault and axis.name == "duplicates":
+            # Counting them has no end; a set network often has few states.
             yield Target(space.with_any(RELAXED_FAULTS), Tier.ANY_NUMBER, None, axis.name)
         elif axis.is_fault:
             yield Target(space.alone(axis, ANY), Tier.ANY_NUMBER, firsts.get(axis.name, default), axis.name)
+
+
+def assumed_targets(space: ConfigurationSpace, default: Target) -> Iterator[Target]:
+    """Yield the targets for the budgets that the protocol's assumptions name."""
+    return (Target(config, Tier.ASSUMED, default) for config in space.assumed())
+
+
+def beyond(space: ConfigurationSpace, last: Target, known: Container[Configuration]) -> Target | None:
+    """Return a new target above the highest one of an axis; None if it is not the highest, or the model allows no more.
+
+    A budget doubles, because a result holds for all smaller ones. A parameter rises by one.
+    """
+    axis = next(one for one in space.axes if one.name == last.kind)
+    level = space.level(axis.name, last.config)
+    if not len(axis.values) - 1 <= level < axis.highest:
+        return None
+    level += level - axis.usual if axis.is_fault else 1
+    while space.alone(axis, level) in known:  # an assumption names it
+        level += 1
+    return Target(space.alone(axis, level), Tier.BEYOND, last, axis.name)
 
 
 def combined(parts: Sequence[Target]) -> Target:

@@ -22,6 +22,7 @@ from everyway.explorer.executors.cancellation import (
 )
 from everyway.explorer.frontier.novelty_schedule import Attempt
 from everyway.explorer.provenance.inputs import recording_inputs
+from everyway.explorer.tables.symmetry.symmetry import NotSymmetricError
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.inspection.places import forbid_exit
 from everyway.language import EverywayError, Faults, Network, Timeouts
@@ -81,9 +82,12 @@ class Task:
     """How many moves count as cached in that."""
     is_relaxed: bool = field(default=False, kw_only=True)
     """Whether its runs include impossible ones, so that it can only show that invariants hold; see ``relaxed``."""
-    is_lowered: bool = field(default=False, kw_only=True)
-    """Whether a parameter is below its default. The predicates are then not tested for purity again, which would take
-    longer than such a small check."""
+    samples_predicates: bool = field(default=True, kw_only=True)
+    """Whether the predicates are tested for purity."""
+    counts_evaluations: bool = field(default=False, kw_only=True)
+    """Whether the calls of predicates count as work."""
+    symmetry: bool = field(default=False, kw_only=True)
+    """Whether symmetry reduction is used, if no dead messages can be removed."""
     deadline: float = math.inf
     """When the whole search ends, by ``time.monotonic()``; infinite on another machine, which has its own clock."""
     records_inputs: bool = False
@@ -147,28 +151,39 @@ def _run(task: Task, on_progress: ProgressCallback) -> CheckResult | TaskFailure
     try:
         with forbid_exit(), recording_inputs(enabled=task.records_inputs) as inputs:
             checker = _checker(task)
-            faults = task.faults or Faults()
             if task.attempt is not None:
+                faults = task.faults or Faults()
                 result: CheckResult = checker.run_attempt(task.attempt, faults, task.limits, on_progress)
             elif task.diagram_work:
                 result = _run_diagrams(task, on_progress)
             else:
-                result = checker.run(
-                    faults,
-                    task.skipped,
-                    task.width,
-                    task.limits,
-                    on_progress,
-                    reduces=task.reduces,
-                    samples_predicates=not task.is_lowered,
-                    max_work=task.max_work,
-                    known_moves=task.known_moves,
-                )
+                result = _run_search(checker, task, on_progress)
         if task.is_relaxed:
             result = evolve(result, broken={}, held=result.held.intersection(result.harmless), coverage=None)
         return evolve(result, inputs=inputs, cpu_seconds=time.process_time() - started)
     except EverywayError as error:
         return TaskFailure(error, isinstance(error, UndeclaredFieldError), checker is not None)
+
+
+def _run_search(checker: CachedChecker, task: Task, on_progress: ProgressCallback) -> CheckResult:
+    try:
+        return checker.run(
+            task.faults or Faults(),
+            task.skipped,
+            task.width,
+            task.limits,
+            on_progress,
+            reduces=task.reduces,
+            symmetry=task.symmetry,
+            counts_evaluations=task.counts_evaluations,
+            samples_predicates=task.samples_predicates,
+            max_work=task.max_work,
+            known_moves=task.known_moves,
+        )
+    except NotSymmetricError:
+        if not task.symmetry:
+            raise
+        return evolve(_run_search(checker, evolve(task, symmetry=False), on_progress), lacks_symmetry=True)
 
 
 def _run_diagrams(task: Task, on_progress: ProgressCallback) -> CheckResult:

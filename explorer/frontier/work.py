@@ -1,8 +1,8 @@
 """The work budget of the automatic search, which makes its verdict independent of the machine's speed and load.
 
 Work is computed from the counts of each check, never from a clock or from the contents of a worker's cache. One unit is
-about one second of CPU time for the library's models on a current core. The coefficients are a least-squares fit to
-the checks of sixteen of these models; the CPU time of most is within a factor of 2 of their work.
+about one second of CPU time on a current core. The coefficients follow a least-squares fit to checks of models from the
+library and from outside it; the CPU time of most is within a factor of 2 of their work.
 """
 
 from __future__ import annotations
@@ -20,13 +20,17 @@ WORK_AFTER_BUG = 0.5
 PER_MODEL = 0.02
 """Building the system for one combination of parameters."""
 PER_LEVEL = 2.2e-3
-PER_STATE = 1.2e-6
-PER_TRANSITION = 5e-8
+PER_STATE = 4e-7
+PER_TRANSITION = 1.8e-7
 PER_LIVENESS_TRANSITION = 3e-7
 PER_MOVE = 2.5e-5
-PER_NEW_MOVE = 3.2e-4
+PER_NEW_MOVE = 2.4e-4
 """A move that is not in the tables yet needs a call of the model's handler."""
-REDUCTION_FACTOR = 3
+PER_SYMMETRIC_MOVE = 8e-4
+"""With symmetry reduction every move is new, and its call is repeated with permuted names."""
+PER_EVALUATION = 6e-5
+PER_PURITY_CASE = 1.5e-4
+REDUCTION_FACTOR = 2.5
 """Factor on the work for states and transitions in a check that must also find and validate dead messages."""
 
 MAX_SECONDS = 600.0
@@ -51,18 +55,26 @@ class Effort:
     """The work of a check with decision diagrams, as counted by that engine."""
     is_reduced: bool = False
     """Whether it removed dead messages."""
+    is_symmetric: bool = False
+    """Whether it used symmetry reduction, and so tables of its own."""
+    evaluations: int = 0
+    """The number of calls of predicates; 0 if the check has used the cached results of earlier ones."""
+    purity_cases: int = 0
+    """The number of pairs of a state and a promise in the sample on which the user's predicates were tested."""
 
 
 def work_of(effort: Effort, known_moves: int = 0) -> float:
-    """Return the work of a check, given how many moves an earlier one with the same parameters has taken."""
+    """Return the work of a search, given how many moves an earlier one with the same parameters has taken."""
     per_transition = PER_TRANSITION + PER_LIVENESS_TRANSITION * effort.liveness_properties
     search = PER_STATE * effort.states + per_transition * effort.transitions
+    calls = PER_NEW_MOVE * max(0, effort.moves - known_moves)
     return (
         PER_LEVEL * effort.levels
         + (REDUCTION_FACTOR if effort.is_reduced else 1) * search
         + effort.diagram_work
         + PER_MOVE * effort.moves
-        + PER_NEW_MOVE * max(0, effort.moves - known_moves)
+        + (PER_SYMMETRIC_MOVE * effort.moves if effort.is_symmetric else calls)
+        + PER_EVALUATION * effort.evaluations
     )
 
 
@@ -89,7 +101,8 @@ class WorkBudget:
     def charge(self, effort: Effort, parameters: Hashable) -> float:
         """Add the work of a check with some parameters, and return it."""
         work = PER_MODEL * (parameters not in self._moves) + work_of(effort, self.known_moves(parameters))
-        self._moves[parameters] = max(effort.moves, self.known_moves(parameters))
+        work += PER_PURITY_CASE * effort.purity_cases
+        self._moves[parameters] = max(effort.moves * (not effort.is_symmetric), self.known_moves(parameters))
         self.used += work
         return work
 

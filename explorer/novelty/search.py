@@ -23,7 +23,7 @@ from everyway.explorer.tables import kernel
 from everyway.explorer.tables.arrays import NONE, GrowingArray
 from everyway.explorer.tables.kernel import Mask, Numbers
 from everyway.explorer.tables.layout import RowOverflowError
-from everyway.explorer.tables.properties import FOUND
+from everyway.explorer.tables.properties import FOUND, PropertyTables
 from everyway.explorer.tables.steps import Steps
 from everyway.explorer.tables.worker import Worker
 from everyway.explorer.time_limit import ProgressCallback
@@ -52,8 +52,10 @@ WORK_PER_STEP = 6e-7
 WORK_PER_PAIR = 6e-9
 WORK_PER_MOVE = 4e-4
 """For each distinct move, which stands for the calls of handlers."""
-WORK_PER_VALUE = 3e-4
-"""For each distinct value of a part, which stands for its facts and for the calls of observers and predicates."""
+WORK_PER_VALUE = 2e-4
+"""For each distinct value of a part, which stands for its facts and for the calls of observers."""
+WORK_PER_EVALUATION = 6e-5
+"""For each call of a predicate."""
 
 
 @frozen
@@ -150,10 +152,12 @@ class NoveltySearch(BoundedSearch):
     ) -> None:
         super().__init__([prop for prop in properties if prop.kind in SAFETY], limits, on_progress)
         self.worker = Worker(system, self.properties, self.time_limit, known=known)
+        self.worker.property_tables = PropertyTables(
+            self.worker.tables
+        )  # so that all evaluations are counted
         self.sample: Sample | None = None
         """The violation, once one is found."""
-        self.work = 0.0
-        """The work done so far."""
+        self._search_work = 0.0
         self.expanded = 0
         """The number of states expanded so far."""
         self._tables, self._model = self.worker.tables, self.worker.model
@@ -174,6 +178,12 @@ class NoveltySearch(BoundedSearch):
         """For each state its parent and the move from there; for an initial state ``NONE`` and its position."""
         self._origins.add(np.stack([np.full(len(first), NONE), first], 1))
         self._queue.add(np.zeros(len(first), np.int64), self._random.permutation(len(first)))
+
+    @property
+    def work(self) -> float:
+        """The work done so far."""
+        evaluations = self.worker.property_tables.evaluations
+        return self._search_work + WORK_PER_EVALUATION * evaluations
 
     @property
     def is_exhausted(self) -> bool:
@@ -236,8 +246,8 @@ class NoveltySearch(BoundedSearch):
         steps.at = batch.take(steps.at)
         is_allowed, first_uses = self._filter.allowed(steps, self.expanded), self._first_uses(steps.moves)
         self.expanded += len(batch)
-        self.work += WORK_PER_BATCH + WORK_PER_STATE * len(batch) + WORK_PER_STEP * len(steps)
-        self.work += WORK_PER_MOVE * len(first_uses)
+        self._search_work += WORK_PER_BATCH + WORK_PER_STATE * len(batch) + WORK_PER_STEP * len(steps)
+        self._search_work += WORK_PER_MOVE * len(first_uses)
         # A step to a known state may violate a property too. Each move is evaluated once for that.
         sample = self._evaluate_steps(steps.only(first_uses))
         self._queue_successors(steps, is_allowed)
@@ -272,9 +282,9 @@ class NoveltySearch(BoundedSearch):
         for weight, facts, counts in zip(
             RANK_WEIGHTS, self._facts.of(steps.rows), self._pair_counts, strict=True
         ):
-            self.work += WORK_PER_PAIR * int((np.count_nonzero(facts, 1) ** 2).sum() // 2)
+            self._search_work += WORK_PER_PAIR * int((np.count_nonzero(facts, 1) ** 2).sum() // 2)
             keys += TIE_BREAKERS * weight * np.frexp(1 + kernel.count_pairs(facts, counts))[1]
-        self.work += WORK_PER_VALUE * (self._facts.value_count - values_before)
+        self._search_work += WORK_PER_VALUE * (self._facts.value_count - values_before)
         self._queue.add(keys, np.arange(self._seen.count - len(steps), self._seen.count))
 
     def _evaluate_states(self, batch: Numbers) -> Sample | None:

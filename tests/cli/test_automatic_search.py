@@ -193,8 +193,8 @@ def test_a_terminal_shows_the_table_while_it_fills_in(transfer):
                 shown += chunk
         final = process.stdout.read()
     os.close(reader)
-    assert shown.index(b"holds with nothing failing") < shown.index(b"broken by 1 duplicate")
-    assert b"holds with nothing failing" not in final
+    assert shown.index(b"holds without faults") < shown.index(b"broken by 1 duplicate")
+    assert b"holds without faults" not in final
     assert process.returncode == 1
 
 

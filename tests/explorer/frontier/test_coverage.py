@@ -171,7 +171,7 @@ def test_a_search_without_a_bug_reports_its_extent():
         Transfer(), always(lambda world: len(world.in_flight()) < 9), on_progress=stop_after(1, 10**6)
     )
     assert extent_sections(stopped) == {
-        "covered": ["nothing failing"],
+        "covered": ["no faults"],
         "next": ["not covered: 1 loss; 1 duplicate; 1 crash; 1 partition"],
     }
 
@@ -202,9 +202,13 @@ def test_notices_that_no_check_refutes_are_reported_and_fail_a_strict_search():
 
 
 def test_a_fault_that_was_asked_for_and_cannot_occur_is_a_notice():
-    with pytest.warns(NoticeWarning, match="losses cannot occur in this model: no node sends a message"):
+    with pytest.warns(
+        NoticeWarning, match="losses cannot occur within these bounds: no node sends a message"
+    ):
         assert assert_survives(Silent(), losses=2, crashes=4, within=math.inf).is_done
-    with pytest.raises(CounterexampleFound, match="restarts cannot occur in this model: nothing crashes"):
+    with pytest.raises(
+        CounterexampleFound, match="restarts cannot occur within these bounds: nothing crashes"
+    ):
         assert_survives(Silent(), restarts=1, strict=True, within=math.inf)
 
 
@@ -369,5 +373,5 @@ class Club(Protocol):
 def test_what_is_survived_names_its_scope_if_a_larger_size_has_a_bug():
     found = search(Club(), always(lambda world: len(world) < 3, name="small"), max_work=1)
     first, second = described(found, "small")
-    assert first.startswith("broken with nothing failing (members = 3) from the start")
+    assert first.startswith("broken without faults (members = 3) from the start")
     assert second.startswith("with the default parameters, ")

@@ -39,6 +39,7 @@ from everyway.reports.frontier_table import cell, columns
 from everyway.reports.frontier_wording import LineKind
 
 PHASES = 3
+MAX_REFERENCE_FAULTS = 4
 OCCASIONS = ("choice", "message", "timeout", "restart")
 
 
@@ -121,7 +122,9 @@ class Asynchronous(Generated):
 
 @cache
 def _search(model, budgets):
-    search = explore(Check.of(model, faults=Faults(**dict(budgets)), engine="reference"))
+    # The reference engine would take minutes for many faults. A single check shares no tables with the climb.
+    engine = {"engine": "reference"} if sum(count for _, count in budgets) <= MAX_REFERENCE_FAULTS else {}
+    search = explore(Check.of(model, faults=Faults(**dict(budgets)), **engine))
     return {one.property.name: one.outcome for one in search.verdicts()}, search
 
 

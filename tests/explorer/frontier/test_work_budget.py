@@ -181,5 +181,5 @@ def test_the_preview_fills_in_as_results_arrive():
 
     search(Careful(), 1000, on_progress=record)
     distinct = list(dict.fromkeys(previews))
-    assert distinct[:2] == [("checking",), ("holds with nothing failing",)]
+    assert distinct[:2] == [("checking",), ("holds without faults",)]
     assert distinct[-1][-1] == "known limit: broken by 1 duplicate, 4 steps"

@@ -67,7 +67,7 @@ def test_the_automatic_search_names_the_sizes_below_the_defaults_that_suffice():
     assert add_sample(climb, climb.space.default, sample, math.inf) == climb.space.default
     found = frontier_of(climb)
     assert [line for line, _ in describe_standing(found, found["agreement"])] == [
-        "broken with nothing failing, 14 steps",
+        "broken with no faults but those of the set network, 14 steps",
         "it is also violated with proposers = 2, learners = 0",
     ]
 

@@ -1,0 +1,177 @@
+"""Budgets and parameters above those that are sampled, and what the report says about them."""
+
+import math
+
+import pytest
+from attrs import frozen
+
+from everyway import (
+    Message,
+    Node,
+    Outcome,
+    Protocol,
+    Timeouts,
+    always,
+    assume,
+    choice,
+    climb,
+    durable,
+    on,
+    parameter,
+    possible,
+    restart,
+)
+from everyway.explorer.frontier import plan
+from everyway.reports.frontier_table import cell, columns, footnote
+from everyway.reports.frontier_wording import describe_standing, visited_lines
+
+
+class Ping(Message): ...
+
+
+@frozen
+class Sender(Node):
+    left: int = durable(1)
+
+    @choice
+    def start(self):
+        return self.become(left=self.left - 1).send("R", Ping()) if self.left else None
+
+
+@frozen
+class Receiver(Node):
+    count: int = durable(0)
+
+    @on(Ping)
+    def hear(self):
+        return self.become(count=min(self.count + 1, 1000))
+
+
+class Pings(Protocol):
+    def nodes(self):
+        return {"S": Sender(), "R": Receiver()}
+
+
+@pytest.fixture(autouse=True)
+def short_relaxed_checks(monkeypatch):
+    """Any number of duplicates has a thousand levels, and these tests are about the numbered budgets."""
+    monkeypatch.setattr(plan, "MIN_LIMIT", 0.05)
+    monkeypatch.setattr(plan, "AFFORDABLE_WORK", 0.15)
+
+
+def search(model, promise, max_work=100):
+    return climb(model, promise, within=math.inf, max_work=max_work, workers=1, stop_at_bug=True)
+
+
+def fewer_than(count):
+    return always(lambda world: world["R"].count < count, name="few")
+
+
+def row(found):
+    return {kind: cell(found.standings[0], kind).text for kind in columns(found)}
+
+
+def lines(found):
+    return [line for line, _ in describe_standing(found, found.standings[0], is_beside_table=True)]
+
+
+def test_a_budget_grows_while_checks_are_cheap_and_a_bug_has_the_fewest_faults():
+    found = search(Pings(), fewer_than(9))
+    assert row(found)["duplicates"] == "✗ 8"
+    assert lines(found)[-1] == (
+        "survives any number of losses, crashes, restarts and partitions; separately, 7 duplicates"
+    )
+
+
+def test_a_goal_is_searched_for_with_larger_budgets():
+    found = search(Pings(), possible(lambda world: world["R"].count == 5, name="five"))
+    assert (found.outcome, lines(found)) == (Outcome.HOLDS, ["possible with 4 duplicates"])
+
+
+def test_an_unreached_goal_names_the_budgets_that_were_searched():
+    found = search(Pings(), possible(lambda world: world["R"].count == 900, name="many"))
+    most = found.standings[0].unreached["duplicates"]
+    assert 6 <= most < 899
+    assert lines(found) == [
+        f"not reached without faults, nor with {most} duplicates or any number of losses, crashes, crashes with "
+        "restart or partitions"
+    ]
+    assert found.work < 1.5
+
+
+def test_a_goal_that_unlimited_faults_reach_is_reported_with_the_fewest():
+    found = search(Pings(), possible(lambda world: not world.live(), name="all down"))
+    assert lines(found) == ["possible with 2 crashes"]
+
+
+def test_the_budget_of_an_assumption_is_checked_even_if_no_other_level_is(monkeypatch):
+    class Tolerant(Pings):
+        assumes = assume(duplicates=7)
+
+    monkeypatch.setattr(plan, "MAX_BEYOND_WORK", 0)
+    assert [str(one.combination) for one in search(Tolerant(), fewer_than(8)).mistakes] == ["7 duplicates"]
+
+
+def test_the_budgets_of_an_assumption_are_checked_together():
+    class Tolerant(Pings):
+        assumes = assume(duplicates=3, crashes=2)
+
+    found = search(Tolerant(), always(lambda world: world["R"].count < 4 or any(world.up), name="few"))
+    assert [str(one.combination) for one in found.mistakes] == ["3 duplicates + 2 crashes"]
+
+
+@frozen
+class Sized(Protocol):
+    pings: int = parameter(1, at_least=1, no_more_than=6)
+    assumes = assume(duplicates=0)
+
+    def nodes(self):
+        return {"S": Sender(self.pings), "R": Receiver()}
+
+
+def test_a_parameter_grows_by_one_and_the_table_names_it():
+    found = search(Sized(), fewer_than(6))
+    assert footnote(found.standings[0], columns(found))[0] == "✗ without faults (pings = 6)"
+    assert found.grown == {"pings": 5}
+
+
+def test_a_parameter_stops_at_its_maximum():
+    found = search(Sized(), always(lambda world: world["S"].left < 7, name="few"))
+    assert (found.outcome, found.grown) == (Outcome.HOLDS, {"pings": 6})
+    assert not [one for one in found.not_covered if one.parameters.get("pings", 0) > 6]
+
+
+@frozen
+class Announcer(Node):
+    has_told: bool = durable(False)
+
+    @restart
+    def announce(self):
+        return None if self.has_told else self.become(has_told=True).send("R", Ping())
+
+
+class Announcing(Protocol):
+    def nodes(self):
+        return {"S": Announcer(), "R": Receiver()}
+
+
+def test_a_fault_that_needs_another_is_decided_alone_and_the_table_names_both():
+    found = search(Announcing(), fewer_than(2))
+    assert set(row(found).values()) == {"any"}
+    assert footnote(found.standings[0], columns(found))[0] == "✗ by 1 duplicate + 1 crash with restart"
+
+
+def test_a_promise_about_messages_is_also_checked_with_a_restart():
+    class Early(Pings):
+        timeouts = Timeouts.EARLY
+
+    def is_conserved(world):
+        return world["S"].left + world["R"].count + len(list(world.in_flight(Ping))) >= 1
+
+    cells = row(search(Early(), always(is_conserved)))
+    assert (cells["crashes"], cells["restarts"]) == ("✗ 1", "✗ 1")
+
+
+def test_the_advice_after_a_small_budget_is_the_default_one():
+    found = search(Pings(), fewer_than(2000), max_work=0.01)
+    assert "--max-work 100 " in list(visited_lines(found))[-1]
