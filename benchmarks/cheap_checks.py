@@ -1,8 +1,9 @@
 """Does plain `everyway check` decide every configuration that one explicit check decides cheaply?
 
 For each model, the configurations are: no faults, each single fault, a crash with restart, and each parameter one
-higher. The automatic search runs with the default budget until it has decided them, or turns to the novelty search.
-Each one that is left is then checked explicitly. It is an exception if that takes at most 4 CPU seconds.
+higher. The automatic search runs until it has decided them or given them up. To save time it has no novelty search, and
+only the other half of the default budget. Each configuration that is left is then checked explicitly. It is an
+exception if that takes at most 4 CPU seconds.
 
     python benchmarks/cheap_checks.py [MODEL ...]
 
@@ -17,12 +18,14 @@ import sys
 import time
 from typing import Any
 
-from everyway import check, climb
+from everyway import check
 from everyway.explorer.frontier.climb import Climb
 from everyway.explorer.frontier.configurations import Configuration
 from everyway.explorer.frontier.extent import Extent
 from everyway.explorer.frontier.frontier import combination
+from everyway.explorer.frontier.novelty_tasks import BUDGET_SHARE
 from everyway.explorer.frontier.targets import Tier, standard_targets
+from everyway.explorer.frontier.tasks import CheckTemplate, clear_cache
 from everyway.explorer.frontier.work import DEFAULT_WORK
 from everyway.language import EverywayError
 from everyway.models.catalogue import PLACES, model
@@ -39,17 +42,20 @@ def undecided(search: Climb) -> list[Configuration]:
 
 
 def search_until_covered(name: str) -> Climb:
-    """Run the automatic search of a model until nothing is undecided, or it can afford no further target."""
-    searches: dict[int, Climb] = {}
+    """Run the automatic search of a model until it will check none of the undecided configurations."""
+    seen = {0}
 
     def stop(search: Climb) -> None:
-        if search.checks not in searches:
-            searches[search.checks] = search
-            if search.checks and not (search.plan.has_affordable_targets and undecided(search)):
+        if search.checks not in seen:
+            seen.add(search.checks)
+            if not any(map(search.plan.will_check, undecided(search))):
                 raise KeyboardInterrupt
 
-    climb(model(name), within=math.inf, max_work=DEFAULT_WORK, workers=1, on_progress=stop)
-    return searches[0]
+    work = (1 - BUDGET_SHARE) * DEFAULT_WORK
+    search = Climb(model(name)(), CheckTemplate(None, ()), within=math.inf, work=work, on_progress=stop)
+    search.run()
+    clear_cache()
+    return search
 
 
 def explicit_seconds(search: Climb, config: Configuration) -> float:

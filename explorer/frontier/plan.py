@@ -42,7 +42,7 @@ AFFORDABLE_WORK, IMPORTANT_AFFORDABLE_WORK = 8.0, 25.0
 """The largest limit of an affordable target. The second is for the default configuration, on which the verdict depends,
 and for a crash with restart, which is behind most bugs that need a fault. They grow with a budget."""
 MIN_BEYOND_WORK, MAX_BEYOND_WORK = 0.3, 10.0
-"""Levels beyond the sampled ones get half as much work as all other checks, within these bounds. They grow with a budget."""
+"""Levels beyond the sampled ones get half as much work as all other checks, within these bounds."""
 MIN_SYMMETRY_STATES = 100_000
 """A check that is expected to have this many states uses symmetry. With fewer, testing it costs more than it saves."""
 MAX_EXPENSIVE_RUNNING = 2
@@ -134,6 +134,10 @@ class Plan:
             and not (one.is_further and one.estimate > CHEAP_WORK)
             for one in self._pending()
         )
+
+    def will_check(self, config: Configuration) -> bool:
+        """Return whether a configuration is a target that is running, or is expected to fit its limit."""
+        return config in self._targets and self._is_pending(self._targets[config])
 
     def _pending(self) -> list[Target]:
         return [*self._affordable(math.inf), *(one for one in self._targets.values() if one.is_running)]
