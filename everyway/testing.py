@@ -12,11 +12,11 @@ to the test report and saves its diagram.
 from __future__ import annotations
 
 import warnings
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from types import ModuleType
-from typing import TYPE_CHECKING, Any, Unpack
+from typing import TYPE_CHECKING, Any, Unpack, overload
 
 from everyway import conforms
 from everyway.api.check import run
@@ -29,13 +29,14 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.vacuity import assumptions, notices
 from everyway.inspection.places import forbid_exit
-from everyway.invariants.property import PropertyKind
+from everyway.invariants.property import Property, PropertyKind
 from everyway.language import Budget, EverywayError, Faults, Protocol, UsageError
 from everyway.support.naming import counted
 from everyway.support.printable import printable_lines
 from everyway.support.quantity import Count, Duration, parse_count, parse_duration
 
 if TYPE_CHECKING:
+    from everyway.api.prove import ProtocolProof
     from everyway.api.trace_validation import LogReport
     from everyway.counterexamples.explanation import Explanation
     from everyway.counterexamples.trace import Trace
@@ -325,23 +326,60 @@ def assert_explained(
     return account
 
 
-def assert_proved(theory: type[Theory], *, timeout: Duration = 10.0) -> Proof:
-    """Assert that the lemmas of a theory are inductive and imply its goals, and return the proof.
+@overload
+def assert_proved(theory: type[Theory], *, timeout: Duration = 10.0) -> Proof: ...
+@overload
+def assert_proved(
+    theory: Protocol | type[Protocol],
+    *properties: Property | str,
+    timeout: Duration = 10.0,
+    hints: Sequence[Property | str] = (),
+    without: Collection[str] = (),
+    fixed: Collection[str] = (),
+    lemmas: Path | str | None = None,
+) -> ProtocolProof: ...
+def assert_proved(
+    theory: Any,
+    *properties: Property | str,
+    timeout: Duration = 10.0,
+    hints: Sequence[Property | str] = (),
+    without: Collection[str] = (),
+    fixed: Collection[str] = (),
+    lemmas: Path | str | None = None,
+) -> Proof | ProtocolProof:
+    """Assert that a protocol's safety promises, or a theory's goals, hold at every size, and return the proof.
 
     >>> from everyway.proofs.theories.fencing import Fencing
     >>> len(assert_proved(Fencing).obligations)
     11
 
     Args:
-        theory: the theory, or a variant of one.
-        timeout: seconds that z3 may take for one query.
+        theory: a protocol or its class, or a theory.
+        properties: the protocol's promises or their names; by default all its safety promises.
+        timeout: seconds that z3 may take for one query; six times as many for a protocol, whose limit is on work.
+        hints: ``always`` promises that are proved with the others, and serve as lemmas.
+        without: kinds of fault to assume away, besides those in the protocol's ``assumes``.
+        fixed: the integer parameters that keep their values. The others range over all values.
+        lemmas: a file that ``everyway prove --save-lemmas`` wrote. There is no search if its lemmas suffice.
 
     Raises:
-        CounterexampleFound: if a proof obligation is refuted or undecided. It has no trace, because a counterexample to
-            induction is not a run.
-        EverywayError: if the theory is wrong.
+        CounterexampleFound: if something is not proved. It has a trace only if a run of a protocol breaks a promise.
+        EverywayError: if the protocol or the theory is wrong.
     """
     __tracebackhide__ = True
+    if issubclass(theory if isinstance(theory, type) else type(theory), Protocol):
+        protocol = theory() if isinstance(theory, type) else theory
+        return _assert_protocol_proved(
+            protocol, properties, timeout, fixed, lemmas, hints=hints, without=without
+        )
+    if not isinstance(theory, type) or not hasattr(theory, "specification"):
+        raise UsageError(
+            f"assert_proved takes a protocol with nodes and messages, or a theory, not {theory!r}."
+        )
+    if properties or hints or without or fixed or lemmas:
+        raise UsageError(
+            "promises, hints, without, fixed and lemmas are for protocols, but this is a theory."
+        )
     from everyway.proofs.induction.prover import Outcome, prove
     from everyway.proofs.reports.wording import headline, title
     from everyway.proofs.solver import SolverLimits
@@ -362,6 +400,34 @@ def assert_proved(theory: type[Theory], *, timeout: Duration = 10.0) -> Proof:
     elif first.why:
         how = f"{first.name}: {first.why}"
     raise CounterexampleFound(f"{title(theory)} {headline(proof)}; {how}")
+
+
+def _assert_protocol_proved(
+    protocol: Protocol,
+    properties: Sequence[Property | str],
+    timeout: Duration,
+    fixed: Collection[str],
+    lemmas: Path | str | None,
+    **options: Any,
+) -> ProtocolProof:
+    __tracebackhide__ = True
+    from everyway.api.prove import ProofOutcome, prove_protocol
+    from everyway.proofs.protocols.prover import Settings
+    from everyway.proofs.protocols.saved import read_lemmas
+    from everyway.reports.protocol_proof import advice, headline, reason
+
+    settings = Settings(fixed, timeout=6 * parse_duration(timeout, "timeout"))
+    saved = None if lemmas is None else read_lemmas(Path(lemmas))
+    proof = prove_protocol(protocol, properties, saved=saved, settings=settings, **options)
+    if proof.is_interrupted:
+        raise KeyboardInterrupt
+    for one in proof.promises:
+        if one.outcome is proof.outcome is not ProofOutcome.PROVED:
+            lines = [f"'{one.promise.name}' is {headline(one)}."]
+            lines += [reason(one)] * (one.outcome is ProofOutcome.UNKNOWN) + advice(protocol, one)
+            trace = one.violation and one.violation.trace(one.violation.verdicts[0])
+            raise CounterexampleFound("\n".join(lines), trace)
+    return proof
 
 
 def load_module(path: Path | str) -> ModuleType:

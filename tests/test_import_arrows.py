@@ -35,7 +35,7 @@ MAY_IMPORT = {
     "proofs": {*_ENGINE, "models", "proofs.language"},
     "code": {*_BASE, "explorer", "postgres"},
     "deprecated": _ENGINE,
-    "api": _API,
+    "api": {*_API, "proofs"},
     "claims": {*_API, "models"},
     "reports": _REPORTS,
     "live": {*_REPORTS, "postgres", "code", "testing"},

@@ -33,6 +33,11 @@ def find_target(word: str, variant: str | None = None) -> type:
     return variant_of(found, variant, word)
 
 
+def target_in(module: ModuleType, place: str, kind: str, variant: str) -> type:
+    """Return the model with this class name, or the only one, in a module that is already imported."""
+    return variant_of(_class_in(module, kind, place), variant, place)
+
+
 def variant_of(found: type, variant: str | None, word: str) -> type:
     """Return a model's variant by name, or the model itself if no name is given.
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+from types import ModuleType
 from typing import Annotated, Any
 
 import typer
@@ -15,8 +16,10 @@ from everyway.cli.preparation import options_of
 from everyway.cli.proofs.induction import prove_by_induction
 from everyway.cli.proofs.invariant import find_lemmas
 from everyway.cli.proofs.options import ProofOptions
+from everyway.cli.target import find_target, target_in
 from everyway.cli.terminal import console, print_json, say
-from everyway.language import UsageError, did_you_mean
+from everyway.language import Model, UsageError, did_you_mean
+from everyway.models.catalogue import PLACES
 from everyway.proofs.catalogue import THEOREMS, theorem, theory_variant
 from everyway.proofs.language import Theory
 from everyway.proofs.reports.picture import validate_suffix
@@ -29,7 +32,10 @@ class ProveCommand(TyperCommand):
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """If the theorem has its own command, run that with the remaining arguments, including ``--help``."""
-        name = next((word for word in args if word in THEOREMS), "")
+        values = {
+            place + 1 for place, word in enumerate(args) if word in ("--model", "-p", "--property", "--hint")
+        }
+        name = next((word for place, word in enumerate(args) if word in THEOREMS and place not in values), "")
         other = THEOREMS[name].command if name else ""
         if other and not ctx.resilient_parsing:
             words = [word for place, word in enumerate(args) if place != args.index(name)]
@@ -44,7 +50,8 @@ def _complete_theorem(incomplete: str) -> list[str]:
 
 def _complete_variant(context: typer.Context, incomplete: str) -> list[str]:
     try:
-        kind = _find_theory(str(context.params.get("name")))[0]
+        name = str(context.params.get("name"))
+        kind = _find_theory(name, _module_of(name))[0]
         return [name for name in kind.variants() if name.startswith(incomplete)]
     except Exception:  # shell completion must never print an error
         return []
@@ -55,6 +62,8 @@ def _complete_variant(context: typer.Context, incomplete: str) -> list[str]:
     cls=ProveCommand,
     more_words=True,
     examples=[
+        "everyway prove my_model.py",
+        "everyway prove --model raft -p election-safety --save-lemmas raft.json",
         "everyway prove",
         "everyway prove paxos",
         "everyway prove paxos --variant ignore-highest --diagram broken.svg",
@@ -62,7 +71,8 @@ def _complete_variant(context: typer.Context, incomplete: str) -> list[str]:
         "everyway prove path/to/my_theory.py:MyTheory --timeout 60",
     ],
     notes=[
-        "Exit codes: 0 proved, 1 refuted (not inductive), 2 bad input, 3 unknown (z3 reached a limit), 130 "
+        "A protocol's integer parameters range over all values, except those given as options, such as --terms 2.",
+        "Exit codes: 0 proved, 1 violated (for a theory: not inductive), 2 bad input, 3 not proved, 130 "
         "interrupted by Ctrl-C.",
     ],
 )
@@ -72,23 +82,27 @@ def prove(
     name: Annotated[
         str | None,
         typer.Argument(
-            help="A theorem, or path/to/file.py:Class for your own theory. Omit it to list all theorems.",
+            help="A file with your protocol or theory (path/to/file.py[:Class]), or a theorem. Omit it to list those.",
             autocompletion=_complete_theorem,
             show_default=False,
-            metavar="[THEOREM]",
+            metavar="[FILE or THEOREM]",
         ),
     ] = None,
     variant: Annotated[
         str,
         typer.Option(
             "--variant",
-            help="A named variant of the theory. Most contain a deliberate bug, so their proof fails.",
+            help="A named variant of the protocol or theory. Most contain a deliberate bug, so their proof fails.",
             autocompletion=_complete_variant,
         ),
     ] = "",
     options: ProofOptions,
 ) -> int:
-    """Prove a theorem with z3, for any number of nodes, or show why the attempt fails."""
+    """Prove a protocol's promises or a theorem with z3, for any number of nodes, or show why the attempt fails."""
+    if options.model:
+        _validate_options(options)
+        words = [*([] if name is None else [name]), *context.args]
+        return _prove_model(context, find_target(options.model, variant), options.model, words, options)
     if name is None:
         if context.args or variant:
             raise UsageError("no theorem is named: put it first, as in `everyway prove paxos`.")
@@ -96,14 +110,23 @@ def prove(
         return 0
     if name.startswith("-"):
         raise UsageError(f"no theorem is named: put it before '{name}', as in `everyway prove paxos {name}`.")
+    name = match_case(name, THEOREMS)
+    module = _module_of(name)
+    if module is not None and _is_about_a_model(module, _parts(name)[1]):
+        _validate_options(options)
+        return _prove_model(context, target_in(module, *_parts(name), variant), name, context.args, options)
+    if options.property or options.hint or options.without or options.lemmas or options.save_lemmas:
+        raise UsageError(
+            f"-p, --hint, --without, --lemmas and --save-lemmas are for protocols, and {name} is a theory. "
+            f"For a protocol of the library, write `everyway prove --model NAME`."
+        )
     if context.args:
         word = context.args[0]
         known = options_of(context.command)
         raise UsageError(f"there is no option '{word}' for {name}.{did_you_mean(word, known)}")
     _validate_options(options)
-    name = match_case(name, THEOREMS)
     try:
-        found, model = _find_theory(name)
+        found, model = _find_theory(name, module)
         theory = theory_variant(found, variant, name)
         if options.find_invariant:
             return find_lemmas(theory, name, options)
@@ -125,19 +148,50 @@ def _validate_options(options: ProofOptions) -> None:
         raise UsageError("--literals and --with-lemmas are for --find-invariant.")
 
 
-def _find_theory(name: str) -> tuple[Any, str]:
+def _prove_model(
+    context: typer.Context, kind: type, name: str, words: list[str], options: ProofOptions
+) -> int:
+    from everyway.cli.proofs.protocol import prove_model  # it loads NumPy
+
+    return prove_model(kind, name, words, options, options_of(context.command))
+
+
+def _parts(name: str) -> tuple[str, str]:
+    """Return the file or module that an argument names, and the class in it, if any."""
+    place, colon, kind = name.rpartition(":")
+    return (name, "") if not colon or "/" in kind else (place, kind)
+
+
+def _module_of(name: str) -> ModuleType | None:
+    """Import the module that an argument names; None for a theorem. Raises ``UsageError`` if it is neither."""
+    if name in THEOREMS:
+        return None
+    place, kind = _parts(name)
+    if name in PLACES:
+        raise UsageError(
+            f"there is no theorem '{name}'. To prove the protocol, write `everyway prove --model {name}`."
+        )
+    if not is_python_file(place) and "." not in place and not kind:
+        theorem(name)  # raises an error that suggests a known theorem
+    return file_module(place) if is_python_file(place) else named_module(place)
+
+
+def _is_about_a_model(module: ModuleType, kind: str) -> bool:
+    """Return whether the named class is a model or, without a name, whether the module has models but no theory."""
+    classes = {name: one for name, one in vars(module).items() if inspect.isclass(one)}
+    named = classes.get(match_case(kind, classes))
+    own = [named] if named else [one for one in classes.values() if one.__module__ == module.__name__]
+    return any(issubclass(one, Model) for one in own) and not any(issubclass(one, Theory) for one in own)
+
+
+def _find_theory(name: str, module: ModuleType | None) -> tuple[Any, str]:
     """Return the theory that the argument names, and the name of the library's model of the same protocol.
 
     Raises ``UsageError`` if there is none.
     """
-    if name in THEOREMS:
+    if module is None:
         return THEOREMS[name].load(), THEOREMS[name].model
-    place, colon, kind = name.rpartition(":")
-    if not colon or "/" in kind:
-        place, kind = name, ""
-    if not is_python_file(place) and "." not in place and not kind:
-        theorem(name)  # raises an error that suggests a known theorem
-    module = file_module(place) if is_python_file(place) else named_module(place)
+    place, kind = _parts(name)
     theories = {
         found.__name__: found
         for found in vars(module).values()
@@ -177,3 +231,8 @@ def _print_theorems(output: FormatOptions) -> None:
             say(out, variants, "dim", column=column, ascii_only=output.ascii)
     out.print()
     say(out, "`everyway prove NAME` proves one. Add `--variant` to see how a bug makes it fail.", "dim")
+    say(
+        out,
+        "`everyway prove my_model.py` proves your own protocol, and `--model NAME` one of the library.",
+        "dim",
+    )

@@ -6,11 +6,12 @@ from pathlib import Path
 from typing import Annotated
 
 import typer
-from attrs import frozen
+from attrs import field, frozen
 
 from everyway.cli.options import FormatOptions, ThemeOption
 
-_LEMMAS = "Finding lemmas"
+_LEMMAS = "Finding lemmas for a theory"
+_PROTOCOLS = "Proving a protocol"
 
 
 @frozen
@@ -48,6 +49,58 @@ class ProofOptions(FormatOptions):
             "--with-lemmas", help="Add the theory's own lemmas to the candidates.", rich_help_panel=_LEMMAS
         ),
     ] = False
+    model: Annotated[
+        str,
+        typer.Option(
+            help="Prove this protocol from its Python code: one of `everyway list`, or path/to/file.py:Class.",
+            metavar="MODEL",
+            show_default=False,
+            rich_help_panel=_PROTOCOLS,
+        ),
+    ] = ""
+    property: Annotated[
+        list[str],
+        typer.Option(
+            "--property", "-p", help="Prove only this promise; may be repeated.", rich_help_panel=_PROTOCOLS
+        ),
+    ] = field(factory=list)
+    hint: Annotated[
+        list[str],
+        typer.Option(
+            help="Use this @always of the model's file as a lemma; may be repeated.",
+            metavar="NAME",
+            rich_help_panel=_PROTOCOLS,
+        ),
+    ] = field(factory=list)
+    without: Annotated[
+        list[str],
+        typer.Option(
+            help="Assume these faults away, such as crashes; may be repeated.",
+            metavar="FAULTS",
+            rich_help_panel=_PROTOCOLS,
+        ),
+    ] = field(factory=list)
+    effort: Annotated[
+        float, typer.Option(help="A factor on the limit on the search's work.", rich_help_panel=_PROTOCOLS)
+    ] = 1.0
+    lemmas: Annotated[
+        Path | None,
+        typer.Option(
+            help="Try the lemmas in this file before any search.",
+            metavar="FILE",
+            show_default=False,
+            rich_help_panel=_PROTOCOLS,
+        ),
+    ] = None
+    save_lemmas: Annotated[
+        Path | None,
+        typer.Option(
+            help="Save the lemmas of each proof in this file.",
+            metavar="FILE",
+            show_default=False,
+            rich_help_panel=_PROTOCOLS,
+        ),
+    ] = None
     save_queries: Annotated[
         Path | None,
         typer.Option(help="Save every query as SMT-LIB in this folder.", metavar="DIR", show_default=False),
@@ -64,6 +117,9 @@ class ProofOptions(FormatOptions):
     verbose: Annotated[
         bool,
         typer.Option(
-            "--verbose", "-v", help="Print the theory as formulas, and every query.", rich_help_panel="Output"
+            "--verbose",
+            "-v",
+            help="Print all lemmas; for a theory, also its formulas and every query.",
+            rich_help_panel="Output",
         ),
     ] = False

@@ -1,0 +1,45 @@
+"""The faults that a theorem covers."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from attrs import frozen
+
+from everyway.language import Network, Protocol, Timeouts
+from everyway.language.faults import FAULTS
+
+COVERED = ("losses", "duplicates", "crashes", "restarts", "partitions", "cuts", "premature", "suspicions")
+"""The kinds of fault that the translation models. Partitions and cuts only delay messages."""
+UNCOVERED = tuple(kind for kind in FAULTS if kind not in (*COVERED, "heals"))
+
+
+@frozen
+class Coverage:
+    """The faults under which one promise is proved."""
+
+    limits: tuple[tuple[str, int], ...]
+    """The protocol's assumptions. A proof relies only on those that exclude a kind of fault entirely."""
+    networks: frozenset[Network]
+    timeouts: Timeouts
+
+    @classmethod
+    def of(cls, protocol: Protocol, promise: str, without: Collection[str] = ()) -> Coverage:
+        """Return the faults that a promise must survive: all but those assumed away, and those in ``without``."""
+        limits = dict.fromkeys(without, 0)
+        for assumption in protocol.assumes:
+            for kind, most in (
+                assumption.at_most if not assumption.promises or promise in assumption.promises else ()
+            ):
+                limits[kind] = min(most, limits.get(kind, most))
+        networks = frozenset(map(Network, (protocol.network, *protocol.links.values())))
+        return cls(tuple(limits.items()), networks, Timeouts(protocol.timeouts))
+
+    def has(self, kind: str) -> bool:
+        """Return whether any number of faults of a kind is covered."""
+        return dict(self.limits).get(kind, 1) > 0 and (kind != "restarts" or self.has("crashes"))
+
+    def may_repeat(self, can_both_fail: bool) -> bool:
+        """Return whether a message may be delivered more often than it was sent."""
+        can_copy = self.networks != {Network.CONNECTION} and self.has("duplicates") and can_both_fail
+        return can_copy or Network.SET in self.networks
