@@ -1,6 +1,7 @@
-"""The pytest plugin of ``everyway.live``: the fixture ``live``, and the verdicts and files in pytest's report.
+"""The pytest plugin of ``everyway.live``: the fixture ``live``, its verdicts and files, and the options of ``--races``.
 
-It imports nothing and changes nothing unless a selected test uses the fixture, or ``everyway_live`` is configured.
+It imports nothing and changes nothing unless a selected test uses the fixture, ``everyway_live`` is configured, or
+``--races`` is passed.
 Every project in the same environment loads it, so its hooks must also work with pytest 6 (no stash) and pluggy 1.0.
 """
 
@@ -25,13 +26,29 @@ VERDICT_PROPERTY = "everyway_live_verdict"
 REFUSAL_PROPERTY = "everyway_live_refusal"
 """The same for the message about a subprocess that the guard has stopped."""
 PROGRESS_AFTER_SECONDS = 2.0
+_RACES_OPTIONS = {
+    "within": ("TIME", "stop racing after this much time, such as 10m; the tests still run"),
+    "only": ("RACE", "run only the race with this name, such as 'POST /signup'"),
+    "setup": ("COMMAND", "a shell command that creates the tables, such as 'alembic upgrade head'"),
+    "accept": ("REASON", "add this run's new findings to the file of accepted findings"),
+    "json": ("FILE", "where to save the JSON (default: in pytest's cache)"),
+    "page": ("FILE", "where to save the page with all findings (default: in pytest's cache)"),
+}
 _sessions: dict[pytest.Config, Session] = {}
 _platform_errors: dict[pytest.Item, str] = {}
 _fixtures: dict[pytest.Item, Live] = {}
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Add the ini value that starts servers before the application is imported."""
+    """Add the ini value that starts servers before the application is imported, and the options of ``--races``."""
+    group = parser.getgroup("races", "finding races with everyway")
+    group.addoption(
+        "--races", action="store_true", help="race the tests' writing requests, on private servers"
+    )
+    for name, (value, text) in _RACES_OPTIONS.items():
+        group.addoption(f"--races-{name}", metavar=value, help=text)
+    parser.addini("everyway_races_setup", "the default of --races-setup")
+    parser.addini("everyway_races_accepted", "the file of accepted findings", default="accepted-races.toml")
     parser.addini(
         "everyway_live", "servers to start before anything is imported: postgres, redis or both", type="args"
     )
@@ -49,6 +66,11 @@ def _session(config: pytest.Config) -> Session:
 @pytest.hookimpl(hookwrapper=True)
 def pytest_load_initial_conftests(early_config: pytest.Config) -> Generator[None, Any, None]:
     """Start the configured servers before any conftest or Django's settings are imported."""
+    options = early_config.known_args_namespace
+    if options.races and not (options.help or options.version):
+        _start_races(early_config)
+    elif given := [name for name in _RACES_OPTIONS if getattr(options, f"races_{name}") is not None]:
+        raise pytest.UsageError(f"--races-{given[0]} has no effect without --races.")
     for name in early_config.getini("everyway_live"):
         from .language import UsageError
 
@@ -59,6 +81,22 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> Generator[None
         except UsageError as error:
             raise pytest.UsageError(str(error)) from None
     yield
+
+
+def _start_races(config: pytest.Config) -> None:
+    from importlib.util import find_spec
+
+    from .language import UsageError
+
+    try:
+        if find_spec("h11") is None:
+            raise UsageError("--races needs everyway's extra: pip install 'path/to/everyway[live]'.")
+        session = _session(config)  # first, since it refuses other platforms
+        from .live.races.plugin import RacesPlugin
+
+        config.pluginmanager.register(RacesPlugin(config, session, _uses_fixture))
+    except UsageError as error:
+        raise pytest.UsageError(str(error)) from None
 
 
 def _is_ours(definition: pytest.FixtureDef[Any]) -> bool:
@@ -109,7 +147,8 @@ def pytest_collection_finish(session: pytest.Session) -> None:
         except UsageError as error:  # without the guard, none of their fixtures may run
             _platform_errors.update(dict.fromkeys(tests, str(error)))
             return
-        session.config.pluginmanager.register(GuardPlugin(servers, tests))
+        if not servers.page.redirects:  # --races guards every test
+            session.config.pluginmanager.register(GuardPlugin(servers, tests))
         session.config.pluginmanager.register(StartDatePlugin(servers, session.items, tests))
 
 

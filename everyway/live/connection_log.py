@@ -48,6 +48,8 @@ class ConnectionLog:
         self.descriptor = self._file.fileno()
         self.scripts: dict[bytes, None] = {}
         """The Lua scripts that have been loaded into Redis."""
+        self.statements: list[str] | None = None
+        """If it is a list, ``update`` appends the SQL that was executed."""
         self._histories: dict[int, tuple[int, PostgresHistory | RedisHistory]] = {}
 
     def update(self) -> None:
@@ -62,12 +64,17 @@ class ConnectionLog:
             position += _HEADER.size + size
             if inode not in self._histories:
                 route = routes.canonical(route)
-                history = PostgresHistory() if route == routes.POSTGRES else RedisHistory(self.scripts)
+                is_postgres = route == routes.POSTGRES
+                history = PostgresHistory(self._note_statement) if is_postgres else RedisHistory(self.scripts)
                 self._histories[inode] = route, history
             with suppress(ValueError, struct.error):  # malformed, which the server has rejected
                 self._histories[inode][1].add(data[position - size : position])
         still_open = set(open_sockets().values())
         self._histories = {inode: one for inode, one in self._histories.items() if inode in still_open}
+
+    def _note_statement(self, sql: str) -> None:
+        if self.statements is not None:
+            self.statements.append(sql)
 
     def inherited(self) -> dict[int, Inherited]:
         """Return the connections to the servers by their inodes."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 import re
 import zlib
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from typing import Any
@@ -39,6 +39,8 @@ from .stores import Stores
 
 OVERSLEEP = MILLISECOND
 """A timer fires this long after its deadline, so that a key with the same time to live has expired."""
+SEQUENCE_GAP = 1009
+"""How far each variation of a schedule moves the sequences."""
 
 
 class Execution:
@@ -54,6 +56,8 @@ class Execution:
 
     merges_steps = True
     """Whether idle waits are one step, and a script with its loading. Schedules that 0.3 saved list each."""
+    judge: Callable[[Execution], str] | None = None
+    """Called once the actors have stopped. If it returns a message, the schedule fails with it."""
 
     def __init__(
         self,
@@ -75,6 +79,8 @@ class Execution:
         self.event: LiveEvent | None = None
         """The description of the current step, if the schedule is being recorded."""
         self.records: list[bytes] = []
+        self.service_calls: Counter[tuple[str, str, str]] = Counter()
+        """The number of requests to fakes by service, method and path."""
         self.crashed: list[str] = []
         self.failure: ScheduleFailure | None = None
         self.check_has_requested = False
@@ -129,6 +135,7 @@ class Execution:
     def call_service(self, service: str, request: Request) -> Response:
         """Return a fake's response. What the fake does in the servers is part of the current step."""
         event, self.event = self.event, None
+        self.service_calls[service, request.method, request.path] += 1
         control = self._ask_checker(CallService(service, request))
         while not control.responses:
             if self.failure is not None:
@@ -144,6 +151,13 @@ class Execution:
         return response
 
     # For the scheduler.
+
+    def vary(self, variation: int) -> None:
+        """Before the start, select other random numbers and other values of sequences than usual."""
+        for actor in self.actors.values():
+            actor.life = variation  # it seeds the actor and its sessions
+        if self.stores.start.postgres:
+            self.stores.postgres.advance_sequences(variation * SEQUENCE_GAP)
 
     def start(self, actor: Actor) -> None:
         """Start an actor's next life, and run it up to its first step."""
@@ -235,7 +249,9 @@ class Execution:
         """Stop the actors, and run the check against what they have committed. Its ``requests`` may be recorded."""
         self.event = None
         self._stop(self.actors.values())
-        if self.scenario.check is None:
+        if self.judge is not None and (message := self.judge(self)):
+            self.failure = ScheduleFailure("check", message)
+        if self.scenario.check is None or self.failure is not None:
             return None
         order = RunCheck()
         if self.scenario.check_takes_run:

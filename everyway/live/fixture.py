@@ -6,7 +6,7 @@ import os
 import reprlib
 import socket
 import warnings
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from importlib.util import find_spec
 from pathlib import Path
@@ -152,6 +152,35 @@ class Live:
         __tracebackhide__ = True
         return _assert_passes(self._search(actors, check, options, None), hunt=hunt)
 
+    def verify_serializable(
+        self,
+        actors: Mapping[str, Code],
+        *,
+        hunt: bool = False,
+        ignore_columns: Collection[str] = (),
+        **options: Unpack[LiveOptions],
+    ) -> LiveReport:
+        """Assert that every schedule ends as if the actors had run one after the other, in some order.
+
+        It compares the rows, what the actors return, and how often they send mail or call a fake or mock. Generated
+        ids, timestamps and random values are masked; ``LiveReport.masked`` lists their columns.
+
+        Args:
+            actors: as for ``verify``, like ``hunt`` and the options. There are no faults and no ``forever``.
+            hunt: whether a search that finds nothing passes even if it is incomplete.
+            ignore_columns: further columns to mask, as ``table.column``, or whole tables.
+            options: the limits; see ``LiveOptions``.
+        """
+        __tracebackhide__ = True
+        from .serial.search import search_for_anomaly
+
+        with self._reporting_errors():
+            scenario = Scenario.of(actors, None, self._services, options)
+            on_progress = options.get("on_progress", self.on_progress)
+            report = search_for_anomaly(self._session, scenario, ignore_columns, on_progress)
+        self.reports.append(report)
+        return _assert_passes(report, hunt=hunt)
+
     def replay(
         self,
         schedule: str | os.PathLike[str] | Sequence[str],
@@ -188,19 +217,25 @@ class Live:
         from .exploration import Exploration  # it needs the extra
         from .runner import Runner
 
-        if self._session.page.refused and self._session.page.refused_role == Role.TEST:
-            raise UsageError(self._session.take_refusal()[0])
-        try:
+        with self._reporting_errors():
             scenario = Scenario.of(actors, check, self._services, options, saved or ())
             with Runner(self._session, scenario, scenario.on or cores()) as runner:
                 exploration = Exploration(
                     runner, options.get("on_progress", self.on_progress), collects=collects
                 )
                 report = exploration.explore() if saved is None else exploration.replay(saved)
-        except EverywayError as error:
-            raise error.with_traceback(None) from None  # the frames inside everyway would only hide the cause
         self.reports.append(report)
         return report
+
+    @contextmanager
+    def _reporting_errors(self) -> Iterator[None]:
+        __tracebackhide__ = True
+        if self._session.page.refused and self._session.page.refused_role == Role.TEST:
+            raise UsageError(self._session.take_refusal()[0])
+        try:
+            yield
+        except EverywayError as error:
+            raise error.with_traceback(None) from None  # the frames inside everyway would only hide the cause
 
 
 def _reject_hidden_failure(value: Any) -> None:

@@ -34,6 +34,12 @@ def explain_refusal(page: Page, who: str) -> str:
         if page.refusal == Refusal.URL
         else f"use {_SERVERS[page.refusal]} at {what}, which everyway.live did not start"
     )
+    if page.redirects:
+        return textwrap.fill(
+            f"{who} tried to {attempt}. It was stopped before it sent anything. Under --races, use port 5432 for "
+            f"PostgreSQL and 6379 for Redis, with any host and without TLS; these lead to the private servers.",
+            79,
+        )
     paragraphs = [
         f"{who} tried to {attempt}. It was stopped before it sent anything. If the application reads DATABASE_URL, "
         f"REDIS_URL or PGHOST on import, add this line to pytest's configuration, which sets them first:",

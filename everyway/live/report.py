@@ -72,6 +72,8 @@ class LiveReport:
     _check_requests: tuple[LiveEvent, ...] = ()
     audited: int = 0
     """How many random schedules were run after the search, without the reduction and the cache."""
+    masked: tuple[str, ...] | None = None
+    """After ``verify_serializable``, the columns and results whose values were not compared."""
     _uses_time: bool = False
     _independent: tuple[str, ...] = ()
     _replaces_replay: bool = False
@@ -163,8 +165,13 @@ class LiveReport:
             + f"Holds for every order of the requests of {enumerated(list(scenario.actors))}, from this starting data, "
             f"with {f'at most {faults}' if faults else 'no faults'} ({count})."
             + (f" After the last fault or return, {stopped}." if stopped else "")
+            + (f" {self._masks}" if self.masked else "")
             + f" Not explored: {'; '.join(self.not_explored)}."
         )
+
+    @property
+    def _masks(self) -> str:
+        return f"Masked as generated values: {', '.join(self.masked or ())}."
 
     def _failure_lines(self, failure: ScheduleFailure, stopped: str) -> list[str]:
         details = failure.message.splitlines()[1:] if failure.exception == "AssertionError" else []
@@ -186,6 +193,8 @@ class LiveReport:
             lines.append("If an actor is a worker loop, list it in forever=.")
         elif stopped:
             lines.append(f"After the last fault or return, {stopped} (run_for=).")
+        if self.masked:
+            lines += wrap(self._masks)
         if self.audited:
             return [*lines, f"Found in a further schedule, after {self.schedules:,} had passed."]
         return [*lines, f"Found in schedule {self.schedules:,}."]
@@ -208,22 +217,11 @@ class LiveReport:
             "why": self.why or None,
             "not_explored": self.not_explored,
             "notices": self.notices,
+            "masked": None if self.masked is None else list(self.masked),
             "failure": failure
             and {"kind": failure.kind, "message": failure.message, "source": failure.source or None},
-            "steps": [
-                {
-                    "actor": step.option.actor,
-                    "move": step.option.move.value,
-                    "time": step.time / SECOND,
-                    **{
-                        name: getattr(step, name) or None
-                        for name in ("source", "server", "request", "answer")
-                    },
-                    "stack": list(step.call_site.stack),
-                }
-                for step in self.steps
-            ],
-            "conflicts": [asdict(one, value_serializer=_as_plain) for one in self.conflicts],
+            "steps": [step_as_json(one) for one in self.steps],
+            "conflicts": [conflict_as_json(one) for one in self.conflicts],
             "schedule": self.schedule,
             "trace": trace_as_json(trace) if trace else None,
         }
@@ -254,6 +252,22 @@ class LiveReport:
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(f"{text}\n", encoding="utf-8")
         return path
+
+
+def step_as_json(step: LiveEvent) -> dict[str, Any]:
+    """Return a step of a counterexample as values that ``json.dumps`` takes."""
+    return {
+        "actor": step.option.actor,
+        "move": step.option.move.value,
+        "time": step.time / SECOND,
+        **{name: getattr(step, name) or None for name in ("source", "server", "request", "answer")},
+        "stack": list(step.call_site.stack),
+    }
+
+
+def conflict_as_json(conflict: Conflict) -> dict[str, Any]:
+    """Return a conflict as values that ``json.dumps`` takes."""
+    return asdict(conflict, value_serializer=_as_plain)
 
 
 def _as_plain(_instance: Any, _field: Any, value: Any) -> Any:

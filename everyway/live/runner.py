@@ -18,6 +18,7 @@ from .actors.cache import CachedProcess, ReactionCache
 from .actors.files import FileLedger
 from .actors.process import Launcher
 from .actors.zygote import Zygote
+from .connection_log import Inherited
 from .environment.session import Session
 from .errors import DivergedError, NeedsCopyError, UnsupportedError
 from .execution import Execution
@@ -39,6 +40,15 @@ STEPS_PER_FORK = 20
 class Runner:
     """A context manager that runs schedules. In a forked worker it switches to copies of the servers."""
 
+    tolerates_refusals = False
+    """See ``Launcher``."""
+    judge: Callable[[Execution], str] | None = None
+    """See ``Execution``."""
+    variation = 0
+    """If not 0, schedules run with other generated values; see ``Execution.vary``."""
+    execution: Execution
+    """The schedule that is running, or that ran last."""
+
     def __init__(self, session: Session, scenario: Scenario, workers: int) -> None:
         self._session, self.scenario, self.workers = session, scenario, workers
         self._cache = ReactionCache(is_enabled=scenario.cache)
@@ -47,13 +57,10 @@ class Runner:
     def __enter__(self) -> Runner:
         session = self._session
         with ExitStack() as stack:
-            stack.enter_context(session.exploring())
-            start = StartingData.take(session, stack.enter_context(outside_test_transactions()))
-            self._inherited = session.log.inherited()
             folder = Path(tempfile.mkdtemp(prefix="search-", dir=session.folder))
             folder.chmod(0o711)
             stack.callback(_remove_folder, folder)
-            self.stores = Stores(session, start)
+            self.stores, self._inherited = self._take_over_servers(stack)
             stack.callback(self.stores.close)
             actors = folder / "actors"
             actors.mkdir(mode=0o700)
@@ -63,9 +70,19 @@ class Runner:
             self._threads, session.page.sender_tid = zygote.missing_threads, 0
             uptime = (int(time.monotonic()) // UPTIME_SECONDS + 2) * UPTIME_SECONDS
             addresses = [route.address for route in session.page.routes[: session.page.route_count]]
-            self._launcher = Launcher(zygote.address, actors, addresses, start.now - uptime * SECOND)
+            boot, redirects = self.stores.start.now - uptime * SECOND, bool(session.page.redirects)
+            self._launcher = Launcher(
+                zygote.address, actors, addresses, boot, redirects, self.tolerates_refusals
+            )
             self._folder, self._cleanup = folder, stack.pop_all()
         return self
+
+    def _take_over_servers(self, stack: ExitStack) -> tuple[Stores, dict[int, Inherited]]:
+        """Return the servers at the starting data, and the test's connections to them by their inodes."""
+        session = self._session
+        stack.enter_context(session.exploring())
+        start = StartingData.take(session, stack.enter_context(outside_test_transactions()))
+        return Stores(session, start), session.log.inherited()
 
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, _: TracebackType | None
@@ -137,8 +154,10 @@ class Runner:
     ) -> ScheduleResult | None:
         """Run a schedule and reset the servers. Returns None if it must be run again on a copy of PostgreSQL."""
         execution = Execution(self.scenario, self.stores, self._inherited, fork, give_up)
-        execution.merges_steps = merges_steps
+        self.execution, execution.merges_steps, execution.judge = execution, merges_steps, self.judge
         try:
+            if self.variation:
+                execution.vary(self.variation)
             result = Scheduler(execution, is_recording=is_recording).run(policy)
         except BaseException as error:
             execution.is_broken = True

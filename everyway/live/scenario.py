@@ -98,6 +98,8 @@ class Scenario:
     ignore_files: tuple[str, ...]
     ignore_memory: tuple[str, ...] = ()
     ignore_threads: tuple[str, ...] = ()
+    needs_requests: bool = True
+    """Whether it is an error if an actor sends no request."""
 
     @classmethod
     def of(

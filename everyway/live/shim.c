@@ -11,6 +11,8 @@
      ACTOR   All clocks are virtual. A timed wait publishes its deadline and blocks until the scheduler signals the
              thread. Connections lead to the proxy or are refused, and so are programs that would not load this library.
 
+   Under pytest --races, what is meant for another PostgreSQL or Redis goes to ours instead, in every role but SERVER.
+
    shim.py mirrors struct page. */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
@@ -60,6 +62,7 @@
 
 enum role { NONE, SERVER, TEST, ACTOR, HELPER };
 enum guard { OFF, SOCKETS, SOCKETS_AND_PROGRAMS };
+enum route { POSTGRES_SOCKET_ROUTE, POSTGRES_PORT_ROUTE, REDIS_PORT_ROUTE }; /* as in routes.py */
 enum refusal { ALLOWED, ADDRESS, PROGRAM, URL, POSTGRES, REDIS, ENCRYPTED };
 
 static volatile struct page {
@@ -77,6 +80,7 @@ static volatile struct page {
   int32_t refused_role; /* the role of the process that was refused */
   int32_t refused_tid;  /* and its thread */
   int32_t sender_tid;   /* the latest of the test's other threads that sent something to a server */
+  int32_t redirects;    /* whether our servers stand in for any PostgreSQL and Redis */
   int32_t first_pid, pid_count;
   int32_t pids[MAX_PIDS]; /* the real ids of an actor's processes; the virtual ones count up from first_pid */
   char refused[256];    /* the first address or program that was refused */
@@ -380,6 +384,24 @@ static int find_route(const char *address) {
   return -1;
 }
 
+static int is_in_folder(const char *path) { return !strncmp(path, (char *)page->folder, strlen((char *)page->folder)); }
+static int is_redirecting(void) { return role >= TEST && page->redirects; }
+
+/* Returns the route of the server that the code at `caller` expects on a port, or -1. */
+static int guess_route(const char *port, void *caller) {
+  Dl_info object;
+  int number = port ? atoi(port) : 0;
+  if (number == 6379 || number == 6380) return REDIS_PORT_ROUTE;
+  int is_libpq = dladdr(caller, &object) && object.dli_fname && strstr(object.dli_fname, "/libpq");
+  return is_libpq || (number >= 5432 && number <= 5439) ? POSTGRES_PORT_ROUTE : -1;
+}
+
+static int find_substitute(const char *address, void *caller) {
+  if (role != ACTOR && is_in_folder(address)) return -1;
+  if (strstr(address, ".s.PGSQL.")) return POSTGRES_SOCKET_ROUTE;
+  return *address == '/' || !strchr(address, ':') ? -1 : guess_route(strrchr(address, ':') + 1, caller);
+}
+
 static int64_t inode(int fd) {
   struct stat status;
   return fstat(fd, &status) ? 0 : (int64_t)status.st_ino;
@@ -418,9 +440,10 @@ int everyway_connect_to_proxy(int fd, int route, int64_t inherited) {
 
 static int hook_connect(int fd, const struct sockaddr *to, socklen_t size) {
   char address[ADDRESS_BYTES + 1];
-  if ((role != TEST && role != ACTOR) || !to) return REAL(connect)(fd, to, size);
+  if ((role != TEST && role != ACTOR && !is_redirecting()) || !to) return REAL(connect)(fd, to, size);
   format_address(to, size, address, sizeof address);
   int route = find_route(address);
+  if (route < 0 && is_redirecting()) route = find_substitute(address, __builtin_return_address(0));
   if (route < 0) return role == ACTOR ? refuse(ADDRESS, address) : REAL(connect)(fd, to, size);
   if (role == ACTOR) return everyway_connect_to_proxy(fd, route, 0);
   if (!page->routes[route].path[0] && on_connect) on_connect(route); /* starts the server */
@@ -449,6 +472,7 @@ void everyway_forbid_direct_connections(void) {
 static int hook_getaddrinfo(const char *host, const char *port, const struct addrinfo *hints, struct addrinfo **out) {
   struct in6_addr number;
   char own[256] = "";
+  if (host && is_redirecting() && guess_route(port, __builtin_return_address(0)) >= 0) host = "127.0.0.1";
   if (role != ACTOR || !host || inet_pton(AF_INET, host, &number) || inet_pton(AF_INET6, host, &number))
     return REAL(getaddrinfo)(host, port, hints, out);
   gethostname(own, sizeof own - 1);
@@ -514,8 +538,6 @@ static int descends_from_test(pid_t pid) {
   return pid == page->test_pid;
 }
 
-static int is_in_folder(const char *path) { return !strncmp(path, (char *)page->folder, strlen((char *)page->folder)); }
-
 /* A helper may also reach a unix socket of the test's other children, as a script does that starts a server. */
 static int is_own_server(int fd, const char *address) {
   struct ucred peer = {0};
@@ -561,7 +583,10 @@ static int are_blocked(int fd, const struct iovec *parts, size_t count) {
   return count && is_blocked(fd, parts->iov_base, parts->iov_len);
 }
 
+static void provide_account(int fd, const char *data, size_t size);
+
 static ssize_t hook_write(int fd, const void *data, size_t size) {
+  if (role != ACTOR && is_redirecting()) provide_account(fd, data, size); /* uvloop */
   return is_blocked(fd, data, size) ? -1 : REAL(write)(fd, data, size);
 }
 
@@ -585,10 +610,48 @@ static ssize_t note_sent(int fd, const struct iovec *parts, size_t count, ssize_
   return sent;
 }
 
+static size_t format_query(char *out, const char *command, const char *name, const char *options) {
+  uint32_t size = 5 + sprintf(out + 5, "%s \"%s\"%s", command, name, options), length = htonl(size);
+  return *out = 'Q', memcpy(out + 1, &length, 4), size + 1;
+}
+
+/* Before a startup packet is sent, creates the role and the database that it names, since the server that we stand in
+   for would have them. Each pair is tried once, and an error means that it exists. */
+static void provide_account(int fd, const char *data, size_t size) {
+  static const char startup[] = "\0\0\0\x17\0\3\0\0user\0postgres\0";
+  static uint64_t provided[256];
+  if (size < 10 || memcmp(data, "\0\0", 2) || memcmp(data + 4, "\0\3\0", 3) || data[size - 1]) return;
+  if (!is_routed(fd) || routed[fd].route > POSTGRES_PORT_ROUTE) return;
+  const char *user = "", *database = "";
+  for (const char *name = data + 8, *value; name < data + size && *name; name = value + strlen(value) + 1) {
+    if ((value = name + strlen(name) + 1) >= data + size) return;
+    if (!strcmp(name, "user")) user = value;
+    if (!strcmp(name, "database")) database = value;
+  }
+  if (!*database) database = user;
+  if (strlen(user) > 63 || strlen(database) > 63 || strchr(user, '"') || strchr(database, '"')) return;
+  char request[512];
+  size_t used = sizeof startup;
+  memcpy(request, startup, used);
+  used += format_query(request + used, "CREATE ROLE", user, " LOGIN SUPERUSER");
+  used += format_query(request + used, "CREATE DATABASE", database, "");
+  memcpy(request + used, "X\0\0\0\4", 5), used += 5;
+  uint64_t hash = 0;
+  for (size_t i = 0; i < used; i++) hash = mix(hash + request[i] + 1);
+  if (provided[hash % 256] == hash) return;
+  provided[hash % 256] = hash;
+  int admin = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0), error = errno;
+  if (!reconnect(admin, page->routes[POSTGRES_SOCKET_ROUTE].path) && syscall(SYS_write, admin, request, used) > 0)
+    for (ssize_t got; (got = read(admin, request, sizeof request)) > 0 || (got < 0 && errno == EINTR);) {}
+  close(admin);
+  errno = error;
+}
+
 static ssize_t hook_sendto(int fd, const void *data, size_t size, int flags, const struct sockaddr *to, socklen_t length) {
   char address[ADDRESS_BYTES + 1];
   if (role == ACTOR && to) return format_address(to, length, address, sizeof address), refuse(ADDRESS, address);
   if (is_blocked(fd, data, size)) return -1;
+  if (role != ACTOR && is_redirecting()) provide_account(fd, data, size);
   return note_sent(fd, &(struct iovec){(void *)data, size}, 1, REAL(sendto)(fd, data, size, flags, to, length));
 }
 

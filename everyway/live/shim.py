@@ -80,6 +80,7 @@ class Page(ctypes.Structure):
         ("refused_role", ctypes.c_int32),
         ("refused_tid", ctypes.c_int32),
         ("sender_tid", ctypes.c_int32),
+        ("redirects", ctypes.c_int32),
         ("first_pid", ctypes.c_int32),
         ("pid_count", ctypes.c_int32),
         ("pids", ctypes.c_int32 * 1024),

@@ -95,6 +95,11 @@ class Stores:
             self._redis = RedisStore(server, self.start.redis)
         return self._redis
 
+    @property
+    def has_changed_redis(self) -> bool:
+        """Whether the running schedule may have written to Redis."""
+        return self._redis is not None and self._redis.is_changed
+
     def reset(self) -> None:
         """Restore the clock and the starting data."""
         self.page.now = self.start.now

@@ -69,13 +69,17 @@ class Launcher:
     routes: list[bytes]
     boot: int
     """The virtual time at which the monotonic clock was 0."""
+    redirects: bool = False
+    """Whether the servers stand in for any PostgreSQL and Redis."""
+    tolerates_refusals: bool = False
+    """Whether an actor only sees a failed connection if it tries to reach another address."""
 
 
 class ActorProcess:
     """A child of the fork server. It starts to run with the first stimulus."""
 
     def __init__(self, launcher: Launcher, name: str, seed: int, *, finds_sources: bool) -> None:
-        self._name = name
+        self._name, self._tolerates_refusals = name, launcher.tolerates_refusals
         strangers = list_processes()
         control = connect(launcher.zygote)
         pid = int.from_bytes(control.recv(8))
@@ -87,7 +91,7 @@ class ActorProcess:
         page_path, socket_path, self._sources_path = self._files
         self.page = map_page(page_path)
         self.page.boot, self.page.proxy = launcher.boot, bytes(socket_path)
-        self.page.route_count = len(launcher.routes)
+        self.page.route_count, self.page.redirects = len(launcher.routes), launcher.redirects
         for route, address in zip(self.page.routes, launcher.routes, strict=False):
             route.address = address
         self._listener = socket.socket(socket.AF_UNIX)
@@ -121,9 +125,10 @@ class ActorProcess:
         self._write()
         while (timer := self._next_timer(self._settle(give_up))) and timer[0] <= stimulus.now:
             ctypes.CDLL(None).syscall(TGKILL[platform.machine()], timer[2], timer[3], signal.SIGRTMIN + 5)
-        if refusal := explain_refusal(self.page, self._name):
-            raise UnsupportedError(refusal)
-        self._refuse_foreign_data()
+        if not self._tolerates_refusals:
+            if refusal := explain_refusal(self.page, self._name):
+                raise UnsupportedError(refusal)
+            self._refuse_foreign_data()
         sent = tuple((number, bytes(data)) for number, data in sorted(self._received.items()))
         deadline = timer[0] if timer else None
         return ActorReaction(

@@ -21,7 +21,7 @@ from everyway.inspection.ownership import Owner, owner_of_file
 
 from ..events import CallSite
 
-_PROJECT = os.getcwd()
+_project = os.getcwd()
 _CLIENTS = re.compile(
     r"(psycopg\w*|asyncpg|pg8000|aiopg|redis|valkey|sqlalchemy|sqlmodel|django/(db|utils)|peewee|tortoise|requests"
     r"|urllib3|httpx|httpcore|aiohttp|anyio|asgiref|async_timeout)\b"
@@ -29,6 +29,18 @@ _CLIENTS = re.compile(
 """Drivers, ORMs and what they run on. Their lines say nothing about why a request was sent."""
 _latest_site: ContextVar[CallSite | None] = ContextVar("latest_site", default=None)
 """A task or thread that a driver starts has only the driver's frames, but it inherits this variable."""
+
+
+def project_folder() -> str:
+    """Return the folder from which the paths of the user's files are given; by default the working directory."""
+    return _project
+
+
+def set_project_folder(folder: os.PathLike[str]) -> None:
+    """Change the ``project_folder``."""
+    global _project
+    _project = os.fspath(folder)
+    short_path.cache_clear()
 
 
 @cache
@@ -40,7 +52,7 @@ def is_user_code(path: str) -> bool:
 @cache
 def short_path(path: str) -> str:
     """Return a file's path from the project's folder, or else from the folder that its package is in."""
-    roots = [_PROJECT] if is_user_code(path) and os.sep != _PROJECT else []
+    roots = [_project] if is_user_code(path) and os.sep != _project else []
     for root in [*roots, *sorted(map(str, filter(None, sys.path)), key=len, reverse=True)]:
         if path.startswith(prefix := os.path.join(root, "")):
             return path.removeprefix(prefix)

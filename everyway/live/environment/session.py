@@ -90,7 +90,8 @@ class Session:
         attach(self.page_path, Role.TEST)
         self._callback = Callback(self._start_for_route)
         shim.everyway_watch_connections(self._callback, self.log.descriptor)
-        self._saved_environment = self._set_environment()
+        self.replaced_environment = self._set_environment()
+        """The variables that were set or removed, with their earlier values."""
         atexit.register(self.close)
 
     @property
@@ -246,7 +247,7 @@ class Session:
             reserved.close()
         self.log.close()
         self._janitor.communicate(b"\n")
-        for name, value in self._saved_environment.items():
+        for name, value in self.replaced_environment.items():
             os.environ.pop(name, None)
             if value is not None:
                 os.environ[name] = value

@@ -135,14 +135,16 @@ def is_query(token: Token) -> bool:
 
 
 def without_qualifier(tokens: Tokens, tables: Collection[str]) -> tuple[Token, ...]:
-    """Remove ``table.`` before the columns of some tables."""
+    """Remove ``table.`` or ``schema.table.`` before the columns of some tables."""
     found: list[Token] = []
     for token in tokens:
         if token.group is not None:
             token = evolve(token, group=without_qualifier(token.group, tables))
         if len(found) > 1 and found[-1].text == "." and found[-2].is_name and found[-2].name in tables:
-            token = evolve(token, is_spaced=found[-2].is_spaced)
-            del found[-2:]
+            has_schema = len(found) > 3 and found[-3].text == "." and found[-4].is_name
+            start = -4 if has_schema else -2
+            token = evolve(token, is_spaced=found[start].is_spaced)
+            del found[start:]
         found.append(token)
     return tuple(found)
 

@@ -10,7 +10,7 @@ from contextlib import ExitStack, contextmanager
 
 from ..sockets import ANSWER_SECONDS
 from .history import PostgresHistory
-from .wire import SYNC, Backend
+from .wire import READING_SETTINGS, SYNC, Backend
 
 Connections = Sequence[tuple[int, PostgresHistory]]
 """The test's open connections, each with its descriptor."""
@@ -39,3 +39,14 @@ def borrow(descriptor: int) -> Iterator[Backend | None]:
         session = Backend(connection)
         session.exchange(SYNC)
         yield session
+
+
+@contextmanager
+def reading_aside(session: Backend) -> Iterator[None]:
+    """Let a session that is in a transaction read like the scheduler's own, without leaving a trace."""
+    settings = [f"SET LOCAL {name} = '{value}'" for name, value in READING_SETTINGS.items()]
+    try:
+        session.query("SAVEPOINT everyway", "; ".join(["SET LOCAL role = none", *settings]))
+        yield
+    finally:
+        session.query("ROLLBACK TO everyway", "RELEASE everyway")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 
 from .catalog import may_change_settings
 from .sql import mask, split
@@ -28,7 +29,8 @@ SELECT format('SELECT pg_catalog.set_config(%L, %L, false)', name, current_setti
 class PostgresHistory:
     """The startup message, session settings and prepared statements of one connection."""
 
-    def __init__(self) -> None:
+    def __init__(self, on_statement: Callable[[str], None] = lambda sql: None) -> None:
+        self._on_statement = on_statement
         self._input = self._startup = b""
         self._statements = Statements()
         self._prepared: dict[bytes, bytes] = {}
@@ -62,6 +64,7 @@ class PostgresHistory:
             self._prepared.pop(name[1:], None)
         elif kind in b"QE" and portal is not None:
             text = portal.statement.sql
+            self._on_statement(text)
             if may_change_settings(text) or _ABOUT_PREPARED.search(text):
                 for statement in split(portal.describe() if portal.parameters else text):
                     self._follow_statement(statement)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 import subprocess
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -35,19 +36,44 @@ _SETTINGS = {
 }
 
 
-class PostgresServer:
+class PostgresAddress:
+    """The scheduler's access to a server that runs in a folder."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder, self.socket_path = folder, folder / SOCKET_NAME
+        self._sessions: dict[str, Backend] = {}
+
+    def admin(self, database: str = DEFAULT_DATABASE) -> Backend:
+        """Return the scheduler's own session with a database."""
+        if database not in self._sessions:
+            self._sessions[database] = Backend.open(self.socket_path, startup_message(database))
+        return self._sessions[database]
+
+    def close_sessions(self) -> None:
+        """End the scheduler's sessions, which would prevent the test from dropping a database."""
+        while self._sessions:
+            self._sessions.popitem()[1].close()
+
+
+class PostgresServer(PostgresAddress):
     """A running server.
 
     Args:
         folder: a new folder for its data and socket.
         page: the file of the shared page with its clock.
         original: an idle server whose data is copied; without one the server is empty.
+        prepare: called with the folder of the data before each start.
     """
 
-    def __init__(self, folder: Path, page: Path, original: PostgresServer | None = None) -> None:
-        self.folder, self.socket_path = folder, folder / SOCKET_NAME
-        self._page, self._original = page, original
-        self._sessions: dict[str, Backend] = {}
+    def __init__(
+        self,
+        folder: Path,
+        page: Path,
+        original: PostgresServer | None = None,
+        prepare: Callable[[Path], None] = lambda data: None,
+    ) -> None:
+        super().__init__(folder)
+        self._page, self._original, self._prepare = page, original, prepare
         self._start()
 
     def _start(self, used_data: Path | None = None) -> None:
@@ -65,6 +91,7 @@ class PostgresServer:
             command = ["cp", "-au", str(self._original.folder / "data"), "."]
         _run(command, folder, identity)
         (folder / "data" / "postmaster.pid").unlink(missing_ok=True)
+        self._prepare(folder / "data")
         settings = [f"--{name}={value}" for name, value in _SETTINGS.items()]
         command = [str(programs / "postgres"), "-D", "data", "-k", str(folder), *settings]
         shared = map_page(self._page)
@@ -81,17 +108,6 @@ class PostgresServer:
             self._start(used_data)
         finally:
             shutil.rmtree(used_data, ignore_errors=True)
-
-    def admin(self, database: str = DEFAULT_DATABASE) -> Backend:
-        """Return the scheduler's own session with a database."""
-        if database not in self._sessions:
-            self._sessions[database] = Backend.open(self.socket_path, startup_message(database))
-        return self._sessions[database]
-
-    def close_sessions(self) -> None:
-        """End the scheduler's sessions, which would prevent the test from dropping a database."""
-        while self._sessions:
-            self._sessions.popitem()[1].close()
 
     def stop(self) -> None:
         """Stop the server and remove its data."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 
 from attrs import frozen
 
@@ -13,6 +13,11 @@ FIRST_USER_OID = 16384
 RELATIONS = f"""
 SELECT c.oid, c.oid::regclass, c.relkind FROM pg_class c
 WHERE c.oid >= {FIRST_USER_OID} AND c.relpersistence <> 't' ORDER BY 1"""
+_SIZES = f"""
+SELECT c.oid, c.oid::regclass, c.relkind, c.relkind = 'r' AND pg_relation_size(c.oid) > 0 FROM pg_class c
+WHERE c.oid >= {FIRST_USER_OID} AND c.relpersistence <> 't' AND {{}} ORDER BY 1"""
+_IS_NOT_IN_EXTENSION = "c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 1259 AND deptype = 'e')"
+_SEQUENCE = "SELECT {}, last_value, is_called FROM {}"
 _SEARCH_PATH = """
 SELECT concat_ws(', ', 'pg_catalog', string_agg(quote_ident(nspname), ', ' ORDER BY nspname <> 'public', oid))
 FROM pg_namespace WHERE nspname !~ '^pg_|^information_schema$'"""
@@ -38,19 +43,15 @@ class PostgresSnapshot:
     """All schemas, because the functions in constraints and indexes may rely on the application's path."""
 
     @classmethod
-    def take(cls, admin: Backend) -> PostgresSnapshot:
-        """Read the snapshot of the database that a session is connected to."""
-        relations = {}
-        for oid, name, kind in admin.query(RELATIONS):
-            content = b""
-            if kind == "r":
-                answers = admin.exchange(simple_query(f"COPY {name} TO STDOUT"))
-                _raise_on_error(answers, name)
-                content = b"".join(one for one in answers if one[:1] == b"d")
-            elif kind == "S":
-                [[value, is_called]] = admin.query(f"SELECT last_value, is_called FROM {name}")
-                content = f"{oid}, {value}, '{is_called}'".encode()
-            relations[int(oid)] = Relation(name, kind, content)
+    def take(cls, admin: Backend, *, with_extensions: bool = True) -> PostgresSnapshot:
+        """Read the snapshot of the database that a session is connected to, perhaps without extensions' tables."""
+        rows = admin.query(_SIZES.format("true" if with_extensions else _IS_NOT_IN_EXTENSION))
+        contents = read_rows(admin, [name for _, name, _, has_pages in rows if has_pages == "t"])
+        if queries := [_SEQUENCE.format(oid, name) for oid, name, kind, _ in rows if kind == "S"]:
+            names = {oid: name for oid, name, _, _ in rows}
+            for oid, value, is_called in admin.query("; ".join(queries)):
+                contents[names[oid]] = f"{oid}, {value}, '{is_called}'".encode()
+        relations = {int(oid): Relation(name, kind, contents.get(name, b"")) for oid, name, kind, _ in rows}
         return cls(relations, admin.query(_SEARCH_PATH)[0][0])
 
     def restore(self, admin: Backend, oids: Collection[int]) -> None:
@@ -69,6 +70,21 @@ class PostgresSnapshot:
             if one.content:
                 copy = simple_query(f"SET LOCAL search_path = {self.search_path}; COPY {one.name} FROM STDIN")
                 _raise_on_error(admin.exchange(copy + one.content + message(b"c")), one.name)
+
+
+def read_rows(admin: Backend, tables: Sequence[str]) -> dict[str, bytes]:
+    """Return the rows of some tables as CopyData messages."""
+    if not tables:
+        return {}
+    answers = admin.exchange(simple_query("; ".join(f"COPY {name} TO STDOUT" for name in tables)))
+    rows: list[list[bytes]] = [[]]
+    for one in answers:
+        if one[:1] == b"d":
+            rows[-1].append(one)
+        elif one[:1] == b"C":
+            rows.append([])
+    _raise_on_error(answers, tables[min(len(rows), len(tables)) - 1])
+    return dict(zip(tables, map(b"".join, rows), strict=False))
 
 
 def _raise_on_error(answers: list[bytes], table: str) -> None:

@@ -9,11 +9,11 @@ from attrs import frozen
 from everyway.language import UsageError
 
 from ..errors import UnsupportedError
-from .borrowing import EMPTY_TRANSACTION, Connections, borrow
+from .borrowing import EMPTY_TRANSACTION, Connections, borrow, reading_aside
 from .catalog import Catalog, schema_digest
 from .server import PostgresServer
 from .snapshot import PostgresSnapshot
-from .wire import READING_SETTINGS, Backend
+from .wire import Backend
 
 _OPEN_TRANSACTIONS = f"""
 SELECT pid, query FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()
@@ -86,14 +86,10 @@ def _refuse_open_transactions(admin: Backend, allowed: Collection[str]) -> None:
 
 def _read_uncommitted(session: Backend, admin: Backend) -> Database:
     digest = schema_digest(admin)
-    settings = [f"SET LOCAL {name} = '{value}'" for name, value in READING_SETTINGS.items()]
-    session.query("SAVEPOINT everyway", "SET LOCAL role = none", *settings)
-    try:
+    with reading_aside(session):
         if not schema_digest(session).items() <= digest.items():
             raise UnsupportedError(
                 "the test has changed the schema in the transaction that wraps it. Only its rows can be handed to "
                 "the actors. Change the schema in a migration, or use a TransactionTestCase."
             )
         return Database(PostgresSnapshot.take(session), Catalog.read(session, digest), is_committed=False)
-    finally:
-        session.query("ROLLBACK TO everyway", "RELEASE everyway")

@@ -6,7 +6,7 @@ from collections import defaultdict
 
 from ..errors import NeedsCopyError
 from .catalog import Catalog, schema_digest
-from .server import PostgresServer
+from .server import PostgresAddress
 from .starting_data import Database
 from .wire import SYNC, Backend, error_text, message
 
@@ -19,6 +19,10 @@ _BLOCKING_LOCKS = "SELECT FROM pg_locks WHERE locktype = 'relation' AND mode = '
 _WRITE_COUNTS = """
 SELECT o, (pg_relation_filenode(o), pg_stat_get_tuples_inserted(o), pg_stat_get_tuples_updated(o),
            pg_stat_get_tuples_deleted(o))::text FROM unnest($1::oid[]) o"""
+_ADVANCE_SEQUENCES = """
+SELECT seqrelid, setval(seqrelid, last + {0}) FROM pg_sequence JOIN pg_class c ON c.oid = seqrelid,
+  coalesce(CASE WHEN relpersistence <> 't' THEN pg_sequence_last_value(seqrelid) END, seqstart) AS last
+WHERE relpersistence <> 't' AND last < seqmax - 2 * {0}"""
 _FIRST_VERSION_WITH_FLUSH = 150000
 
 
@@ -29,13 +33,21 @@ class PostgresStore:
         server: it must have the schema of the starting data.
         databases: the starting data.
         is_copy: whether the server can be thrown away, which is how a change of the schema is undone.
+        stale: for each database, the relations that may differ from the starting data; by default all.
     """
 
-    def __init__(self, server: PostgresServer, databases: dict[str, Database], *, is_copy: bool) -> None:
+    def __init__(
+        self,
+        server: PostgresAddress,
+        databases: dict[str, Database],
+        *,
+        is_copy: bool,
+        stale: dict[str, set[int]] | None = None,
+    ) -> None:
         self.server, self.databases, self.is_copy = server, databases, is_copy
         # Restoring everything gives the first schedule the same layout of rows, and the same plans, as the others.
         self.written = defaultdict(
-            set, {name: set(one.snapshot.relations) for name, one in databases.items()}
+            set, stale or {name: set(one.snapshot.relations) for name, one in databases.items()}
         )
         """For each database, the relations that steps have written."""
         self.unknown_writes: set[str] = set()
@@ -129,6 +141,12 @@ class PostgresStore:
         )
 
     # Between schedules.
+
+    def advance_sequences(self, distance: int) -> None:
+        """Skip some values of every sequence that has room for it, until the next reset."""
+        for name in self.databases:
+            rows = self.server.admin(name).query(_ADVANCE_SEQUENCES.format(distance))
+            self.written[name].update(int(oid) for oid, _ in rows)
 
     def reset(self) -> bool:
         """Restore the starting data. Returns False instead if the schema has changed, so that the server is spent."""

@@ -1,0 +1,233 @@
+"""Traces the symptoms of a schedule back to its conflicts. Each conflict that does harm is a finding."""
+
+from __future__ import annotations
+
+import linecache
+import os
+import sys
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from enum import StrEnum
+
+from attrs import frozen
+
+from ..actors.source_lines import project_folder
+from ..events import CallSite, LiveEvent, ScheduleFailure
+from ..explanation import Conflict, Pattern, find_conflicts, operations_of
+from ..explanation.operations import POSTGRES, REDIS
+from ..serial.observer import Observation
+from ..serial.oracle import describe_calls
+from .anomalies import ACTORS, Anomaly, SerialOutcomes
+from .capture import SESSION_TABLES
+
+MAX_SYMPTOMS = 3
+_LOCK = "lock the row when it is read (SELECT ... FOR UPDATE)"
+
+
+class Harm(StrEnum):
+    """What a race does, the worst first."""
+
+    DUPLICATE = "duplicate"
+    LOST_UPDATE = "lost-update"
+    WRONG_DATA = "wrong-data"
+    REPEATED_CALL = "repeated-call"
+    DOUBLE_SUCCESS = "double-success"
+    SERVER_ERROR = "server-error"
+
+    @property
+    def rank(self) -> int:
+        """0 for the worst."""
+        return list(Harm).index(self)
+
+    @property
+    def heading(self) -> str:
+        """Its name in a report."""
+        special = {Harm.DUPLICATE: "Duplicate rows", Harm.SERVER_ERROR: "Error 500"}
+        return special.get(self, self.replace("-", " ").capitalize())
+
+
+@frozen
+class RaceFinding:
+    """A conflict of a replayed schedule, and the harm that it does."""
+
+    harm: Harm
+    table: str
+    lines: tuple[str, ...]
+    """The source lines of the conflicting statements, as ``shop/views.py:12``."""
+    code: tuple[str, ...]
+    """The same without line numbers: file, function and text. Unrelated edits do not change it."""
+    outcome: str
+    conflict: Conflict
+    steps: tuple[LiveEvent, ...]
+
+    @property
+    def cause(self) -> tuple[str, tuple[str, ...]]:
+        """What the findings of one cause have in common."""
+        return self.table, self.code
+
+    @property
+    def remedy(self) -> str:
+        """The usual correction."""
+        conflict = self.conflict
+        column = conflict.columns[0] if conflict.columns else "x"
+        if conflict.server == REDIS:
+            return "Use one atomic command, such as INCR or SET NX, or WATCH the key."
+        if any("duplicate key" in self.steps[number - 1].answer for number in conflict.steps):
+            return (
+                "The unique constraint holds, but its error is not handled. Catch it, or use get_or_create or "
+                "INSERT ... ON CONFLICT."
+            )
+        if conflict.pattern is Pattern.CHECK_THEN_INSERT:
+            columns = f" ({', '.join(conflict.columns)})" * bool(conflict.columns)
+            return (
+                f"Add a unique constraint on {self.table}{columns} and handle its error. For a limit on the number "
+                f"of rows, lock their parent row before counting."
+            )
+        if conflict.pattern is Pattern.LOST_UPDATE and conflict.read == conflict.written[-1]:
+            return f"Write only the columns that the request changes (update_fields in Django), or {_LOCK}."
+        return {
+            Pattern.LOST_UPDATE: f"Use an atomic update (SET {column} = {column} + ...), or {_LOCK}.",
+            Pattern.CHECK_THEN_UPDATE: (
+                f"Use an atomic update with the old {column} in its WHERE, and go on only if it changed a row; or "
+                f"{_LOCK}."
+            ),
+            Pattern.WRITE_SKEW: "Lock the rows that the decision depends on (SELECT ... FOR UPDATE).",
+            Pattern.DEADLOCK: "Lock the rows in the same order everywhere, or retry the transaction.",
+            None: "",
+        }.get(conflict.pattern) or f"In one transaction, {_LOCK}, and handle a row that has changed or gone."
+
+
+class Diagnosis:
+    """Explains the anomaly of a recorded schedule."""
+
+    def __init__(
+        self, steps: Sequence[LiveEvent], outcome: Observation, anomaly: Anomaly, serial: SerialOutcomes
+    ) -> None:
+        self._steps, self._outcome, self._anomaly, self._serial = tuple(steps), outcome, anomaly, serial
+        self._operations = operations_of(steps)
+        failure = ScheduleFailure("exception" if anomaly.failed else "check", "", anomaly.failed)
+        self._conflicts = [one for one in find_conflicts(steps, failure) if one.target not in SESSION_TABLES]
+        self._symptoms: dict[Conflict, list[tuple[Harm, str]]] = defaultdict(list)
+
+    def findings(self) -> Iterator[RaceFinding]:
+        """Yield a finding for each conflict that explains a symptom."""
+        anomaly, outcome, serial = self._anomaly, self._outcome, self._serial
+        effects = []
+        for table in anomaly.tables:
+            own = (one for one in self._conflicts if _is_on(one, table) and not self._has_failed_step(one))
+            if cause := next((one for one in own if one.pattern), None):
+                self._blame_for_table(cause, table)
+            elif (
+                not anomaly.failed
+            ):  # otherwise these are the rows of the error's log, or of a half-done request
+                effects.append(table)
+        for table in effects:
+            self._blame_for_table(self._find_cause(table), table)
+        for name in anomaly.calls:
+            text = describe_calls(name, outcome.total_calls[name], serial.most_calls(name))
+            self._symptoms[self._find_cause("")].append((Harm.REPEATED_CALL, text))
+        for actor in anomaly.failed[:1]:
+            error = outcome.results[actor].error
+            text = f"{actor} gets an error 500" + f" ({error})" * bool(error)
+            self._symptoms[self._find_cause_of_error(actor)].append((Harm.SERVER_ERROR, text))
+        if anomaly.both_succeed and not self._symptoms:
+            self._blame_for_double_success()
+        return (self._make_finding(conflict, symptoms) for conflict, symptoms in self._symptoms.items())
+
+    def _blame_for_table(self, cause: Conflict, table: str) -> None:
+        oracle, orders = self._serial.oracle, self._serial.orders
+        harm = Harm.LOST_UPDATE if cause.pattern is Pattern.LOST_UPDATE else Harm.WRONG_DATA
+        if oracle.count_surplus_rows(table, self._outcome, orders):
+            harm = Harm.DUPLICATE
+        self._symptoms[cause].append((harm, oracle.describe_table(table, self._outcome, orders)))
+
+    def _blame_for_double_success(self) -> None:
+        """Blame a row that both have updated. Two deletions, or an insert that did nothing, are harmless."""
+        for conflict in self._conflicts:
+            updates = [one for one in self._operations if one.verb == "UPDATE" and one.committed]
+            if {one.actor for one in updates if one.target == conflict.target} == set(ACTORS):
+                first = self._serial.orders[0].results
+                text = f"both requests succeed, instead of getting {first['a']!r} and {first['b']!r}"
+                self._symptoms[conflict].append((Harm.DOUBLE_SUCCESS, text))
+                return
+
+    def _has_failed_step(self, conflict: Conflict) -> bool:
+        return any(one.has_failed and one.step in conflict.steps for one in self._operations)
+
+    def _find_cause(self, table: str) -> Conflict:
+        """Return the conflict that most likely let a request do something twice, here or outside the servers.
+
+        A lost update that shows in its own table, as in a rate limiter, comes last: it would hide the real cause.
+        """
+
+        def likelihood(conflict: Conflict) -> tuple[bool, ...]:
+            harms = {harm for harm, _ in self._symptoms.get(conflict, ())}
+            is_named = conflict.pattern is not None
+            return (
+                not self._has_failed_step(conflict),
+                Harm.DUPLICATE in harms,
+                is_named and Harm.LOST_UPDATE not in harms,
+                _is_on(conflict, table),
+                not harms,
+            )
+
+        return max(self._conflicts, key=likelihood, default=None) or self._describe_writes(table)
+
+    def _find_cause_of_error(self, actor: str) -> Conflict:
+        def likelihood(conflict: Conflict) -> tuple[int, ...]:
+            own = [one for one in self._operations if one.actor == actor and one.step in conflict.steps]
+            is_in_vain = any(one.has_failed or (one.is_write and one.is_empty) for one in own)
+            is_lost_update = conflict.pattern is Pattern.LOST_UPDATE
+            last = max((one.step for one in own), default=0)
+            return conflict.pattern is Pattern.DEADLOCK, is_in_vain, not is_lost_update, last
+
+        failed = [one for one in self._operations if one.actor == actor and one.has_failed]
+        if failed and not any(failed[-1].step in one.steps for one in self._conflicts):
+            same = [one for one in self._conflicts if one.target == failed[-1].target]
+            if same or not self._conflicts:
+                return same[0] if same else self._describe_writes(failed[-1].target)
+        return max(self._conflicts, key=likelihood, default=None) or self._describe_writes("")
+
+    def _describe_writes(self, table: str) -> Conflict:
+        """Return each actor's first write as the conflict, if the text of the statements shows no better one."""
+        writes = [one for one in self._operations if one.is_write and one.target not in SESSION_TABLES]
+        writes = [one for one in writes if _same_table(one.target, table)] or writes
+        steps = sorted({one.actor: one.step for one in reversed(writes)}.values()) or [len(self._steps)]
+        description = "The requests overlap. The text of their statements does not show how they interfere."
+        return Conflict(
+            None, POSTGRES, table or (writes[0].target if writes else ""), "", (), description, (*steps,)
+        )
+
+    def _make_finding(self, conflict: Conflict, symptoms: list[tuple[Harm, str]]) -> RaceFinding:
+        steps = [self._steps[number - 1] for number in conflict.steps]
+        if conflict.pattern in (Pattern.LOST_UPDATE, Pattern.CHECK_THEN_UPDATE) and conflict.culprit:
+            # Whose write gets overwritten is no part of the cause.
+            steps = [
+                one for one in steps if one.option.actor == self._steps[conflict.culprit - 1].option.actor
+            ]
+        sites = {one.source: _describe_code(one.call_site) for one in steps if one.source}
+        texts = [text for _, text in symptoms]
+        if len(texts) > MAX_SYMPTOMS:
+            texts[MAX_SYMPTOMS - 1 :] = [f"there are {len(texts) - MAX_SYMPTOMS + 1} more differences"]
+        outcome = "; ".join(texts)
+        lines, code = tuple(sites), tuple(sorted(set(sites.values())))
+        table = REDIS if conflict.server == REDIS else conflict.target  # keys contain ids
+        return RaceFinding(symptoms[0][0], table, lines, code, outcome, conflict, self._steps)
+
+
+def _same_table(first: str, second: str) -> bool:
+    return first.rpartition(".")[2] == second.rpartition(".")[2]
+
+
+def _is_on(conflict: Conflict, table: str) -> bool:
+    return table == REDIS if conflict.server == REDIS else _same_table(conflict.target, table)
+
+
+def _describe_code(site: CallSite) -> str:
+    path, _, number = site.line.rpartition(":")
+    function = next(
+        (one.partition(" in ")[2] for one in site.stack if one.startswith(f"{site.line} in ")), ""
+    )
+    files = (os.path.join(folder, path) for folder in (project_folder(), *sys.path))
+    text = linecache.getline(next(filter(os.path.isfile, files), ""), int(number))
+    return ": ".join(filter(None, (path, function, " ".join(text.split()))))

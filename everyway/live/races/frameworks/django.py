@@ -1,0 +1,113 @@
+"""Django, below its test client, that of the REST framework, and WebTest."""
+
+from __future__ import annotations
+
+import functools
+import io
+import re
+import sys
+from contextlib import suppress
+from importlib import import_module
+from typing import Any
+
+from .request import Answer, Exchange, Listener, RecordedRequest
+
+_CLIENT_ATTRIBUTES = ("_dont_enforce_csrf_checks", "_force_auth_user", "_force_auth_token")
+_replaced_connections: list[Any] = []
+"""They must not be closed by their destructors."""
+
+
+def hook(module: Any, listener: Listener) -> None:
+    """Intercept ``BaseHandler``, which ``module`` defines."""
+    get_response, get_response_async = module.BaseHandler.get_response, module.BaseHandler.get_response_async
+
+    def record(handler: Any, request: Any) -> DjangoRequest | None:
+        if listener.is_listening:
+            with suppress(Exception):  # such as a body that is shorter than its header says
+                return DjangoRequest(handler, request)
+        return None
+
+    @functools.wraps(get_response)
+    def watched(handler: Any, request: Any) -> Any:
+        if (recorded := record(handler, request)) is None:
+            return get_response(handler, request)
+        with listener.watching(recorded):
+            response = get_response(handler, request)
+            recorded.exchange.status = response.status_code
+        return response
+
+    @functools.wraps(get_response_async)
+    async def watched_async(handler: Any, request: Any) -> Any:
+        if (recorded := record(None, request)) is None:
+            return await get_response_async(handler, request)
+        with listener.watching(recorded):
+            response = await get_response_async(handler, request)
+            recorded.exchange.status = response.status_code
+        return response
+
+    module.BaseHandler.get_response, module.BaseHandler.get_response_async = watched, watched_async
+
+
+class DjangoRequest(RecordedRequest):
+    """A request whose body has not been read. Without a ``handler``, it is sent again through a synchronous one."""
+
+    def __init__(self, handler: Any, request: Any) -> None:
+        self._handler, self._request, self._environ = handler, request, dict(request.META)
+        self._attributes = {
+            name: value for name, value in vars(request).items() if name in _CLIENT_ATTRIBUTES
+        }
+        self._scope = getattr(request, "scope", None)
+        body = request.body if request._read_started else request._stream.read()
+        request._stream = io.BytesIO(body)
+        self.exchange = Exchange.of_environ(request.META, body)
+        self.exchange.credentials += str(id(self._attributes.get("_force_auth_user")))
+
+    def finish(self) -> None:
+        """See ``RecordedRequest``."""
+        if match := self._request.resolver_match:
+            route = re.sub(r"\(\?P(<\w+>)(?:[^()]|\([^()]*\))*\)", r"\1", match.route)
+            self.exchange.route = "/" + re.sub(r"\\Z|(?<=/)\?|[\\^$]", "", route)
+        self.exchange.templates = [
+            template.name
+            for engine in import_module("django.template").engines._engines.values()
+            for loader in vars(getattr(engine, "engine", engine)).get("template_loaders", ())
+            for template in getattr(loader, "get_template_cache", {}).values()
+            if hasattr(template, "nodelist")
+        ]
+
+    def warm_up(self) -> None:
+        """See ``RecordedRequest``."""
+        if self._handler is None:
+            self._handler = import_module("django.core.handlers.base").BaseHandler()
+            self._handler.load_middleware()
+        import_module("django.urls").get_resolver().reverse_dict  # noqa: B018
+        for name in self.exchange.templates:
+            import_module("django.template.loader").get_template(name)
+
+    def send(self) -> Answer:
+        """See ``RecordedRequest``."""
+        # On a connection that TestCase has wrapped, nothing would commit, and on_commit would never run.
+        connections = import_module("django.db").connections
+        for one in connections.all():
+            if one.vendor == "postgresql":
+                _replaced_connections.append(one)
+                connections[one.alias] = connections.create_connection(one.alias)
+        errors: list[Any] = []
+        signal = import_module("django.core.signals").got_request_exception
+        signal.connect(lambda **_: errors.append(sys.exception()), weak=False)
+        body, kind = io.BytesIO(self.exchange.body), type(self._request)
+        request = kind(self._scope, body) if self._scope else kind(self._environ | {"wsgi.input": body})
+        vars(request).update(self._attributes)
+        try:
+            if getattr(user := self._attributes.get("_force_auth_user"), "pk", None) is not None:
+                _reload(user)
+            status = self._handler.get_response(request).status_code
+        except Exception as error:
+            errors.append(error)
+        return Answer.of_error(errors[0]) if errors and errors[0] else Answer(status)
+
+
+def _reload(user: Any) -> None:
+    """Read a user of ``force_authenticate`` from the database, as real authentication would."""
+    with suppress(AttributeError, import_module("django.core.exceptions").ObjectDoesNotExist):
+        user.refresh_from_db()

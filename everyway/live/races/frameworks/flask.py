@@ -1,0 +1,77 @@
+"""Flask, below its test client and WebTest."""
+
+from __future__ import annotations
+
+import functools
+import io
+import sys
+from contextlib import suppress
+from typing import Any
+
+from .request import SERVER_ERROR, Answer, Exchange, Listener, RecordedRequest
+from .sqlalchemy import SessionReset
+
+_CLIENT_KEYS = ("werkzeug.request", "werkzeug.debug.preserve_context", "flask._preserve_context")
+
+
+def hook(module: Any, listener: Listener) -> None:
+    """Intercept ``Flask``, which ``module`` defines."""
+    call = module.Flask.__call__
+
+    @functools.wraps(call)
+    def watched(app: Any, environ: dict[str, Any], start_response: Any) -> Any:
+        length = str(environ.get("CONTENT_LENGTH") or 0)
+        if not listener.is_listening or not length.isdecimal():
+            return call(app, environ, start_response)
+        body = environ["wsgi.input"].read(int(length))
+        if body:
+            environ["wsgi.input"] = io.BytesIO(body)
+        recorded = FlaskRequest(app, environ, body)
+
+        def start(status: str, *arguments: Any) -> Any:
+            recorded.exchange.status = int(status[:3])
+            return start_response(status, *arguments)
+
+        with listener.watching(recorded):
+            return call(app, environ, start)
+
+    module.Flask.__call__ = watched
+
+
+class FlaskRequest(RecordedRequest):
+    """A request to a Flask application."""
+
+    def __init__(self, app: Any, environ: dict[str, Any], body: bytes) -> None:
+        self._app = app
+        self._environ = {name: value for name, value in environ.items() if name not in _CLIENT_KEYS}
+        self.exchange = Exchange.of_environ(environ, body)
+
+    def finish(self) -> None:
+        """See ``RecordedRequest``."""
+        with suppress(Exception):  # no route matches
+            urls = self._app.url_map.bind_to_environ(self._environ)
+            self.exchange.route = urls.match(return_rule=True)[0].rule
+        if "jinja_env" in vars(self._app):
+            self.exchange.templates = [name for _, name in self._app.jinja_env.cache or ()]
+
+    def warm_up(self) -> None:
+        """See ``RecordedRequest``."""
+        for name in self.exchange.templates:
+            self._app.jinja_env.get_template(name)
+
+    def send(self) -> Answer:
+        """See ``RecordedRequest``."""
+        sessions, statuses, errors = SessionReset(), [], []
+        with suppress(RuntimeError):  # before Flask 2.3, signals are optional
+            signal = sys.modules["flask.signals"].got_request_exception
+            signal.connect(lambda _, exception, **__: errors.append(exception), weak=False)
+        environ = self._environ | {"wsgi.input": io.BytesIO(self.exchange.body)}
+        try:
+            response = self._app(environ, lambda status, *_: statuses.append(int(status[:3])))
+            b"".join(response)
+            getattr(response, "close", lambda: None)()
+            for session in sessions.left_uncommitted(statuses[-1]):
+                session.commit()
+        except Exception as error:
+            return Answer.of_error(error)
+        return Answer.of_error(errors[0]) if errors and statuses[-1] == SERVER_ERROR else Answer(statuses[-1])

@@ -1,0 +1,94 @@
+"""What the frameworks have in common."""
+
+from __future__ import annotations
+
+import traceback
+from collections.abc import Mapping
+from contextlib import AbstractContextManager
+from typing import Any, Protocol
+
+from attrs import define, field, frozen
+
+from everyway.live.actors.source_lines import innermost_user_line
+from everyway.support.naming import truncate
+
+SERVER_ERROR = 500
+MAX_ERROR_CHARACTERS = 200
+
+
+@frozen(repr=False)
+class Answer:
+    """How an application answered a request."""
+
+    status: int
+    error: str = ""
+    """The exception that it did not handle, with its line."""
+
+    @classmethod
+    def of_error(cls, error: BaseException) -> Answer:
+        """Return what a server answers if the application raises an exception."""
+        while isinstance(error, BaseExceptionGroup):
+            error = error.exceptions[0]
+        line = innermost_user_line(reversed(list(traceback.walk_tb(error.__traceback__))))
+        text = truncate(str(error).partition("\n")[0], MAX_ERROR_CHARACTERS)
+        return cls(
+            SERVER_ERROR, f"{type(error).__name__}{' at ' * bool(line)}{line}: {text}".removesuffix(": ")
+        )
+
+    def __repr__(self) -> str:
+        return str(self.status)
+
+
+@define
+class Exchange:
+    """The plain data of a request. Some of it is known only after the fork, and is then sent there."""
+
+    method: str
+    path: str
+    query: str
+    body: bytes = b""
+    credentials: str = ""
+    route: str = ""
+    """The path with a placeholder for each parameter."""
+    status: int = SERVER_ERROR
+    templates: list[str] = field(factory=list)
+
+    @property
+    def name(self) -> str:
+        """Such as ``POST /orders/{id}``."""
+        return f"{self.method} {self.route or self.path}"
+
+    @classmethod
+    def of_environ(cls, environ: Mapping[str, Any], body: bytes) -> Exchange:
+        """Return the data of a WSGI request."""
+        names = ("REQUEST_METHOD", "PATH_INFO", "QUERY_STRING")
+        method, path, query = (str(environ.get(name, "")) for name in names)
+        headers = sorted((name, str(value)) for name, value in environ.items() if name.startswith("HTTP_"))
+        return cls(method, path, query, body, repr(headers))
+
+
+class RecordedRequest:
+    """A request of a test, which can be sent again."""
+
+    exchange: Exchange
+
+    def finish(self) -> None:
+        """In the test, complete ``exchange`` after the application has answered."""
+
+    def warm_up(self) -> None:
+        """Before the actors are forked, do the work that each of them would repeat."""
+
+    def send(self) -> Answer:
+        """In an actor, send the request."""
+        raise NotImplementedError
+
+
+class Listener(Protocol):
+    """Is told of the requests."""
+
+    @property
+    def is_listening(self) -> bool:
+        """Whether a request that begins now is of interest."""
+
+    def watching(self, request: RecordedRequest) -> AbstractContextManager[None]:
+        """Return the context in which the application handles a request."""

@@ -1,0 +1,88 @@
+"""The folder in which the processes of one pytest run share out the races and leave their results."""
+
+from __future__ import annotations
+
+import os
+import pickle
+from collections import Counter
+from contextlib import suppress
+from pathlib import Path
+
+from attrs import field, frozen
+
+from .findings import RaceFinding
+
+MAX_ATTEMPTS = 3
+"""How many tests may try a kind of request that could not be raced."""
+
+
+@frozen
+class RaceRecord:
+    """One race, or the reason why it was not run."""
+
+    key: str
+    """The same for all requests with the same route and the same writing statements."""
+    test: str
+    requests: tuple[str, ...]
+    """One name for a request that is sent twice, or else two."""
+    attempt: int = 0
+    reason: str = ""
+    """Why it was not raced to the end."""
+    is_impossible: bool = False
+    """Whether it is a pair whose second request needs the result of the first."""
+    schedules: int = 0
+    seconds: float = 0.0
+    masked: tuple[str, ...] = ()
+    findings: tuple[RaceFinding, ...] = ()
+
+    @property
+    def name(self) -> str:
+        """What ``--races-only`` selects."""
+        return " + ".join(self.requests)
+
+
+@frozen
+class RequestTally:
+    """What one process has seen."""
+
+    counts: Counter[str] = field(factory=Counter)
+    """The numbers of ``requests``, of those ``using`` PostgreSQL, and of those ``writing`` to it."""
+    other_databases: set[str] = field(factory=set)
+    """The names of other database systems whose drivers are loaded."""
+
+
+class Ledger:
+    """A view of the folder."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder = folder
+        self._read: dict[str, RaceRecord | RequestTally] = {}
+
+    def claim(self, key: str) -> int | None:
+        """Return the number of the attempt if this process shall run a race, because no other has it."""
+        for attempt in range(MAX_ATTEMPTS):
+            with suppress(FileExistsError):
+                (self.folder / f"{key}-{attempt}.claim").touch(exist_ok=False)
+                return attempt
+            if not (self.folder / f"{key}-{attempt}.failed").exists():
+                break
+        return None
+
+    def add(self, entry: RaceRecord | RequestTally) -> None:
+        """Publish an entry."""
+        name = f"{entry.key}-{entry.attempt}" if isinstance(entry, RaceRecord) else f"tally-{os.getpid()}"
+        (self.folder / name).write_bytes(pickle.dumps(entry))
+        (self.folder / name).rename(self.folder / f"{name}.entry")
+        if isinstance(entry, RaceRecord) and entry.reason:
+            (self.folder / f"{name}.failed").touch()
+
+    def read(self) -> tuple[list[RaceRecord], list[RequestTally]]:
+        """Return the entries of all processes so far."""
+        for name in os.listdir(self.folder):
+            if name.endswith(".entry") and name not in self._read:
+                self._read[name] = pickle.loads((self.folder / name).read_bytes())
+        entries = self._read.values()
+        records = sorted(
+            (one for one in entries if isinstance(one, RaceRecord)), key=lambda one: (one.name, one.test)
+        )
+        return records, [one for one in entries if isinstance(one, RequestTally)]

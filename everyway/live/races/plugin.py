@@ -1,0 +1,186 @@
+"""The pytest hooks of ``--races``. ``everyway/live_plugin.py`` defines the options, and registers them."""
+
+from __future__ import annotations
+
+import json
+import math
+import os
+import sys
+import tempfile
+from collections.abc import Callable, Generator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from everyway.language import UsageError
+from everyway.support.naming import counted
+from everyway.support.printable import printable_lines
+from everyway.support.quantity import parse_duration
+
+from ..actors.source_lines import set_project_folder
+from ..environment.session import Session
+from .accepted import append_accepted, read_accepted
+from .environment import redirect_to_private_servers, run_setup
+from .frameworks import FrameworkHooks
+from .ledger import Ledger
+from .page import races_page
+from .recorder import Recorder
+from .report import RaceReport
+
+PROGRESS_LINE_SECONDS = 30
+"""How often the progress gets a line if the output is no terminal."""
+_LEDGER = "everyway_races_ledger"
+_NOT_REPEATED = (
+    *(
+        "-k",
+        "-m",
+        "-n",
+        "--numprocesses",
+        "--dist",
+        "--maxprocesses",
+        "--deselect",
+        "--junitxml",
+        "--junit-xml",
+    ),
+    *("--races-only", "--races-within", "--races-accept", "--races-json", "--races-page"),
+)
+"""The options with a value that the command of a finding leaves out."""
+
+
+class RacesPlugin:
+    """Created before the project is imported. Raises ``UsageError`` for a wrong option or file.
+
+    Args:
+        config: pytest's early configuration.
+        session: the servers.
+        is_live_test: whether a test uses the fixture ``live``, and so has races of its own.
+    """
+
+    def __init__(
+        self, config: pytest.Config, session: Session, is_live_test: Callable[[pytest.Item], bool]
+    ) -> None:
+        options, root = config.known_args_namespace, config.rootpath
+        self._config, self._session, self._is_live_test = config, session, is_live_test
+        self._seconds = parse_duration(options.races_within, "--races-within") or math.inf
+        if options.races_accept is not None and not options.races_accept.strip():
+            raise UsageError("--races-accept needs the reason why the findings are acceptable.")
+        self._accepted_path = root / config.getini("everyway_races_accepted")
+        self._accepted = read_accepted(self._accepted_path)
+        self._report: RaceReport | None = None
+        self._notes: list[str] = []
+        self._last_line = os.times().elapsed
+        is_controller = bool(getattr(options, "numprocesses", 0)) and "PYTEST_XDIST_WORKER" not in os.environ
+        set_project_folder(root)
+        redirect_to_private_servers(session, root, starts_server=not is_controller)
+        if not is_controller and (command := options.races_setup or config.getini("everyway_races_setup")):
+            run_setup(command, root)
+
+    def pytest_sessionstart(self) -> None:
+        """Open the ledger, which under pytest-xdist is the controller's."""
+        shared = getattr(self._config, "workerinput", {}).get(_LEDGER)
+        self._is_worker = shared is not None
+        self._ledger = Ledger(Path(shared or tempfile.mkdtemp(prefix="ledger-", dir=self._session.folder)))
+        self._recorder = Recorder(
+            self._session, self._ledger, self._config.option.races_only or "", self._seconds
+        )
+        self._recorder.on_race = self._show_progress
+        self._hooks = FrameworkHooks(self._recorder)
+
+    @pytest.hookimpl(optionalhook=True)
+    def pytest_configure_node(self, node: Any) -> None:
+        """Tell a worker of pytest-xdist where the ledger is."""
+        node.workerinput[_LEDGER] = str(self._ledger.folder)
+
+    @pytest.hookimpl(hookwrapper=True, tryfirst=True)
+    def pytest_runtest_protocol(self, item: pytest.Item) -> Generator[None, Any, None]:
+        """Record a test with its fixtures, and run its races outside of what other plugins measure or limit."""
+        self._hooks.install()
+        if self._is_live_test(item):
+            yield
+            return
+        with self._recorder.during(self._config.cwd_relative_nodeid(item.nodeid)):
+            yield
+
+    @pytest.hookimpl(hookwrapper=True)
+    def pytest_fixture_setup(self) -> Generator[None, Any, None]:
+        """Notice a framework that a fixture imports."""
+        yield
+        self._hooks.install()
+
+    def pytest_runtest_logfinish(self) -> None:
+        """Show the progress of the workers."""
+        self._show_progress()
+
+    def _show_progress(self) -> None:
+        terminal = self._config.pluginmanager.getplugin("terminalreporter")
+        is_due = os.times().elapsed - self._last_line >= PROGRESS_LINE_SECONDS
+        if self._is_worker or terminal is None or not (is_due or sys.stdout.isatty()):
+            return
+        records, _ = self._ledger.read()
+        causes = {finding.cause for one in records for finding in one.findings}
+        text = f"{sum(not one.reason for one in records)} raced, {len(causes)} found"
+        if not sys.stdout.isatty():
+            self._last_line = os.times().elapsed
+            terminal.write(
+                f"\n--races: {text}, {counted(sum(one.schedules for one in records), 'schedule')}\n"
+            )
+        elif terminal._tw.width_of_current_line + len(text) + 2 < terminal._tw.fullwidth:
+            sys.stdout.write(f"\x1b7 {text}\x1b[K\x1b8")  # behind the cursor, where pytest overwrites it
+        sys.stdout.flush()
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_sessionfinish(self, session: pytest.Session) -> None:
+        """Make the report, save it, and set the exit code."""
+        self._recorder.close()
+        option = self._config.option
+        if self._is_worker or option.collectonly or not session.testscollected:
+            return
+        report = self._make_report()
+        try:
+            if option.races_accept and report.new:
+                append_accepted(self._accepted_path, (one.finding for one in report.new), option.races_accept)
+                self._notes.append(f"Added {counted(len(report.new), 'finding')} to {self._accepted_path}.")
+                self._accepted = read_accepted(self._accepted_path)
+                report = self._make_report()
+            self._save("Page", option.races_page, "races.html", races_page(report))
+            self._save("JSON", option.races_json, "races.json", json.dumps(report.as_json(), indent=2) + "\n")
+            is_saved = True
+        except (OSError, UsageError) as error:
+            self._notes.append(f"ERROR: the result of --races cannot be saved: {error}")
+            is_saved = False
+        if report.new:
+            self._notes.append("To accept a finding, add --races-accept='the reason' to its command.")
+        self._report = report
+        if session.exitstatus == pytest.ExitCode.OK:
+            if report.new:
+                session.exitstatus = pytest.ExitCode.TESTS_FAILED
+            elif report.error or not is_saved:
+                session.exitstatus = pytest.ExitCode.USAGE_ERROR
+
+    def _make_report(self) -> RaceReport:
+        words, command = iter(self._config.invocation_params.args), ["pytest"]
+        if os.path.basename(sys.argv[0]) == "__main__.py":  # which puts the working directory on the path
+            command = ["python", "-m", "pytest"]
+        for word in map(str, words):
+            if word in _NOT_REPEATED:
+                next(words, None)
+            elif not ({word.partition("=")[0], word[:2]} & {*_NOT_REPEATED} or word in self._config.args):
+                command.append(word)
+        return RaceReport(*self._ledger.read(), self._accepted, command)
+
+    def _save(self, label: str, chosen: str | None, name: str, text: str) -> None:
+        cache = getattr(self._config, "cache", None)
+        if chosen is None and cache is None:
+            return
+        start = self._config.invocation_params.dir
+        path = start / chosen if chosen is not None else self._config.cache.mkdir("everyway") / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(text, encoding="utf-8", errors="replace")
+        self._notes.append(f"{label}: {path.relative_to(start) if path.is_relative_to(start) else path}")
+
+    def pytest_terminal_summary(self, terminalreporter: Any) -> None:
+        """Print the report."""
+        if self._report is not None:
+            terminalreporter.section("races", red=bool(self._report.new or self._report.error))
+            terminalreporter.line(printable_lines("\n".join([*self._report.lines(), *self._notes])))

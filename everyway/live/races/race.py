@@ -1,0 +1,189 @@
+"""Races two requests: their serial orders, and then the schedules in which one overtakes the other."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Sequence
+
+from attrs import evolve
+
+from ..counterexample import describe_failure
+from ..errors import UnsupportedError
+from ..runner import Runner
+from ..search.footprint import Mode, conflict
+from ..search.schedule import CLOCK, Option, Options, Policy, Taken, default_choice
+from ..serial.observer import Observation, ObservedRun, Observer
+from ..serial.oracle import Oracle
+from .anomalies import ACTORS, Anomaly, SerialOutcomes
+from .capture import SESSION_TABLES
+from .findings import Diagnosis, RaceFinding
+
+MAX_SPLITS = 8
+"""For each request, at how many places the other one overtakes it."""
+_WRITE = re.compile(r"(?i)(INSERT|UPDATE|DELETE|MERGE|WITH)\b")
+
+
+class DependentError(UnsupportedError):
+    """Two requests of a test cannot overlap, because the second needs the result of the first."""
+
+
+class _Overtake:
+    """The policy that runs one actor for some steps, and then the other for as long as it can."""
+
+    ticks = False
+
+    def __init__(self, actor: str, steps: int) -> None:
+        self._actor, self._steps = actor, steps
+
+    def choose(self, history: Sequence[Taken], options: Options) -> Option | None:
+        is_ahead = sum(one.choice.actor == self._actor for one in history) < self._steps
+        return next(
+            (one for one in options if (one.actor == self._actor) == is_ahead), None
+        ) or default_choice(history, options)
+
+
+class _Lockstep:
+    """The policy that alternates between the actors."""
+
+    ticks = False
+
+    def choose(self, history: Sequence[Taken], options: Options) -> Option | None:
+        return next(
+            (one for one in options if not history or one.actor != history[-1].choice.actor), None
+        ) or (default_choice(history, options))
+
+
+class Race:
+    """One race of the actors "a" and "b", whose first step does nothing.
+
+    Args:
+        runner: its actors return an ``Answer``.
+        statuses: what the test got for a's request and, unless it is the same one, for b's.
+        give_up: the time limit, as a value of ``time.monotonic()``.
+        clean_up: undoes what a schedule has done outside the servers.
+        after_first_run: called once.
+    """
+
+    def __init__(
+        self,
+        runner: Runner,
+        statuses: Sequence[int],
+        give_up: float,
+        clean_up: Callable[[], None],
+        after_first_run: Callable[[], None],
+    ) -> None:
+        self._statuses, self._give_up = dict(zip(ACTORS, statuses, strict=False)), give_up
+        self._clean_up, self._after_first_run = clean_up, after_first_run
+        self.observer, self.oracle = Observer(runner), Oracle(runner.stores.start.now, SESSION_TABLES)
+        self.findings: list[RaceFinding] = []
+
+    def run(self) -> None:
+        """Collect the ``findings``. Raises ``UnsupportedError`` if the requests cannot be raced."""
+        runs = {actor: self._run_first(actor) for actor in reversed(self._statuses)}
+        self._after_first_run()
+        orders, alone = [], {}
+        for actor, run in sorted(runs.items()):
+            again = self._run_first(actor, variation=1)
+            assert run.outcome and run.after_first and again.outcome and again.after_first  # noqa: PT018
+            self.oracle.learn(run.outcome, again.outcome)
+            self.oracle.learn(run.after_first, again.after_first)
+            orders.append(run.outcome)
+            alone[actor] = run.after_first
+        if len(runs) == 1:
+            orders, alone["b"] = [orders[0], _mirrored(orders[0])], _mirrored(alone["a"])
+        serial, explained = SerialOutcomes(self.oracle, orders, alone), set()
+        for policy in self._policies({actor: run.result.steps for actor, run in sorted(runs.items())}):
+            run, anomaly = self._try(policy, serial)
+            if not anomaly.parts <= explained:
+                explained |= self._confirm(policy, run, anomaly, serial)
+
+    def _finish(self, run: ObservedRun) -> ObservedRun:
+        self._clean_up()
+        if run.result.failure is not None:
+            raise UnsupportedError(f"when it is sent again, {describe_failure(run.result.failure)}")
+        return run
+
+    def _run_first(self, actor: str, variation: int = 0) -> ObservedRun:
+        """Run the serial order that begins with an actor, which must get what the test got."""
+        order = sorted(ACTORS, key=lambda one: one != actor)
+        run = self._finish(self.observer.run_in_turn(order, self._give_up, variation))
+        assert run.after_first is not None
+        answer, expected = run.after_first.results[actor], self._statuses[actor]
+        error = UnsupportedError if len(self._statuses) == 1 else DependentError
+        if answer.status != expected:
+            cause = f" ({answer.error})" * bool(answer.error)
+            raise error(f"when it is sent again, it gets {answer.status} instead of {expected}{cause}")
+        if not any(one.table not in SESSION_TABLES for one in run.after_first.changes) and actor == "b":
+            raise error("it changes no row")
+        if not any(Mode.COMMIT in (access.mode for access in one.footprint) for one in run.result.steps):
+            raise error("when it is sent again, it commits nothing")
+        return run
+
+    def _policies(self, serial_steps: dict[str, list[Taken]]) -> Iterator[Policy]:
+        """Yield the concurrent schedules, given the serial order that each actor begins."""
+        own = {
+            actor: [one for one in steps if one.choice.actor == actor]
+            for actor, steps in serial_steps.items()
+        }
+        for actor, steps in own.items():
+            other = next((own[one] for one in own if one != actor), steps)
+            touched = frozenset().union(*(one.footprint for one in other[1:]))
+            first = next(
+                (at for at, one in enumerate(steps) if at and conflict(one.footprint, touched)), len(steps)
+            )
+            splits: dict[str, int] = {}
+            for at in range(first + 1, len(steps)):
+                if _begins_to_write(steps[at], steps[at - 1]):
+                    splits.setdefault(steps[at].choice.label, at)
+            yield from (
+                _Overtake(actor, at) for at in [*splits.values()][:: -(-len(splits) // MAX_SPLITS) or 1]
+            )
+        yield _Lockstep()
+
+    def _try(self, policy: Policy, serial: SerialOutcomes, variation: int = 0) -> tuple[ObservedRun, Anomaly]:
+        run = self._finish(self.observer.run(policy, self._give_up, variation, is_recording=variation > 0))
+        return run, _find_anomaly(run, serial)
+
+    def _confirm(
+        self, policy: Policy, run: ObservedRun, anomaly: Anomaly, serial: SerialOutcomes
+    ) -> set[str]:
+        """Replay a schedule with other generated values, report what happens again, and return its parts."""
+        replay, _ = self._try(policy, serial, variation=2)
+        assert run.outcome and replay.outcome  # noqa: PT018
+        self.oracle.learn(run.outcome, replay.outcome)  # a column that only this schedule writes
+        again = _find_anomaly(replay, serial)
+        if not again.parts or not again.parts <= anomaly.parts:
+            return set()
+        steps = [one for one in replay.result.events if one.summary != "record"]
+        self.findings += Diagnosis(steps, replay.outcome, again, serial).findings()
+        return again.parts
+
+
+def _find_anomaly(run: ObservedRun, serial: SerialOutcomes) -> Anomaly:
+    assert run.outcome is not None
+    choices = [one.choice for one in run.result.steps]
+    writers = {one.actor for one in choices if _WRITE.match(one.label) and not _is_about_session(one)}
+    return serial.find_anomaly(run.outcome, writers - {CLOCK})
+
+
+def _is_about_session(choice: Option) -> bool:
+    return any(table in choice.label for table in SESSION_TABLES)
+
+
+def _begins_to_write(step: Taken, previous: Taken) -> bool:
+    """Return whether a step writes or locks. Its footprint also has what its transaction has locked before."""
+    if _is_about_session(step.choice):
+        return False
+    new = step.footprint - {one for one in previous.footprint if one.domain == "postgres"}
+    is_commit = any(one.mode is Mode.COMMIT for one in new)
+    is_locking = not is_commit and any(one.mode in (Mode.WRITE, Mode.EXCLUSIVE) for one in new)
+    return is_locking or _WRITE.match(step.choice.label) is not None
+
+
+def _mirrored(outcome: Observation) -> Observation:
+    """Return the outcome with the names of the actors swapped."""
+    swap = dict(zip(ACTORS, reversed(ACTORS), strict=True))
+    results = {swap[name]: value for name, value in outcome.results.items()}
+    return evolve(
+        outcome, results=results, calls={swap.get(name, name): one for name, one in outcome.calls.items()}
+    )

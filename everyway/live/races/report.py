@@ -1,0 +1,240 @@
+"""The result of ``pytest --races``: one finding for each cause, and what was and was not raced."""
+
+from __future__ import annotations
+
+import shlex
+import textwrap
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from attrs import frozen
+
+from everyway.counterexamples.requests import RequestLog
+from everyway.support.naming import counted, enumerated
+
+from ..explanation.request_log import make_request_log
+from ..listing import format_conflict
+from ..report import conflict_as_json, step_as_json
+from .accepted import Acceptance
+from .findings import RaceFinding
+from .ledger import RaceRecord, RequestTally
+
+SCHEMA = "everyway-races/1"
+WIDTH = 79
+MAX_OTHER_RACES, MAX_MASKED = 3, 12
+CAVEAT = "This is a hunt, not a proof: only some schedules of the tests' own requests were run."
+_HOW_TO_SWITCH = (
+    "--races needs PostgreSQL, and these tests run on {}. It starts a private server, so only the test settings must "
+    "change. In Django, set the ENGINE of DATABASES to 'django.db.backends.postgresql', with any NAME. With "
+    "SQLAlchemy, use the URL in os.environ['DATABASE_URL'], or any postgresql:// URL. Install a driver, such as "
+    "psycopg."
+)
+
+
+@frozen
+class Cause:
+    """The findings with the same table and source lines, represented by the worst and shortest."""
+
+    finding: RaceFinding
+    race: RaceRecord
+    other_races: tuple[str, ...]
+    command: str
+    """Repeats only this race."""
+    accepted: str | None
+    """The reason, if it is accepted."""
+
+    @property
+    def title(self) -> str:
+        """The harm and the requests."""
+        requests = self.race.requests
+        sent = (
+            f"{requests[0]}, sent twice" if len(requests) == 1 else f"{requests[0]} (a) and {requests[1]} (b)"
+        )
+        return f"{self.finding.harm.heading}: {sent}"
+
+    @property
+    def outcome(self) -> str:
+        """What no serial order has, as a sentence."""
+        return f"Unlike in any serial order, {self.finding.outcome}."
+
+    @property
+    def log(self) -> RequestLog:
+        """The schedule, as a live report shows it."""
+        return make_request_log(self.finding.steps, [self.finding.conflict], ())
+
+
+class RaceReport:
+    """Groups and ranks the entries of a ledger.
+
+    Args:
+        records: the races.
+        tallies: the counts of the processes.
+        accepted: the entries of the file of accepted findings.
+        command: the start of a command line that runs the project's tests with ``--races``.
+    """
+
+    def __init__(
+        self,
+        records: Sequence[RaceRecord],
+        tallies: Sequence[RequestTally],
+        accepted: Sequence[Acceptance],
+        command: Sequence[str],
+    ) -> None:
+        self.raced = [one for one in records if not one.reason]
+        done = {one.key for one in self.raced}
+        failed = [one for one in records if one.key not in done and not one.is_impossible]
+        self.not_raced = list({(one.name, one.reason): one for one in failed}.values())
+        self.schedules = sum(one.schedules for one in records)
+        self.masked = sorted({name for one in self.raced for name in one.masked})
+        self._counts = sum((one.counts for one in tallies), Counter[str]())
+        self._other_databases = sorted({name for one in tallies for name in one.other_databases})
+        groups = defaultdict(list)
+        for record in records:
+            for finding in record.findings:
+                groups[finding.cause].append((finding, record))
+        causes = [_summarize(group, accepted, command) for group in groups.values()]
+        self.causes = sorted(
+            causes, key=lambda one: (one.finding.harm.rank, one.race.name, one.finding.cause)
+        )
+        self.new = [one for one in self.causes if one.accepted is None]
+        self.unused = [one for one in accepted if (one.table, one.code) not in groups]
+
+    @property
+    def error(self) -> str:
+        """Why no request was raced; "" if one was."""
+        counts = self._counts
+        if self.raced or self.causes:
+            return ""
+        if self.not_raced:
+            why = "The reasons are listed above."
+        elif not counts["requests"]:
+            why = "The tests sent no request to a Django, Starlette, FastAPI or Flask application in their process."
+        elif not counts["using"] and self._other_databases:
+            why = _HOW_TO_SWITCH.format(enumerated(self._other_databases))
+        elif not counts["writing"]:
+            why = (
+                f"None of the {counted(counts['requests'], 'request')} wrote to PostgreSQL. If the tests fail because "
+                f"the private server is empty, create the tables with --races-setup='alembic upgrade head' or the like."
+            )
+        else:
+            why = "No race has the name that --races-only gives."
+        return f"No request was raced. {why}"
+
+    @property
+    def totals(self) -> str:
+        """What was run and found, in sentences."""
+        pairs, counts = sum(len(one.requests) > 1 for one in self.raced), self._counts
+        accepted = len(self.causes) - len(self.new)
+        return (
+            f"{counted(len(self.new), 'new finding')}{f', {accepted} accepted' * bool(accepted)}. Raced "
+            f"{counted(len(self.raced) - pairs, 'request')} against a copy and {counted(pairs, 'pair')} of different "
+            f"requests, in {counted(self.schedules, 'schedule')}; {len(self.not_raced)} not raced. The tests sent "
+            f"{counted(counts['requests'], 'request')}, of which {counts['writing']:,} wrote; those with the same "
+            f"route and writing statements are raced once."
+        )
+
+    def lines(self) -> Iterator[str]:
+        """Yield the report for a terminal."""
+        for number, cause in enumerate(self.new, 1):
+            yield from _format_cause(number, cause)
+        if self.not_raced:
+            yield "Not raced:"
+            by_reason = defaultdict(list)
+            for one in self.not_raced:
+                by_reason[one.reason].append(one)
+            for reason, records in by_reason.items():
+                yield from _fill(f"{reason[0].upper()}{reason[1:]}:", "  ", "  ")
+                yield from (f"    {one.name}  ({one.test.rpartition('::')[2]})" for one in records)
+            yield ""
+        if self.error:
+            yield from _fill(f"ERROR: {self.error}")
+            return
+        if self.masked:
+            rest = len(self.masked) - MAX_MASKED
+            more = f", and {rest} more that the page lists" if rest > 0 else ""
+            yield from _fill(f"Masked as generated values: {', '.join(self.masked[:MAX_MASKED])}{more}.")
+            yield ""
+        yield from _fill(f"{self.totals} {CAVEAT}")
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the report as values that ``json.dumps`` takes."""
+        return {
+            "schema": SCHEMA,
+            "error": self.error or None,
+            "requests": self._counts["requests"],
+            "writing_requests": self._counts["writing"],
+            "schedules": self.schedules,
+            "masked": self.masked,
+            "findings": list(map(_cause_as_json, self.causes)),
+            "raced": [
+                {
+                    "requests": list(one.requests),
+                    "test": one.test,
+                    "schedules": one.schedules,
+                    "seconds": round(one.seconds, 3),
+                    "masked": list(one.masked),
+                }
+                for one in self.raced
+            ],
+            "not_raced": [
+                {"requests": list(one.requests), "test": one.test, "reason": one.reason}
+                for one in self.not_raced
+            ],
+            "unused_acceptances": [{"table": one.table, "code": list(one.code)} for one in self.unused],
+        }
+
+
+def _summarize(
+    group: list[tuple[RaceFinding, RaceRecord]], accepted: Sequence[Acceptance], command: Sequence[str]
+) -> Cause:
+    finding, race = min(group, key=lambda one: (one[0].harm.rank, len(one[1].requests), len(one[0].steps)))
+    others = tuple(sorted({record.name for _, record in group} - {race.name}))
+    reason = next((one.reason for one in accepted if one.covers(finding)), None)
+    return Cause(finding, race, others, shlex.join([*command, race.test, "--races-only", race.name]), reason)
+
+
+def _fill(text: str, first: str = "", indent: str = "") -> list[str]:
+    return textwrap.wrap(
+        text,
+        WIDTH,
+        initial_indent=first,
+        subsequent_indent=indent,
+        break_on_hyphens=False,
+        break_long_words=False,
+    )
+
+
+def _format_cause(number: int, cause: Cause) -> Iterator[str]:
+    indent = " " * 3
+    yield from _fill(cause.title, f"{number}. ", indent)
+    yield from _fill(cause.outcome, indent, indent)
+    yield ""
+    yield from (f"{indent}{line}".rstrip() for line in format_conflict(cause.log))
+    yield ""
+    yield from _fill(f"Remedy: {cause.finding.remedy}", indent, indent)
+    if others := list(cause.other_races):
+        if len(others) > MAX_OTHER_RACES:
+            others[MAX_OTHER_RACES - 1 :] = [f"{len(others) - MAX_OTHER_RACES + 1} more"]
+        yield from _fill(f"Also in: {enumerated(others)}.", indent, indent)
+    yield f"{indent}Repeat: {cause.command}"  # on one line, so that it can be copied
+    yield ""
+
+
+def _cause_as_json(cause: Cause) -> dict[str, Any]:
+    finding = cause.finding
+    return {
+        "kind": finding.harm.value,
+        "table": finding.table,
+        "lines": list(finding.lines),
+        "code": list(finding.code),
+        "requests": list(cause.race.requests),
+        "test": cause.race.test,
+        "other_races": list(cause.other_races),
+        "outcome": finding.outcome,
+        "remedy": finding.remedy,
+        "command": cause.command,
+        "accepted": cause.accepted,
+        "conflict": conflict_as_json(finding.conflict),
+        "steps": list(map(step_as_json, finding.steps)),
+    }

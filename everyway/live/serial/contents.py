@@ -1,0 +1,117 @@
+"""Reads how the servers differ from the starting data."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter, defaultdict
+from collections.abc import Iterator
+from typing import Literal, NamedTuple
+
+from ..explanation.operations import REDIS
+from ..postgres.snapshot import FIRST_USER_OID, read_rows
+from ..postgres.wire import split_messages
+from ..redis.resp import Connection
+from ..stores import Stores
+
+NULL = "\\N"
+"""How COPY writes it."""
+_COLUMNS = f"""
+SELECT attrelid, attname, coalesce(attnum = ANY (indkey), false)
+FROM pg_attribute LEFT JOIN pg_index ON indrelid = attrelid AND indisprimary
+WHERE attrelid >= {FIRST_USER_OID} AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY 1, attnum"""
+_Row = tuple[str, ...]
+
+
+class RowChange(NamedTuple):
+    """A row that was inserted, updated or deleted."""
+
+    table: str
+    verb: Literal["insert", "update", "delete"]
+    key: str
+    """Identifies a row of the starting data, as ``id = 1``; empty for a new one."""
+    cells: tuple[tuple[str, str], ...]
+    """The new values by column; of an update, only those that have changed."""
+
+
+def plain_name(table: str) -> str:
+    """Return the name of a table without quotes and without the default schema."""
+    return table.replace('"', "").removeprefix("public.")
+
+
+class ContentReader:
+    """Compares committed rows with the starting data. Redis is one table of its counters and the lengths of its lists.
+
+    Other values in Redis are mostly caches, whose content may depend on the schedule.
+    """
+
+    def __init__(self) -> None:
+        self._columns: dict[str, dict[int, dict[str, bool]]] = {}
+        """By database and table, whether each column is part of the primary key."""
+        self._redis_start: list[_Row] | None = None
+
+    def note_start(self, stores: Stores) -> None:
+        """Call this before a schedule, while the servers hold the starting data."""
+        if self._redis_start is None:
+            self._redis_start = _read_redis(stores.redis.server.admin) if stores.start.redis.commands else []
+
+    def read(self, stores: Stores) -> tuple[RowChange, ...]:
+        """Return the changes of the running schedule."""
+        changes = [one for name in stores.start.postgres or () for one in self._read_database(stores, name)]
+        if stores.has_changed_redis:
+            rows = _read_redis(stores.redis.server.admin)
+            changes += _compare(REDIS, {"key": True, "value": False}, self._redis_start or [], rows)
+        return tuple(changes)
+
+    def _read_database(self, stores: Stores, database: str) -> Iterator[RowChange]:
+        store = stores.postgres
+        admin, relations = store.server.admin(database), store.databases[database].snapshot.relations
+        if database not in self._columns:
+            self._columns[database] = defaultdict(dict)
+            for table, column, is_key in admin.query(_COLUMNS):
+                self._columns[database][int(table)][column] = is_key == "t"
+        written = relations.keys() if database in store.unknown_writes else store.written.get(database, ())
+        tables = {oid: one for oid, one in relations.items() if oid in written and one.kind == "r"}
+        contents = read_rows(admin, [one.name for one in tables.values()])
+        for oid, one in tables.items():
+            if contents[one.name] != one.content:
+                old, new = (Counter(split_messages(rows)[0]) for rows in (one.content, contents[one.name]))
+                columns = self._columns[database][oid]
+                yield from _compare(plain_name(one.name), columns, _parse(old - new), _parse(new - old))
+
+
+def _parse(messages: Counter[bytes]) -> list[_Row]:
+    return [tuple(one[5:-1].decode(errors="replace").split("\t")) for one in messages.elements()]
+
+
+def _compare(table: str, columns: dict[str, bool], old: list[_Row], new: list[_Row]) -> Iterator[RowChange]:
+    """Yield the changes that lead from some rows to others. Without a primary key, the whole row is the key."""
+    has_key = any(columns.values())
+
+    def key_of(row: _Row) -> str:
+        cells = zip(columns, row, strict=False)
+        return ", ".join(f"{name} = {value}" for name, value in cells if columns[name] or not has_key)
+
+    remaining = defaultdict(list)
+    for row in old:
+        remaining[key_of(row)].append(row)
+    for row in new:
+        if not remaining.get(key := key_of(row)):
+            yield RowChange(table, "insert", "", tuple(zip(columns, row, strict=False)))
+        elif (before := remaining[key].pop()) != row:
+            cells = tuple((name, b) for name, a, b in zip(columns, before, row, strict=False) if a != b)
+            yield RowChange(table, "update", key, cells)
+    yield from (RowChange(table, "delete", key, ()) for key, rows in remaining.items() for _ in rows)
+
+
+def _read_redis(admin: Connection) -> list[_Row]:
+    rows: list[_Row] = []
+    for database in re.findall(rb"^db(\d+):", admin.call("INFO", "keyspace"), re.M):
+        admin.call("SELECT", database)
+        for key in admin.call("KEYS", "*"):
+            name = key.decode(errors="replace") + (f" (database {int(database)})" if int(database) else "")
+            text, length = admin.pipeline([("GET", key), ("LLEN", key)])
+            if length.raw[:1] == b":":
+                rows.append((name, f"a list of {length.value}"))
+            elif text.raw[:1] == b"$" and re.fullmatch(rb"-?\d+", text.value or b""):
+                rows.append((name, text.value.decode()))
+    return rows

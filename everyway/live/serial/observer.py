@@ -1,0 +1,130 @@
+"""Runs schedules, among them the serial ones, and returns their outcomes."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from attrs import evolve, frozen
+
+from everyway.language import at_most
+
+from ..actors.messages import Exit
+from ..execution import Execution
+from ..run import Unpicklable, unpack
+from ..runner import Runner
+from ..scheduler import ScheduleResult
+from ..search.schedule import CLOCK, Move, Option, Options, Policy, Taken, default_choice
+from .calls import CountedResult
+from .contents import ContentReader, RowChange
+
+
+@frozen
+class Observation:
+    """The outcome of a schedule, or of its first part."""
+
+    results: dict[str, Any]
+    """What each actor that has ended returned or raised."""
+    calls: dict[str, Counter[str]]
+    """By actor, the calls of ``calls.py``; under "", the requests of all actors to fakes of services."""
+    changes: tuple[RowChange, ...]
+
+    @property
+    def total_calls(self) -> Counter[str]:
+        """The calls of all actors."""
+        return sum(self.calls.values(), Counter())
+
+
+@frozen
+class ObservedRun:
+    """A schedule with its outcome, which is None if an actor has failed."""
+
+    result: ScheduleResult
+    outcome: Observation | None
+    after_first: Observation | None = None
+    """In a serial order, the outcome of the first actor alone."""
+
+
+class _InTurn:
+    """The policy that runs each actor to its end before the next begins, however long it sleeps."""
+
+    def __init__(
+        self, runner: Runner, order: Sequence[str], on_switch: Callable[[], None], ticks: bool
+    ) -> None:
+        self._runner, self._order, self._on_switch, self.ticks = runner, order, on_switch, ticks
+
+    def choose(self, history: Sequence[Taken], options: Options) -> Option | None:
+        actors = self._runner.execution.actors
+        for name in self._order:
+            if name != self._order[0]:
+                self._on_switch()
+            if own := [one for one in options if one.actor == name]:
+                return own[0]
+            if actors[name].process is not None and options and options[-1].actor == CLOCK:
+                # A waiting driver wakes regularly, so only the actor's own timer is a reason to let time pass.
+                if actors[name].deadline is not None:
+                    return options[-1]
+                break
+        return default_choice(history, options)
+
+
+class Observer:
+    """Adds the outcome to the schedules of a runner whose actors a ``CallCounter`` has wrapped."""
+
+    def __init__(self, runner: Runner) -> None:
+        self._runner, self._reader = runner, ContentReader()
+        self._reader.note_start(runner.stores)
+        self.schedules = 0
+
+    def observe(self, execution: Execution) -> Observation:
+        """Return the outcome of the running schedule so far."""
+        results: dict[str, Any] = {}
+        calls = {"": Counter({" ".join(name): count for name, count in execution.service_calls.items()})}
+        for name, actor in execution.actors.items():
+            if actor.ending is not None:
+                value = unpack(actor.ending.value)
+                if actor.ending.exit is not Exit.RETURNED or type(value) is Unpicklable:
+                    value = actor.ending.text
+                elif isinstance(value, CountedResult):
+                    value, calls[name] = value.value, value.calls
+                results[name] = value
+        return Observation(results, calls, self._reader.read(execution.stores))
+
+    def run(
+        self, policy: Policy, give_up: float, variation: int = 0, *, is_recording: bool = False
+    ) -> ObservedRun:
+        """Run a schedule with new processes. Each ``variation`` has other generated values."""
+        runner, outcomes = self._runner, []
+
+        def keep(execution: Execution) -> str:
+            outcomes.append(self.observe(execution))
+            return ""
+
+        self.schedules += 1
+        runner.judge, runner.variation = keep, variation
+        try:
+            result = runner.run(policy, give_up, is_fresh=True, is_recording=is_recording)
+        finally:
+            runner.judge, runner.variation = None, 0
+        return ObservedRun(result, outcomes[-1] if outcomes else None)
+
+    def run_in_turn(
+        self, order: Sequence[str], give_up: float, variation: int = 0, *, ticks: bool = False
+    ) -> ObservedRun:
+        """Run the actors one after the other."""
+        runner, scenario = self._runner, self._runner.scenario
+        after_first: dict[Execution, Observation] = {}
+
+        def note_first() -> None:
+            if runner.execution not in after_first:
+                after_first[runner.execution] = self.observe(runner.execution)
+
+        # An actor's sleep ends while the others have requests pending.
+        timers = {Move.PREMATURE: at_most(scenario.max_steps)}
+        runner.scenario = evolve(scenario, budgets=scenario.budgets | timers)
+        try:
+            run = self.run(_InTurn(runner, order, note_first, ticks), give_up, variation)
+        finally:
+            runner.scenario = scenario
+        return evolve(run, after_first=after_first.get(runner.execution))

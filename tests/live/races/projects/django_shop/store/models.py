@@ -1,0 +1,27 @@
+import uuid
+
+from django.db import models
+
+
+class Subscriber(models.Model):
+    email = models.TextField()
+    token = models.UUIDField(default=uuid.uuid4)
+    created = models.DateTimeField(auto_now_add=True)
+
+
+class Tag(models.Model):
+    name = models.TextField(unique=True)
+
+
+class Order(models.Model):
+    is_paid = models.BooleanField(default=False)
+
+
+class Preferences(models.Model):
+    user = models.OneToOneField("auth.User", models.CASCADE)
+    zone = models.TextField(default="UTC")
+    theme = models.TextField(default="light")
+
+
+class Upload(models.Model):
+    name = models.TextField()
