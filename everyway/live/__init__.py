@@ -5,7 +5,8 @@ The scheduler is a proxy in front of the servers, and a step forwards one reques
 
 ``fixture.py`` is the API. ``exploration.py`` drives the search (``search/``), ``runner.py`` runs one schedule as an
 ``execution.py``, whose actors are processes (``actors/``) and whose connections are links (``postgres/``, ``redis/``,
-``http/``). ``shim.c`` supplies the virtual clock and redirects connections.
+``http/``). ``shim.c`` supplies the virtual clock and redirects connections. ``serial/`` is the oracle that needs no
+check, and ``races/`` applies it to the requests of existing tests.
 """
 
 from .errors import UnsupportedError

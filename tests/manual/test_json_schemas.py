@@ -21,9 +21,9 @@ PAGE = (ROOT / "docs" / "json.md").read_text(encoding="utf-8")
 _, *_PARTS = re.split(r"^## `?(.+?)`?\n", PAGE, flags=re.M)
 SECTIONS = dict(zip(_PARTS[::2], _PARTS[1::2], strict=True))
 CHECK = "everyway-check/2"
-STORAGE_FORMATS = ("everyway-checkpoint/", "everyway-climb/")
-TESTED_ELSEWHERE = {"everyway-live/1"}
-"""It needs servers; see tests/live/test_live_verdicts.py."""
+STORAGE_FORMATS = ("everyway-accepted-races/", "everyway-checkpoint/", "everyway-climb/")
+TESTED_ELSEWHERE = {"everyway-live/1", "everyway-races/1"}
+"""They need servers; see test_live_verdicts.py and test_live_races_projects.py in tests/live."""
 
 COMMANDS = {
     CHECK: [

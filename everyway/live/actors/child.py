@@ -103,9 +103,9 @@ class Child:
             for descriptor in self._foreign[1:]:
                 os.dup2(self._foreign[0], descriptor, inheritable=False)
         if launch.sources is None:  # only the schedule that is shown may print
-            output = (
-                os.memfd_create(OUTPUT_NAME) if self._guard.watches_output else os.open(os.devnull, os.O_RDWR)
-            )
+            output = os.open(os.devnull, os.O_RDWR)
+            if self._guard.watches_output:  # conda's Python has no os.memfd_create
+                output = ctypes.CDLL(None).memfd_create(OUTPUT_NAME.encode(), 0)
             os.dup2(output, 1)
             os.dup2(output, 2)
             for stream in (sys.stdout, sys.stderr):  # pytest's capture has descriptors of its own

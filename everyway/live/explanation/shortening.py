@@ -28,6 +28,8 @@ def shorten_statement(sql: str, important: Collection[str]) -> str:
 
     >>> shorten_statement('SELECT "t"."a", "t"."b", "t"."c", "t"."d", "t"."e" FROM "t" WHERE "t"."a" = 1', ["d"])
     'SELECT d, … FROM t WHERE a = 1'
+    >>> shorten_statement("SELECT shop.t.a FROM shop.t WHERE shop.t.b = 1", [])
+    'SELECT a FROM shop.t WHERE b = 1'
     """
     tokens = tokenize(sql)
     if len(tables := all_tables(tokens)) == 1:

@@ -18,6 +18,7 @@ from .wire import Backend, startup_message
 
 SOCKET_NAME = ".s.PGSQL.5432"
 DEFAULT_DATABASE = "postgres"
+_UNICODE_LOCALE = Path("/usr/lib/locale/C.utf8")
 _SETTINGS = {
     "listen_addresses": "",
     "port": "5432",
@@ -85,6 +86,8 @@ class PostgresServer(PostgresAddress):
         if self._original is None:
             options = "--username=postgres --auth=trust --encoding=UTF8 --no-locale --no-sync --wal-segsize=1"
             command = [str(programs / "initdb"), "--pgdata=data", *options.split()]
+            if map_page(self._page).redirects and _UNICODE_LOCALE.exists():
+                command.append("--lc-ctype=C.UTF-8")  # existing tests expect upper() and ILIKE beyond ASCII
         else:
             if used_data is not None:
                 _remove_changed_files(used_data.rename(folder / "data"), self._original.folder / "data")

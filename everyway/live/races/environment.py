@@ -34,7 +34,7 @@ def redirect_to_private_servers(session: Session, root: Path, *, starts_server: 
     """
     session.page.redirects = True
     session.page.guard = Guard.SOCKETS_AND_PROGRAMS if starts_server else Guard.SOCKETS
-    found = re.match(_URL, session.replaced_environment["DATABASE_URL"] or "") or _find_url(root)
+    found = re.match(_URL, session.replaced_environment["DATABASE_URL"] or "") or find_database_url(root)
     if found:  # the scheme selects the driver, and tests may insist on the name
         url = urlsplit(session.database_url)
         os.environ["DATABASE_URL"] = f"{found[1]}://{url.netloc}/{found[2] or url.path[1:]}"
@@ -51,8 +51,8 @@ def _can_use_redis() -> bool:
     return False
 
 
-def _find_url(root: Path) -> re.Match[str] | None:
-    """Return the value that the project's own files give ``DATABASE_URL``."""
+def find_database_url(root: Path) -> re.Match[str] | None:
+    """Return the value that the project's own files give ``DATABASE_URL``, as its scheme and database."""
     for path in (*sorted(root.parent.glob(".env")), *_settings_files(root, MAX_DEPTH)):
         with suppress(OSError):
             if found := _ASSIGNED_URL.search(path.read_text(errors="replace")):

@@ -9,11 +9,12 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from enum import StrEnum
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from ..actors.source_lines import project_folder
 from ..events import CallSite, LiveEvent, ScheduleFailure
 from ..explanation import Conflict, Pattern, find_conflicts, operations_of
+from ..explanation.conditions import is_number
 from ..explanation.operations import POSTGRES, REDIS
 from ..serial.observer import Observation
 from ..serial.oracle import describe_calls
@@ -70,6 +71,10 @@ class RaceFinding:
         """The usual correction."""
         conflict = self.conflict
         column = conflict.columns[0] if conflict.columns else "x"
+        if self.table in SESSION_TABLES:
+            return (
+                "Sessions are not locked. Keep what may happen only once in a row, and use an atomic update."
+            )
         if conflict.server == REDIS:
             return "Use one atomic command, such as INCR or SET NX, or WATCH the key."
         if any("duplicate key" in self.steps[number - 1].answer for number in conflict.steps):
@@ -85,16 +90,18 @@ class RaceFinding:
             )
         if conflict.pattern is Pattern.LOST_UPDATE and conflict.read == conflict.written[-1]:
             return f"Write only the columns that the request changes (update_fields in Django), or {_LOCK}."
-        return {
-            Pattern.LOST_UPDATE: f"Use an atomic update (SET {column} = {column} + ...), or {_LOCK}.",
-            Pattern.CHECK_THEN_UPDATE: (
+        if conflict.pattern is Pattern.LOST_UPDATE and is_number(conflict.read or ""):
+            return f"Use an atomic update (SET {column} = {column} + ...), or {_LOCK}."
+        if conflict.pattern in (Pattern.LOST_UPDATE, Pattern.CHECK_THEN_UPDATE):
+            return (
                 f"Use an atomic update with the old {column} in its WHERE, and go on only if it changed a row; or "
                 f"{_LOCK}."
-            ),
-            Pattern.WRITE_SKEW: "Lock the rows that the decision depends on (SELECT ... FOR UPDATE).",
-            Pattern.DEADLOCK: "Lock the rows in the same order everywhere, or retry the transaction.",
-            None: "",
-        }.get(conflict.pattern) or f"In one transaction, {_LOCK}, and handle a row that has changed or gone."
+            )
+        if conflict.pattern is Pattern.WRITE_SKEW:
+            return "Lock the rows that the decision depends on (SELECT ... FOR UPDATE)."
+        if conflict.pattern is Pattern.DEADLOCK:
+            return "Lock the rows in the same order everywhere, or retry the transaction."
+        return f"In one transaction, {_LOCK}, and handle a row that has changed or gone."
 
 
 class Diagnosis:
@@ -106,21 +113,30 @@ class Diagnosis:
         self._steps, self._outcome, self._anomaly, self._serial = tuple(steps), outcome, anomaly, serial
         self._operations = operations_of(steps)
         failure = ScheduleFailure("exception" if anomaly.failed else "check", "", anomaly.failed)
-        self._conflicts = [one for one in find_conflicts(steps, failure) if one.target not in SESSION_TABLES]
+        sessions = {one.step for one in self._operations if one.target in SESSION_TABLES}
+        others = [
+            evolve(one, server="", request="") if n in sessions else one for n, one in enumerate(steps, 1)
+        ]
+        self._conflicts = list(find_conflicts(others, failure))
         self._symptoms: dict[Conflict, list[tuple[Harm, str]]] = defaultdict(list)
 
     def findings(self) -> Iterator[RaceFinding]:
         """Yield a finding for each conflict that explains a symptom."""
         anomaly, outcome, serial = self._anomaly, self._outcome, self._serial
-        effects = []
-        for table in anomaly.tables:
-            own = (one for one in self._conflicts if _is_on(one, table) and not self._has_failed_step(one))
-            if cause := next((one for one in own if one.pattern), None):
-                self._blame_for_table(cause, table)
-            elif (
-                not anomaly.failed
-            ):  # otherwise these are the rows of the error's log, or of a half-done request
-                effects.append(table)
+        causes = {
+            table: conflict
+            for table in anomaly.tables
+            for conflict in self._conflicts
+            if conflict.pattern and _is_on(conflict, table) and not self._has_failed_step(conflict)
+        }
+        # The first duplicate row brings its children with it, although each of them may have a check of its own.
+        inserts = [table for table, one in causes.items() if one.pattern is Pattern.CHECK_THEN_INSERT]
+        for table in sorted(inserts, key=lambda table: causes[table].steps[-1])[1:]:
+            del causes[table]
+        for table, cause in causes.items():
+            self._blame_for_table(cause, table)
+        # After an error, the other tables differ by its log, or by a half-done request.
+        effects = [] if anomaly.failed else [table for table in anomaly.tables if table not in causes]
         for table in effects:
             self._blame_for_table(self._find_cause(table), table)
         for name in anomaly.calls:
@@ -157,21 +173,36 @@ class Diagnosis:
     def _find_cause(self, table: str) -> Conflict:
         """Return the conflict that most likely let a request do something twice, here or outside the servers.
 
-        A lost update that shows in its own table, as in a rate limiter, comes last: it would hide the real cause.
+        A lost update that shows in its own table, as in a rate limiter, comes last: it would hide the real cause. If
+        no conflict is convincing and both requests changed the user's session, the cause is a flag in there.
         """
 
         def likelihood(conflict: Conflict) -> tuple[bool, ...]:
             harms = {harm for harm, _ in self._symptoms.get(conflict, ())}
             is_named = conflict.pattern is not None
             return (
+                not self._has_failed_step(conflict) and (Harm.DUPLICATE in harms or (is_named and not harms)),
                 not self._has_failed_step(conflict),
                 Harm.DUPLICATE in harms,
-                is_named and Harm.LOST_UPDATE not in harms,
                 _is_on(conflict, table),
+                conflict.pattern is not Pattern.LOST_UPDATE,
                 not harms,
             )
 
-        return max(self._conflicts, key=likelihood, default=None) or self._describe_writes(table)
+        best = max(self._conflicts, key=likelihood, default=None)
+        if best is not None and ((likelihood(best)[0] and self._decides(best)) or _is_on(best, table)):
+            return best
+        for name in SESSION_TABLES:
+            if {one.actor for one in self._operations if one.target == name and one.has_effect} == set(
+                ACTORS
+            ):
+                return self._describe_writes(name)
+        return best or self._describe_writes(table)
+
+    def _decides(self, conflict: Conflict) -> bool:
+        """Return whether a conflict is about more than generated values, such as the time of the last login."""
+        columns = {f"{conflict.target}.{name}" for name in conflict.columns}
+        return conflict.pattern is Pattern.CHECK_THEN_INSERT or not columns <= set(self._serial.oracle.masked)
 
     def _find_cause_of_error(self, actor: str) -> Conflict:
         def likelihood(conflict: Conflict) -> tuple[int, ...]:
@@ -190,8 +221,9 @@ class Diagnosis:
 
     def _describe_writes(self, table: str) -> Conflict:
         """Return each actor's first write as the conflict, if the text of the statements shows no better one."""
-        writes = [one for one in self._operations if one.is_write and one.target not in SESSION_TABLES]
-        writes = [one for one in writes if _same_table(one.target, table)] or writes
+        writes = [one for one in self._operations if one.is_write]
+        own = [one for one in writes if _same_table(one.target, table)]
+        writes = own or [one for one in writes if one.target not in SESSION_TABLES]
         steps = sorted({one.actor: one.step for one in reversed(writes)}.values()) or [len(self._steps)]
         description = "The requests overlap. The text of their statements does not show how they interfere."
         return Conflict(
@@ -205,6 +237,10 @@ class Diagnosis:
             steps = [
                 one for one in steps if one.option.actor == self._steps[conflict.culprit - 1].option.actor
             ]
+        if conflict.target in SESSION_TABLES:  # the framework writes it, after the view has returned
+            steps = []
+        elif conflict.pattern is Pattern.CHECK_THEN_INSERT:  # one constraint corrects every check
+            steps = [one for one in steps if not one.summary.startswith("SELECT")]
         sites = {one.source: _describe_code(one.call_site) for one in steps if one.source}
         texts = [text for _, text in symptoms]
         if len(texts) > MAX_SYMPTOMS:

@@ -22,7 +22,7 @@ from everyway.language import UsageError
 
 from ..actors import messages
 from ..environment.session import Session
-from ..errors import EndlessError, OutOfTimeError
+from ..errors import EndlessError, OutOfTimeError, UnsupportedError
 from ..fixture import Live
 from ..scenario import LiveOptions, Scenario
 from ..serial.calls import CallCounter
@@ -66,7 +66,7 @@ class Assignment:
     """The index of the other request among the earlier ones; None for a copy of the same."""
 
 
-class HunterLostError(Exception):
+class HunterLostError(UnsupportedError):
     """A hunter has left the twin in an unknown state."""
 
 
@@ -190,8 +190,10 @@ class Hunter:
             since = self._earlier[assignment.partner :]
             requests.insert(0, since[0].request)
             capture = capture.before(since[0].capture, frozenset().union(*(one.written for one in since)))
-        imports = [partial(importlib.import_module, name) for name in assignment.modules]
-        for warm_up in (*imports, *(one.warm_up for one in requests)):
+        imports: list[Callable[[], object]] = [
+            partial(importlib.import_module, name) for name in assignment.modules
+        ]
+        for warm_up in imports + [one.warm_up for one in requests]:
             with suppress(Exception):
                 warm_up()
         load_shim().everyway_patch()

@@ -35,7 +35,7 @@ _ORIGINALS = {
     (module, name): getattr(module, name) for module, names in _NEEDED.items() for name in names.split()
 }
 _PROGRAM_EVENTS = ("subprocess.Popen", "os.system", "os.exec", "os.posix_spawn")
-_PATH_ARGUMENTS = {
+_PATH_ARGUMENTS: dict[str, list[tuple[int, int | None]]] = {
     "os.mkdir": [(0, 2)],
     "os.remove": [(0, 1)],
     "os.rmdir": [(0, 1)],

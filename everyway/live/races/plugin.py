@@ -7,7 +7,7 @@ import math
 import os
 import sys
 import tempfile
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Collection, Generator, Iterable
 from pathlib import Path
 from typing import Any
 
@@ -46,6 +46,17 @@ _NOT_REPEATED = (
     *("--races-only", "--races-within", "--races-accept", "--races-json", "--races-page"),
 )
 """The options with a value that the command of a finding leaves out."""
+
+
+def repeatable_arguments(arguments: Iterable[object], paths: Collection[str]) -> list[str]:
+    """Return pytest's arguments without the ``paths``, and without the options that select tests or name outputs."""
+    words, kept = map(str, arguments), []
+    for word in words:
+        if word in _NOT_REPEATED:
+            next(words, None)
+        elif not ({word.partition("=")[0], word[:2]} & {*_NOT_REPEATED} or word in paths):
+            kept.append(word)
+    return kept
 
 
 class RacesPlugin:
@@ -99,8 +110,11 @@ class RacesPlugin:
         if self._is_live_test(item):
             yield
             return
-        with self._recorder.during(self._config.cwd_relative_nodeid(item.nodeid)):
-            yield
+        _, separator, name = str(item.nodeid).partition("::")
+        path = os.path.relpath(item.path, self._config.invocation_params.dir)
+        with self._recorder.during(f"{path}{separator}{name}"):
+            if (yield).excinfo is None:  # not after Ctrl-C
+                self._recorder.finish_test()
 
     @pytest.hookimpl(hookwrapper=True)
     def pytest_fixture_setup(self) -> Generator[None, Any, None]:
@@ -159,14 +173,11 @@ class RacesPlugin:
                 session.exitstatus = pytest.ExitCode.USAGE_ERROR
 
     def _make_report(self) -> RaceReport:
-        words, command = iter(self._config.invocation_params.args), ["pytest"]
-        if os.path.basename(sys.argv[0]) == "__main__.py":  # which puts the working directory on the path
-            command = ["python", "-m", "pytest"]
-        for word in map(str, words):
-            if word in _NOT_REPEATED:
-                next(words, None)
-            elif not ({word.partition("=")[0], word[:2]} & {*_NOT_REPEATED} or word in self._config.args):
-                command.append(word)
+        is_module = (
+            os.path.basename(sys.argv[0]) == "__main__.py"
+        )  # that puts the working directory on the path
+        command = ["python", "-m"] * is_module + ["pytest"]
+        command += repeatable_arguments(self._config.invocation_params.args, self._config.args)
         return RaceReport(*self._ledger.read(), self._accepted, command)
 
     def _save(self, label: str, chosen: str | None, name: str, text: str) -> None:

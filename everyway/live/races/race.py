@@ -11,7 +11,7 @@ from ..counterexample import describe_failure
 from ..errors import UnsupportedError
 from ..runner import Runner
 from ..search.footprint import Mode, conflict
-from ..search.schedule import CLOCK, Option, Options, Policy, Taken, default_choice
+from ..search.schedule import Option, Options, Policy, Taken, default_choice
 from ..serial.observer import Observation, ObservedRun, Observer
 from ..serial.oracle import Oracle
 from .anomalies import ACTORS, Anomaly, SerialOutcomes
@@ -75,27 +75,35 @@ class Race:
         self._statuses, self._give_up = dict(zip(ACTORS, statuses, strict=False)), give_up
         self._clean_up, self._after_first_run = clean_up, after_first_run
         self.observer, self.oracle = Observer(runner), Oracle(runner.stores.start.now, SESSION_TABLES)
+        self._unvaried: dict[str, ObservedRun] = {}
         self.findings: list[RaceFinding] = []
 
     def run(self) -> None:
         """Collect the ``findings``. Raises ``UnsupportedError`` if the requests cannot be raced."""
         runs = {actor: self._run_first(actor) for actor in reversed(self._statuses)}
         self._after_first_run()
-        orders, alone = [], {}
-        for actor, run in sorted(runs.items()):
-            again = self._run_first(actor, variation=1)
-            assert run.outcome and run.after_first and again.outcome and again.after_first  # noqa: PT018
-            self.oracle.learn(run.outcome, again.outcome)
-            self.oracle.learn(run.after_first, again.after_first)
-            orders.append(run.outcome)
-            alone[actor] = run.after_first
+        self._unvaried = dict(runs)
+        orders = [_outcome_of(runs[actor]) for actor in sorted(runs)]
+        alone = {actor: _first_outcome_of(run) for actor, run in runs.items()}
         if len(runs) == 1:
             orders, alone["b"] = [orders[0], _mirrored(orders[0])], _mirrored(alone["a"])
-        serial, explained = SerialOutcomes(self.oracle, orders, alone), set()
-        for policy in self._policies({actor: run.result.steps for actor, run in sorted(runs.items())}):
-            run, anomaly = self._try(policy, serial)
-            if not anomaly.parts <= explained:
-                explained |= self._confirm(policy, run, anomaly, serial)
+        if any(one.verb == "insert" for order in orders for one in order.changes):
+            self._find_generated_values()
+        serial, explained = SerialOutcomes(self.oracle, orders, alone), set[str]()
+        for policy in self._policies({actor: runs[actor].result.steps for actor in sorted(runs)}):
+            run = self._finish(self.observer.run(policy, self._give_up))
+            if _find_anomaly(run, serial).tables:
+                self._find_generated_values()
+            if not _find_anomaly(run, serial).parts <= explained:
+                explained |= self._confirm(policy, run, serial)
+
+    def _find_generated_values(self) -> None:
+        """Run the serial orders again with other generated values. Most requests that only update do not need it."""
+        while self._unvaried:
+            actor, run = self._unvaried.popitem()
+            again = self._run_first(actor, variation=1)
+            self.oracle.learn(_outcome_of(run), _outcome_of(again))
+            self.oracle.learn(_first_outcome_of(run), _first_outcome_of(again))
 
     def _finish(self, run: ObservedRun) -> ObservedRun:
         self._clean_up()
@@ -107,13 +115,13 @@ class Race:
         """Run the serial order that begins with an actor, which must get what the test got."""
         order = sorted(ACTORS, key=lambda one: one != actor)
         run = self._finish(self.observer.run_in_turn(order, self._give_up, variation))
-        assert run.after_first is not None
-        answer, expected = run.after_first.results[actor], self._statuses[actor]
+        alone = _first_outcome_of(run)
+        answer, expected = alone.results[actor], self._statuses[actor]
         error = UnsupportedError if len(self._statuses) == 1 else DependentError
         if answer.status != expected:
             cause = f" ({answer.error})" * bool(answer.error)
             raise error(f"when it is sent again, it gets {answer.status} instead of {expected}{cause}")
-        if not any(one.table not in SESSION_TABLES for one in run.after_first.changes) and actor == "b":
+        if not any(one.table not in SESSION_TABLES for one in alone.changes) and actor == "b":
             raise error("it changes no row")
         if not any(Mode.COMMIT in (access.mode for access in one.footprint) for one in run.result.steps):
             raise error("when it is sent again, it commits nothing")
@@ -125,45 +133,48 @@ class Race:
             actor: [one for one in steps if one.choice.actor == actor]
             for actor, steps in serial_steps.items()
         }
+        needs_lockstep = False
         for actor, steps in own.items():
             other = next((own[one] for one in own if one != actor), steps)
             touched = frozenset().union(*(one.footprint for one in other[1:]))
-            first = next(
-                (at for at, one in enumerate(steps) if at and conflict(one.footprint, touched)), len(steps)
-            )
+            racing = [at for at, one in enumerate(steps) if at and conflict(one.footprint, touched)]
             splits: dict[str, int] = {}
-            for at in range(first + 1, len(steps)):
+            for at in range(min(racing, default=len(steps)) + 1, len(steps)):
                 if _begins_to_write(steps[at], steps[at - 1]):
                     splits.setdefault(steps[at].choice.label, at)
-            yield from (
-                _Overtake(actor, at) for at in [*splits.values()][:: -(-len(splits) // MAX_SPLITS) or 1]
-            )
-        yield _Lockstep()
+            places = list(splits.values())
+            yield from (_Overtake(actor, at) for at in places[:: -(-len(places) // MAX_SPLITS) or 1])
+            # It adds nothing if a request only reads, writes once, and commits.
+            needs_lockstep |= len(places) != 1 or sum(at > places[0] for at in racing) > 1
+        if needs_lockstep:
+            yield _Lockstep()
 
-    def _try(self, policy: Policy, serial: SerialOutcomes, variation: int = 0) -> tuple[ObservedRun, Anomaly]:
-        run = self._finish(self.observer.run(policy, self._give_up, variation, is_recording=variation > 0))
-        return run, _find_anomaly(run, serial)
-
-    def _confirm(
-        self, policy: Policy, run: ObservedRun, anomaly: Anomaly, serial: SerialOutcomes
-    ) -> set[str]:
+    def _confirm(self, policy: Policy, run: ObservedRun, serial: SerialOutcomes) -> set[str]:
         """Replay a schedule with other generated values, report what happens again, and return its parts."""
-        replay, _ = self._try(policy, serial, variation=2)
-        assert run.outcome and replay.outcome  # noqa: PT018
-        self.oracle.learn(run.outcome, replay.outcome)  # a column that only this schedule writes
-        again = _find_anomaly(replay, serial)
-        if not again.parts or not again.parts <= anomaly.parts:
+        replay = self._finish(self.observer.run(policy, self._give_up, variation=2, is_recording=True))
+        self.oracle.learn(_outcome_of(run), _outcome_of(replay))  # a column that only this schedule writes
+        anomaly = _find_anomaly(replay, serial)
+        if not anomaly.parts or not anomaly.parts <= _find_anomaly(run, serial).parts:
             return set()
         steps = [one for one in replay.result.events if one.summary != "record"]
-        self.findings += Diagnosis(steps, replay.outcome, again, serial).findings()
-        return again.parts
+        self.findings += Diagnosis(steps, _outcome_of(replay), anomaly, serial).findings()
+        return anomaly.parts
+
+
+def _outcome_of(run: ObservedRun) -> Observation:
+    assert run.outcome is not None
+    return run.outcome
+
+
+def _first_outcome_of(run: ObservedRun) -> Observation:
+    assert run.after_first is not None
+    return run.after_first
 
 
 def _find_anomaly(run: ObservedRun, serial: SerialOutcomes) -> Anomaly:
-    assert run.outcome is not None
     choices = [one.choice for one in run.result.steps]
     writers = {one.actor for one in choices if _WRITE.match(one.label) and not _is_about_session(one)}
-    return serial.find_anomaly(run.outcome, writers - {CLOCK})
+    return serial.find_anomaly(_outcome_of(run), writers)
 
 
 def _is_about_session(choice: Option) -> bool:

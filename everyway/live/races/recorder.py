@@ -18,7 +18,7 @@ from ..postgres import sql
 from ..shim import Guard
 from .capture import SESSION_TABLES, read_schema_version, take_capture
 from .frameworks.request import SERVER_ERROR, Exchange, RecordedRequest
-from .hunter import OUT_OF_TIME, Assignment, Hunter, HunterLostError, Written, describe_error
+from .hunter import OUT_OF_TIME, Assignment, Hunter, Written, describe_error
 from .isolation import Patches, without_mocks
 from .ledger import Ledger, RaceRecord, RequestTally
 from .twin import Twin
@@ -55,6 +55,7 @@ class Recorder:
         self._test: str | None = None
         self._earlier: list[Written] = []
         self._waiting: list[tuple[Hunter, list[Assignment]]] = []
+        self._failures: list[RaceRecord] = []
         self._lock = threading.Lock()
         self.on_race: Callable[[], None] = lambda: None
 
@@ -66,20 +67,22 @@ class Recorder:
 
     @contextmanager
     def during(self, test: str) -> Iterator[None]:
-        """Listen while a test runs. Its races come afterwards, so they cannot delay it or change what it sees."""
+        """Listen while a test runs, and drop the races that ``finish_test`` has not run."""
         self._test = test
         try:
-            try:
-                yield
-            finally:
-                self._test = None
-            with without_mocks():
-                self._run_races()
+            yield
         finally:
+            self._test = None
             self._earlier = []
             while self._waiting:
                 self._waiting.pop()[0].dismiss()
             self._session.log.update()
+
+    def finish_test(self) -> None:
+        """Run the races of a test. Since it has ended, they cannot delay it or change what it sees."""
+        self._test = None
+        with without_mocks():
+            self._run_races()
 
     @contextmanager
     def watching(self, request: RecordedRequest) -> Iterator[None]:
@@ -111,25 +114,33 @@ class Recorder:
         statements: list[str] = []
         with without_mocks() as patches:
             hunter = self._fork(request, patches)
-            log.update()
         log.statements = statements
         try:
             yield
         finally:
             with without_mocks():
-                log.update()
-                log.statements = None
                 with suppress(Exception):  # its path will do
                     request.finish()
-                imported = [name for name in list(sys.modules) if name not in modules]
-                if not self._plan(request, hunter, statements, imported) and isinstance(hunter, Hunter):
+                try:
+                    log.update()
+                    self._plan(
+                        request, hunter, statements, [one for one in [*sys.modules] if one not in modules]
+                    )
+                except Exception as error:  # the test must not notice
+                    name = request.exchange.name
+                    self._failures.append(
+                        RaceRecord(_hash(name), self._test or "", (name,), reason=describe_error(error))
+                    )
+                log.statements = None
+                if isinstance(hunter, Hunter) and all(one is not hunter for one, _ in self._waiting):
                     hunter.dismiss()
 
     def _fork(self, request: RecordedRequest, patches: Patches) -> Hunter | str:
         """Return a hunter for a request that is about to run, or else the reason why there is none."""
-        if self._seconds_left <= 0:
-            return OUT_OF_TIME
         try:
+            self._session.log.update()
+            if self._seconds_left <= 0:
+                return OUT_OF_TIME
             return Hunter(
                 self._session, self._twin, request, take_capture(self._session), self._earlier, patches
             )
@@ -138,13 +149,13 @@ class Recorder:
 
     def _plan(
         self, request: RecordedRequest, hunter: Hunter | str, statements: list[str], imported: list[str]
-    ) -> bool:
-        """Choose the races of a request that has run, and return whether its hunter is needed for them."""
+    ) -> None:
+        """Choose the races of a request that has run, and let its hunter wait if there are any."""
         exchange, masked = request.exchange, set(map(sql.mask, statements))
         writes = {one: tables for one in masked if (tables := set(_WRITTEN.findall(one)) - SESSION_TABLES)}
         self._tally.counts.update(using=int(bool(masked)), writing=int(bool(writes)))
         if not writes:
-            return False
+            return
         key = _hash(exchange.name, *sorted(set(map(_shape, writes))))
         races: list[tuple[RaceRecord, int | None]] = [(one, None) for one in self._claim(key, exchange.name)]
         if exchange.status >= SERVER_ERROR:
@@ -161,16 +172,17 @@ class Recorder:
             if races and not problem:
                 assignments = [Assignment(record, exchange, imported, partner) for record, partner in races]
                 self._waiting.append((hunter, assignments))
-                return True
+                return
         for record, _ in races:
             self._ledger.add(evolve(record, reason=problem))
-        return False
 
     def _pair(self, latest: Written) -> Iterator[tuple[RaceRecord, int]]:
         """Yield the races with earlier requests of the test, if each writes a table that the other uses."""
         for index, other in list(enumerate(self._earlier))[-MAX_PARTNERS:]:
             first, second = other.request.exchange, latest.request.exchange
-            if other.written & latest.used and latest.written & other.used and not _is_same(first, second):
+            is_redirect = other is self._earlier[-1] and first.status // 100 == 3 and second.method == "GET"
+            shares_tables = other.written & latest.used and latest.written & other.used
+            if shares_tables and not is_redirect and not _is_same(first, second):
                 for record in self._claim(_hash(other.key, latest.key), first.name, second.name):
                     yield record, index
 
@@ -211,15 +223,17 @@ class Recorder:
         try:
             with self._session.guarded(Guard.SOCKETS):  # the hunter may start Redis
                 return hunter.run(assignment, min(self._seconds_left, MAX_RACE_SECONDS))
-        except HunterLostError as error:
+        except Exception as error:
             hunter.dismiss()
             self._twin.discard()
-            return evolve(assignment.record, reason=str(error))
+            return evolve(assignment.record, reason=describe_error(error))
 
     def close(self) -> None:
         """Publish the counts, and stop the twin."""
         loaded = [name for name, modules in _DRIVERS.items() if sys.modules.keys() & modules]
         self._tally.other_databases.update(loaded or ["SQLite"] * ("sqlite3" in sys.modules))
+        for record in self._failures:
+            self._ledger.add(record)
         self._ledger.add(self._tally)
         self._twin.discard()
 

@@ -22,9 +22,10 @@ MAIL = "mail"
 _TEST_FILE = re.compile(r"(^|/)(tests?|testing|conftest|fakes?|mocks?|stubs?|test_\w*|\w*_test)(/|\.py$)")
 _WITHOUT_EFFECT = re.compile(
     r"(?i)(^|[._])(log|logger|logging|statsd|metrics|time|timezone|datetime|random|uuid\d?)(\.|$)"
-    r"|(^|\.)_?(now|utcnow|today|sleep|print|json|get|is|has|_\w+__)(_\w+)?$"
+    r"|(^|\.)_?(now|utcnow|today|sleep|print|json|get|is|has|verify|validate|check|parse|_\w+__)(_\w+)?$"
+    r"|(^|\.)(?-i:[A-Z])\w*$"
 )
-"""The names of mocks that only supply or log a value."""
+"""The names of mocks that only supply, test or log a value, and of classes."""
 _SUSPENDABLE = inspect.CO_GENERATOR | inspect.CO_ASYNC_GENERATOR
 
 
@@ -69,23 +70,36 @@ class CallCounter:
 
     def _count_fakes(self, calls: Counter[str]) -> None:
         """Count the calls that lead from the application into a file of the tests."""
-        running: set[FrameType] = set()  # a coroutine is "called" whenever it resumes
+        running: set[FrameType] = set()  # to a profiler, a coroutine is called whenever it resumes
+
+        def note(frame: FrameType) -> None:
+            caller = frame.f_back.f_code.co_filename if frame.f_back else "<none>"
+            if frame not in running and is_user_code(caller) and not _is_test_file(caller):
+                running.add(frame)
+                calls[frame.f_code.co_qualname.rpartition("<locals>.")[2]] += 1
+                self._shared[0] = True
 
         def profile(frame: FrameType, event: str, _: Any) -> None:
-            if event == "call" and _may_be_fake(frame.f_code) and frame not in running and frame.f_back:
-                caller = frame.f_back.f_code.co_filename
-                if is_user_code(caller) and not _is_test_file(caller):
-                    running.add(frame)
-                    calls[frame.f_code.co_qualname.rpartition("<locals>.")[2]] += 1
-                    self._shared[0] = True
+            if event == "call" and _may_be_fake(frame.f_code):
+                note(frame)
 
-        threading.setprofile(profile)
-        sys.setprofile(profile)
+        if monitoring := getattr(sys, "monitoring", None):  # from Python 3.12, and several times as fast
+            tool = next(one for one in (4, 3, 2) if monitoring.get_tool(one) is None)
+            monitoring.use_tool_id(tool, "everyway")
+            monitoring.register_callback(
+                tool,
+                monitoring.events.PY_START,
+                lambda code, _: note(sys._getframe(1)) if _may_be_fake(code) else monitoring.DISABLE,
+            )
+            monitoring.set_events(tool, monitoring.events.PY_START)
+        else:
+            threading.setprofile(profile)
+            sys.setprofile(profile)
 
 
 @cache
 def _is_test_file(path: str) -> bool:
-    return is_user_code(path) and _TEST_FILE.search(short_path(path)) is not None
+    return bool(_TEST_FILE.search(path) and is_user_code(path) and _TEST_FILE.search(short_path(path)))
 
 
 def _may_be_fake(code: CodeType) -> bool:

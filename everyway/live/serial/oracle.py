@@ -110,7 +110,9 @@ class Oracle:
             f"{name} is {_show(cells[0].get(name))} instead of {_show(cells[1].get(name))}"
             for name in names[:MAX_SHOWN_CELLS]
         ]
-        row = f"{table} ({truncate(change.key, 50)})" if change.key else f"a new row of {table}"
+        known = (f"{name} = {one}" for name, one in change.cells if name not in names and MASK not in one)
+        key = truncate(change.key or next(known, ""), 50)
+        row = "a new row of " * (not change.key) + table + f" ({key})" * bool(key)
         return f"in {row}, {enumerated(parts)}" if parts else f"other rows of {table} are deleted"
 
     def describe_anomaly(self, outcome: Observation, serial: Sequence[Observation]) -> str:
@@ -130,7 +132,8 @@ class Oracle:
                 parts.append(f"the actors return {shown(outcome.results)} instead of {shown(other.results)}")
             return parts
 
-        return "; ".join(min(map(differences, serial), key=len))
+        closest: list[str] = min(map(differences, serial), key=len)
+        return "; ".join(closest)
 
 
 def describe_calls(name: str, count: int, usual: int) -> str:

@@ -56,6 +56,7 @@ class DjangoRequest(RecordedRequest):
         self._attributes = {
             name: value for name, value in vars(request).items() if name in _CLIENT_ATTRIBUTES
         }
+        self._environ["PATH_INFO"] = request.path_info.encode().decode("latin-1")  # Django has decoded it
         self._scope = getattr(request, "scope", None)
         body = request.body if request._read_started else request._stream.read()
         request._stream = io.BytesIO(body)
@@ -86,6 +87,7 @@ class DjangoRequest(RecordedRequest):
 
     def send(self) -> Answer:
         """See ``RecordedRequest``."""
+        sys.settrace(None)  # in synchronous code, the stack alone gives the source line of a statement
         # On a connection that TestCase has wrapped, nothing would commit, and on_commit would never run.
         connections = import_module("django.db").connections
         for one in connections.all():

@@ -61,6 +61,7 @@ class FlaskRequest(RecordedRequest):
 
     def send(self) -> Answer:
         """See ``RecordedRequest``."""
+        sys.settrace(None)  # in synchronous code, the stack alone gives the source line of a statement
         sessions, statuses, errors = SessionReset(), [], []
         with suppress(RuntimeError):  # before Flask 2.3, signals are optional
             signal = sys.modules["flask.signals"].got_request_exception

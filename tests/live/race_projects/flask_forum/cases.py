@@ -1,4 +1,5 @@
 import pytest
+from fakes import FakeNotifier
 from forum import Member, Page, Post, app, db, queue
 
 both = pytest.mark.parametrize("kind", ["racy", "safe"])
@@ -43,11 +44,3 @@ def test_publish(client, kind, monkeypatch):
 
 def test_export(client):
     assert client.post("/export").status_code == 200
-
-
-class FakeNotifier:
-    def __init__(self):
-        self.names = []
-
-    def notify(self, name):
-        self.names.append(name)

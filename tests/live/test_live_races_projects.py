@@ -1,0 +1,197 @@
+"""``pytest --races`` on a small application for each framework, with planted races and their corrected twins."""
+
+import json
+import os
+import shlex
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+from types import SimpleNamespace
+
+import live_support  # noqa: F401  # skips the module without the servers
+import pytest
+
+pytestmark = pytest.mark.slow
+PROJECTS = Path(__file__).with_name("race_projects")
+SERVER_VARIABLES = ("DATABASE_URL", "REDIS_URL", "PYTEST_XDIST_WORKER", "DJANGO_SETTINGS_MODULE")
+
+
+def run_pytest(folder, *arguments):
+    environment = {name: value for name, value in os.environ.items() if name not in SERVER_VARIABLES}
+    done = subprocess.run(
+        [sys.executable, "-m", "pytest", *arguments],
+        cwd=folder,
+        env=environment | {"COLUMNS": "80"},
+        capture_output=True,
+        text=True,
+        timeout=600,
+        check=False,
+    )
+    saved = folder / ".pytest_cache/d/everyway/races.json"
+    report = json.loads(saved.read_text()) if saved.exists() else None
+    return SimpleNamespace(
+        code=done.returncode, output=done.stdout + done.stderr, report=report, folder=folder
+    )
+
+
+def hunt(tmp_path_factory, project, *arguments):
+    folder = shutil.copytree(PROJECTS / project, tmp_path_factory.mktemp("races") / project)
+    return run_pytest(folder, "--races", "-q", *arguments)
+
+
+def findings(run):
+    assert run.report, run.output
+    return [
+        (one["kind"], " + ".join(one["requests"]), one["table"], one["conflict"]["pattern"])
+        for one in run.report["findings"]
+    ]
+
+
+def raced(run):
+    return [" + ".join(one["requests"]) for one in run.report["raced"]]
+
+
+@pytest.fixture(scope="module")
+def django(tmp_path_factory):
+    pytest.importorskip("pytest_django")
+    return hunt(tmp_path_factory, "django_shop")
+
+
+@pytest.fixture(scope="module")
+def starlette(tmp_path_factory):
+    for module in ("starlette", "httpx", "asyncpg", "sqlalchemy", "xdist"):
+        pytest.importorskip(module)
+    return hunt(tmp_path_factory, "starlette_bank", "-n", "1")
+
+
+@pytest.fixture(scope="module")
+def flask(tmp_path_factory):
+    pytest.importorskip("flask_sqlalchemy")
+    return hunt(tmp_path_factory, "flask_forum")
+
+
+def test_django_races_are_ranked_and_no_twin_is_blamed(django):
+    assert findings(django) == [
+        ("duplicate", "POST /racy/subscribe", "store_subscriber", "check then insert"),
+        (
+            "lost-update",
+            "POST /racy/prefer/<name> + POST /racy/prefer/<name>",
+            "store_preferences",
+            "lost update",
+        ),
+        ("repeated-call", "POST /racy/pay/<int:pk>", "store_order", "check then update"),
+        ("server-error", "POST /racy/tag", "store_tag", "check then insert"),
+    ]
+    assert sorted({one for one in raced(django) if "/safe/" in one}) == [
+        "POST /safe/pay/<int:pk>",
+        "POST /safe/prefer/<name>",
+        "POST /safe/prefer/<name> + POST /safe/prefer/<name>",
+        "POST /safe/subscribe",
+        "POST /safe/tag",
+        "POST /safe/upload",
+    ]
+    assert django.report["not_raced"] == []
+
+
+def test_the_tests_pass_and_a_finding_fails_the_run(django, starlette, flask):
+    for run, count in ((django, 9), (starlette, 4), (flask, 7)):
+        assert (run.code, run.output.splitlines()[-1].split(" in ")[0]) == (1, f"{count} passed"), run.output
+
+
+def test_a_mock_that_the_test_has_used_up_and_a_mail_on_commit_are_counted(django):
+    outcome = django.report["findings"][2]["outcome"]
+    assert outcome == "charge is called 2 times instead of 1; 2 mails are sent instead of 1"
+
+
+def test_the_masked_columns_are_reported(django):
+    assert django.report["masked"] == [
+        "store_subscriber.created",
+        "store_subscriber.id",
+        "store_subscriber.token",
+        "store_tag.id",
+        "store_upload.id",
+        "store_upload.name",
+    ]
+
+
+def test_files_of_the_actors_are_removed(django):
+    assert [one.name for one in (django.folder / "media/notes").iterdir()] == ["a.txt"]
+
+
+def test_a_finding_has_its_route_conflict_remedy_and_command(django):
+    text = " ".join(django.output.partition("4. Error 500")[2].partition("Masked as")[0].split())
+    assert text.startswith(": POST /racy/tag, sent twice")
+    assert "Check then insert on store_tag: a finds no row in store_tag (name = 'tea') in step 1" in text
+    assert "Remedy: The unique constraint holds, but its error is not handled." in text
+    assert text.endswith("pytest --races -q 'cases.py::test_tag[racy]' --races-only 'POST /racy/tag'")
+    assert [line for line in django.output.splitlines() if len(line) > 80 and "Repeat: " not in line] == []
+
+
+def test_the_page_has_every_finding_with_its_diagram(django):
+    page = (django.folder / ".pytest_cache/d/everyway/races.html").read_text()
+    assert (page.count('<section id="finding-'), page.count("<figure><svg")) == (4, 4)
+
+
+def test_starlette_with_sync_and_async_sessions_under_xdist(starlette):
+    assert findings(starlette) == [
+        ("lost-update", "POST /racy/deposit/{id}", "ledger.account", "lost update"),
+        ("double-success", "POST /racy/redeem", "ledger.voucher", "check then update"),
+    ]
+    assert (raced(starlette)[2:], starlette.report["not_raced"]) == (
+        ["POST /safe/deposit/{id}", "POST /safe/redeem"],
+        [],
+    )
+
+
+def test_flask_with_a_session_that_is_bound_to_one_connection(flask):
+    assert findings(flask) == [
+        ("lost-update", "POST /racy/like", "post", "lost update"),
+        ("wrong-data", "POST /racy/publish", "post", "check then update"),
+        ("server-error", "POST /racy/join/<name>", "member", "check then insert"),
+    ]
+    assert raced(flask)[3:] == ["POST /safe/join/<name>", "POST /safe/like", "POST /safe/publish"]
+
+
+def test_jobs_in_redis_and_calls_to_a_hand_written_fake_are_outcomes(flask):
+    assert flask.report["findings"][1]["outcome"] == (
+        "in a new row of Redis (key = jobs), value is a list of 2 instead of a list of 1; "
+        "FakeNotifier.notify is called 2 times instead of 1"
+    )
+
+
+def test_a_request_that_is_not_raced_has_its_reason(flask):
+    reason = "it starts the program true, which could not be undone"
+    assert flask.report["not_raced"] == [
+        {"requests": ["POST /export"], "test": "cases.py::test_export", "reason": reason}
+    ]
+    assert "POST /export  (test_export)" in flask.output
+
+
+def test_the_command_repeats_one_race_and_can_accept_it(flask, tmp_path):
+    folder = shutil.copytree(flask.folder, tmp_path / "copy")
+    source = folder / "forum.py"
+    source.write_text(f"# An unrelated edit.\n{source.read_text()}")
+    finding = flask.report["findings"][0]
+    run = run_pytest(folder, *shlex.split(finding["command"])[3:], "--races-accept", "Likes are approximate.")
+    [again] = run.report["findings"]
+    assert (run.code, raced(run), again["accepted"]) == (0, ["POST /racy/like"], "Likes are approximate.")
+    assert (again["code"], again["lines"] == finding["lines"]) == (finding["code"], False)
+    assert (
+        (folder / "accepted-races.toml")
+        .read_text()
+        .endswith(
+            '[[accepted]]\nkind = "lost-update"\ntable = "post"\ncode = [\n'
+            '  "forum.py: like: db.session.commit()",\n'
+            '  "forum.py: like: post = db.session.query(Post).one()",\n'
+            ']\nreason = "Likes are approximate."\n'
+        )
+    )
+
+
+def test_the_json_has_the_documented_keys(flask):
+    manual = (Path(__file__).parents[2] / "docs/json.md").read_text()
+    section = manual.partition("## `everyway-races/1`")[2].partition("\n## ")[0]
+    report = flask.report
+    keys = {*report, *report["findings"][0], *report["raced"][0], *report["not_raced"][0]}
+    assert [key for key in sorted(keys) if f"`{key}`" not in section] == []
