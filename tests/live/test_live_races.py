@@ -47,6 +47,14 @@ def test_findings_are_grouped_by_cause_and_lasting_damage_comes_first():
     ]
 
 
+def test_a_finding_with_a_further_line_has_the_same_cause():
+    records = [
+        record("POST /a", finding(code=("get", "read", "save"))),
+        record("POST /b", finding(code=("get", "save"))),
+    ]
+    assert [one.finding.code for one in report(records).causes] == [("get", "save")]
+
+
 def test_an_acceptance_covers_its_cause_unless_the_harm_is_worse(tmp_path):
     path, code = tmp_path / "accepted.toml", ('a.py: f: get("é")', "a.py: f: put('\\n', \"x\")")
     append_accepted(path, [finding(code=code)], "Known.")

@@ -29,7 +29,7 @@ class Acceptance:
 
     def covers(self, finding: RaceFinding) -> bool:
         """Return whether a finding has the same cause, and does no worse harm."""
-        return finding.cause == (self.table, self.code) and finding.harm.rank >= self.harm.rank
+        return finding.has_cause(self.table, self.code) and finding.harm.rank >= self.harm.rank
 
 
 def read_accepted(path: Path) -> list[Acceptance]:

@@ -6,7 +6,7 @@ import linecache
 import os
 import sys
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from enum import StrEnum
 
 from attrs import evolve, frozen
@@ -16,6 +16,7 @@ from ..events import CallSite, LiveEvent, ScheduleFailure
 from ..explanation import Conflict, Pattern, find_conflicts, operations_of
 from ..explanation.conditions import is_number
 from ..explanation.operations import POSTGRES, REDIS
+from ..serial.calls import is_test_file
 from ..serial.observer import Observation
 from ..serial.oracle import describe_calls
 from .anomalies import ACTORS, Anomaly, SerialOutcomes
@@ -65,6 +66,10 @@ class RaceFinding:
     def cause(self) -> tuple[str, tuple[str, ...]]:
         """What the findings of one cause have in common."""
         return self.table, self.code
+
+    def has_cause(self, table: str, code: Collection[str]) -> bool:
+        """Return whether it includes a cause. One schedule may show a further read that another does not."""
+        return self.table == table and {*code} <= {*self.code} and bool(code) == bool(self.code)
 
     @property
     def remedy(self) -> str:
@@ -148,7 +153,12 @@ class Diagnosis:
             self._symptoms[self._find_cause_of_error(actor)].append((Harm.SERVER_ERROR, text))
         if anomaly.both_succeed and not self._symptoms:
             self._blame_for_double_success()
-        return (self._make_finding(conflict, symptoms) for conflict, symptoms in self._symptoms.items())
+        found = (self._make_finding(conflict, symptoms) for conflict, symptoms in self._symptoms.items())
+        # A mock may send statements of its own. They are no bug, unless the application itself is in such a file.
+        has_application = any(one.source and not _is_in_tests(one.source) for one in self._steps)
+        return (
+            one for one in found if not (has_application and one.lines and all(map(_is_in_tests, one.lines)))
+        )
 
     def _blame_for_table(self, cause: Conflict, table: str) -> None:
         oracle, orders = self._serial.oracle, self._serial.orders
@@ -249,6 +259,10 @@ class Diagnosis:
         lines, code = tuple(sites), tuple(sorted(set(sites.values())))
         table = REDIS if conflict.server == REDIS else conflict.target  # keys contain ids
         return RaceFinding(symptoms[0][0], table, lines, code, outcome, conflict, self._steps)
+
+
+def _is_in_tests(line: str) -> bool:
+    return is_test_file(os.path.join(project_folder(), line.rpartition(":")[0]))
 
 
 def _same_table(first: str, second: str) -> bool:

@@ -26,7 +26,7 @@ from .frameworks import FrameworkHooks
 from .ledger import Ledger
 from .page import races_page
 from .recorder import Recorder
-from .report import RaceReport
+from .report import RaceReport, group_by_cause
 
 PROGRESS_LINE_SECONDS = 30
 """How often the progress gets a line if the output is no terminal."""
@@ -132,8 +132,7 @@ class RacesPlugin:
         if self._is_worker or terminal is None or not (is_due or sys.stdout.isatty()):
             return
         records, _ = self._ledger.read()
-        causes = {finding.cause for one in records for finding in one.findings}
-        text = f"{sum(not one.reason for one in records)} raced, {len(causes)} found"
+        text = f"{sum(not one.reason for one in records)} raced, {len(group_by_cause(records))} found"
         if not sys.stdout.isatty():
             self._last_line = os.times().elapsed
             terminal.write(

@@ -158,7 +158,7 @@ class Recorder:
             return
         key = _hash(exchange.name, *sorted(set(map(_shape, writes))))
         races: list[tuple[RaceRecord, int | None]] = [(one, None) for one in self._claim(key, exchange.name)]
-        if exchange.status >= SERVER_ERROR:
+        if exchange.status == SERVER_ERROR:
             problem = f"it gets {exchange.status} in the test"
         elif isinstance(hunter, str):
             problem = hunter

@@ -8,7 +8,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from everyway.counterexamples.requests import RequestLog
 from everyway.support.naming import counted, enumerated
@@ -89,16 +89,17 @@ class RaceReport:
         self.masked = sorted({name for one in self.raced for name in one.masked})
         self._counts = sum((one.counts for one in tallies), Counter[str]())
         self._other_databases = sorted({name for one in tallies for name in one.other_databases})
-        groups = defaultdict(list)
-        for record in records:
-            for finding in record.findings:
-                groups[finding.cause].append((finding, record))
-        causes = [_summarize(group, accepted, command) for group in groups.values()]
+        groups = group_by_cause(records)
+        causes = [_summarize(group, accepted, command) for group in groups]
         self.causes = sorted(
             causes, key=lambda one: (one.finding.harm.rank, one.race.name, one.finding.cause)
         )
         self.new = [one for one in self.causes if one.accepted is None]
-        self.unused = [one for one in accepted if (one.table, one.code) not in groups]
+        self.unused = [
+            one
+            for one in accepted
+            if not any(cause.finding.has_cause(one.table, one.code) for cause in causes)
+        ]
 
     @property
     def error(self) -> str:
@@ -183,6 +184,16 @@ class RaceReport:
             ],
             "unused_acceptances": [{"table": one.table, "code": list(one.code)} for one in self.unused],
         }
+
+
+def group_by_cause(records: Sequence[RaceRecord]) -> list[list[tuple[RaceFinding, RaceRecord]]]:
+    """Return the findings with their races in groups, each finding with the ``code`` that its group shares."""
+    groups: dict[tuple[str, tuple[str, ...]], list[tuple[RaceFinding, RaceRecord]]] = defaultdict(list)
+    found = [(finding, record) for record in records for finding in record.findings]
+    for finding, record in sorted(found, key=lambda one: len(one[0].code)):
+        cause = next((one for one in groups if finding.has_cause(*one)), finding.cause)
+        groups[cause].append((evolve(finding, code=cause[1]), record))
+    return list(groups.values())
 
 
 def _summarize(

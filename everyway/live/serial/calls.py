@@ -74,7 +74,7 @@ class CallCounter:
 
         def note(frame: FrameType) -> None:
             caller = frame.f_back.f_code.co_filename if frame.f_back else "<none>"
-            if frame not in running and is_user_code(caller) and not _is_test_file(caller):
+            if frame not in running and is_user_code(caller) and not is_test_file(caller):
                 running.add(frame)
                 calls[frame.f_code.co_qualname.rpartition("<locals>.")[2]] += 1
                 self._shared[0] = True
@@ -98,12 +98,13 @@ class CallCounter:
 
 
 @cache
-def _is_test_file(path: str) -> bool:
+def is_test_file(path: str) -> bool:
+    """Return whether the name of a file of the user's, or of its folder, shows that it belongs to the tests."""
     return bool(_TEST_FILE.search(path) and is_user_code(path) and _TEST_FILE.search(short_path(path)))
 
 
 def _may_be_fake(code: CodeType) -> bool:
-    if not _is_test_file(code.co_filename) or code.co_flags & _SUSPENDABLE:
+    if not is_test_file(code.co_filename) or code.co_flags & _SUSPENDABLE:
         return False
     return not _WITHOUT_EFFECT.search(code.co_name)
 
