@@ -40,8 +40,6 @@ STEPS_PER_FORK = 20
 class Runner:
     """A context manager that runs schedules. In a forked worker it switches to copies of the servers."""
 
-    tolerates_refusals = False
-    """See ``Launcher``."""
     judge: Callable[[Execution], str] | None = None
     """See ``Execution``."""
     variation = 0
@@ -72,7 +70,7 @@ class Runner:
             addresses = [route.address for route in session.page.routes[: session.page.route_count]]
             boot, redirects = self.stores.start.now - uptime * SECOND, bool(session.page.redirects)
             self._launcher = Launcher(
-                zygote.address, actors, addresses, boot, redirects, self.tolerates_refusals
+                zygote.address, actors, addresses, boot, redirects, self.scenario.is_recorded
             )
             self._folder, self._cleanup = folder, stack.pop_all()
         return self

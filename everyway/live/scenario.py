@@ -98,8 +98,9 @@ class Scenario:
     ignore_files: tuple[str, ...]
     ignore_memory: tuple[str, ...] = ()
     ignore_threads: tuple[str, ...] = ()
-    needs_requests: bool = True
-    """Whether it is an error if an actor sends no request."""
+    is_recorded: bool = False
+    """Whether the actors repeat requests for ``pytest --races``, which compares them with the originals. They start no
+    process, and it is no error if they send nothing, change a SQLite database or try to reach another address."""
 
     @classmethod
     def of(

@@ -287,7 +287,7 @@ class Scheduler:
     def _judge(self) -> None:
         execution = self._execution
         silent = [name for name, actor in execution.actors.items() if not actor.has_requested]
-        if silent and not self._spent and self._scenario.needs_requests:
+        if silent and not self._spent and not self._scenario.is_recorded:
             raise UsageError(
                 f"{enumerated(silent)} made no request to PostgreSQL, Redis or a service, so there is nothing to "
                 f"schedule. Check that the code uses DATABASE_URL, PGHOST or REDIS_URL, and is not mocked."

@@ -95,7 +95,7 @@ def test_django_races_are_ranked_and_no_twin_is_blamed(django):
 
 
 def test_the_tests_pass_and_a_finding_fails_the_run(django, starlette, flask):
-    for run, count in ((django, 9), (starlette, 4), (flask, 7)):
+    for run, count in ((django, 9), (starlette, 6), (flask, 7)):
         assert (run.code, run.output.splitlines()[-1].split(" in ")[0]) == (1, f"{count} passed"), run.output
 
 
@@ -136,12 +136,22 @@ def test_the_page_has_every_finding_with_its_diagram(django):
 def test_starlette_with_sync_and_async_sessions_under_xdist(starlette):
     assert findings(starlette) == [
         ("lost-update", "POST /racy/deposit/{id}", "ledger.account", "lost update"),
+        (
+            "wrong-data",
+            "POST /racy/close/{number} + POST /racy/close/{number}",
+            "ledger.voucher",
+            "write skew",
+        ),
+        ("double-success", "POST /racy/close/{number}", "ledger.voucher", "check then update"),
         ("double-success", "POST /racy/redeem", "ledger.voucher", "check then update"),
     ]
-    assert (raced(starlette)[2:], starlette.report["not_raced"]) == (
-        ["POST /safe/deposit/{id}", "POST /safe/redeem"],
-        [],
-    )
+    assert raced(starlette)[4:] == [
+        "POST /safe/close/{number}",
+        "POST /safe/close/{number} + POST /safe/close/{number}",
+        "POST /safe/deposit/{id}",
+        "POST /safe/redeem",
+    ]
+    assert starlette.report["not_raced"] == []
 
 
 def test_flask_with_a_session_that_is_bound_to_one_connection(flask):

@@ -66,7 +66,9 @@ class Child:
     ) -> None:
         self._scenario, self._adopted, self._threads = scenario, adopted, threads
         readers = [(CHECK, scenario.check), *((one.name, one.function) for one in threads)]
-        self._guard = SharedMemoryGuard(readers, scenario.ignore_memory)
+        self._guard = SharedMemoryGuard(
+            readers, scenario.ignore_memory, watches_sqlite=not scenario.is_recorded
+        )
         self._pools = find_open_pools()
         self._on_send = Callback(self._note_request)
         self._foreign, self._sources, self._has_ended = foreign, -1, False

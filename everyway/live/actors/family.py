@@ -16,13 +16,18 @@ def list_processes() -> set[int]:
 
 
 class Family:
-    """The process ``pid`` and its descendants, none of which is among the ``strangers`` that existed before it."""
+    """The process ``pid`` and its descendants, none of which is among the ``strangers`` that existed before it.
 
-    def __init__(self, pid: int, strangers: set[int]) -> None:
+    With None for these, it is known to have no descendants, which saves listing all processes in every step.
+    """
+
+    def __init__(self, pid: int, strangers: set[int] | None) -> None:
         self.pid = pid
-        self._members, self._known = {pid}, strangers | {pid}
+        self._members, self._known = {pid}, None if strangers is None else strangers | {pid}
 
     def _update(self) -> None:
+        if self._known is None:
+            return
         existing = list_processes()
         parents = {pid: procfs.parent(pid) for pid in existing - self._known}
         while children := {pid for pid, parent in parents.items() if parent in self._members} - self._members:

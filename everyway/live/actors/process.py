@@ -71,16 +71,16 @@ class Launcher:
     """The virtual time at which the monotonic clock was 0."""
     redirects: bool = False
     """Whether the servers stand in for any PostgreSQL and Redis."""
-    tolerates_refusals: bool = False
-    """Whether an actor only sees a failed connection if it tries to reach another address."""
+    is_recorded: bool = False
+    """See ``Scenario``."""
 
 
 class ActorProcess:
     """A child of the fork server. It starts to run with the first stimulus."""
 
     def __init__(self, launcher: Launcher, name: str, seed: int, *, finds_sources: bool) -> None:
-        self._name, self._tolerates_refusals = name, launcher.tolerates_refusals
-        strangers = list_processes()
+        self._name, self._tolerates_refusals = name, launcher.is_recorded
+        strangers = None if launcher.is_recorded else list_processes()
         control = connect(launcher.zygote)
         pid = int.from_bytes(control.recv(8))
         if not pid:

@@ -92,9 +92,14 @@ class SharedMemoryGuard:
     """
 
     def __init__(
-        self, readers: Iterable[tuple[str, Callable[..., Any] | None]], ignored: Collection[str]
+        self,
+        readers: Iterable[tuple[str, Callable[..., Any] | None]],
+        ignored: Collection[str],
+        *,
+        watches_sqlite: bool = True,
     ) -> None:
-        self._watched = [("", "", probe, probe()) for probe in probes.database_probes()]
+        databases = probes.database_probes() if watches_sqlite else ()
+        self._watched = [("", "", probe, probe()) for probe in databases]
         self._factories: dict[int, list[tuple[str, _Walk, _Factory]]] = {}
         """By the id of their code."""
         self._ignored = ignored

@@ -8,10 +8,9 @@ from attrs import frozen
 
 from ..serial.observer import Observation
 from ..serial.oracle import Oracle
-from .frameworks.request import SERVER_ERROR
+from .frameworks.request import FIRST_REFUSAL, SERVER_ERROR
 
 ACTORS = ("a", "b")
-FIRST_REFUSAL = 400
 
 
 @frozen

@@ -169,12 +169,16 @@ class Diagnosis:
 
     def _blame_for_double_success(self) -> None:
         """Blame a row that both have updated. Two deletions, or an insert that did nothing, are harmless."""
+        updates = [one for one in self._operations if one.verb == "UPDATE" and one.committed]
         for conflict in self._conflicts:
-            updates = [one for one in self._operations if one.verb == "UPDATE" and one.committed]
+            if conflict.pattern is Pattern.LOST_UPDATE and not self._decides(conflict):
+                continue
             if {one.actor for one in updates if one.target == conflict.target} == set(ACTORS):
+                is_claim = conflict.pattern is Pattern.CHECK_THEN_UPDATE and self._decides(conflict)
+                cause = conflict if is_claim else self._find_session_conflict() or conflict
                 first = self._serial.orders[0].results
                 text = f"both requests succeed, instead of getting {first['a']!r} and {first['b']!r}"
-                self._symptoms[conflict].append((Harm.DOUBLE_SUCCESS, text))
+                self._symptoms[cause].append((Harm.DOUBLE_SUCCESS, text))
                 return
 
     def _has_failed_step(self, conflict: Conflict) -> bool:
@@ -202,12 +206,15 @@ class Diagnosis:
         best = max(self._conflicts, key=likelihood, default=None)
         if best is not None and ((likelihood(best)[0] and self._decides(best)) or _is_on(best, table)):
             return best
+        return self._find_session_conflict() or best or self._describe_writes(table)
+
+    def _find_session_conflict(self) -> Conflict | None:
         for name in SESSION_TABLES:
             if {one.actor for one in self._operations if one.target == name and one.has_effect} == set(
                 ACTORS
             ):
                 return self._describe_writes(name)
-        return best or self._describe_writes(table)
+        return None
 
     def _decides(self, conflict: Conflict) -> bool:
         """Return whether a conflict is about more than generated values, such as the time of the last login."""
@@ -236,6 +243,8 @@ class Diagnosis:
         writes = own or [one for one in writes if one.target not in SESSION_TABLES]
         steps = sorted({one.actor: one.step for one in reversed(writes)}.values()) or [len(self._steps)]
         description = "The requests overlap. The text of their statements does not show how they interfere."
+        if table in SESSION_TABLES:
+            description = "Both requests change the same session, and neither sees the other's change."
         return Conflict(
             None, POSTGRES, table or (writes[0].target if writes else ""), "", (), description, (*steps,)
         )

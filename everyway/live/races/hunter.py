@@ -203,7 +203,7 @@ class Hunter:
             for name, one in zip(ACTORS, (requests[0], requests[-1]), strict=True)
         }
         options = LiveOptions(cache=False, ignore_files=["/*"], ignore_threads=["*"])
-        scenario = evolve(Scenario.of(actors, None, {}, options), needs_requests=False)
+        scenario = evolve(Scenario.of(actors, None, {}, options), is_recorded=True)
         with TwinRunner(self._session, scenario, self._twin, capture) as runner:
             statuses = [one.exchange.status for one in requests]
             yield Race(runner, statuses, give_up, self._clean_up, counter.stop_profiling_if_idle)

@@ -125,6 +125,8 @@ class FileJournal:
                 self._save(arguments[path], None if folder is None else arguments[folder])
         elif event in _PROGRAM_EVENTS:
             self._refuse(f"it starts the program {os.fsdecode(arguments[0])}")
+        elif event in ("os.fork", "os.forkpty"):
+            self._refuse("it starts a process")
 
     def _refuse(self, what: str) -> None:
         self.refusal = f"{what}, which could not be undone"

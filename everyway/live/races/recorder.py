@@ -17,7 +17,7 @@ from ..environment.session import Session
 from ..postgres import sql
 from ..shim import Guard
 from .capture import SESSION_TABLES, read_schema_version, take_capture
-from .frameworks.request import SERVER_ERROR, Exchange, RecordedRequest
+from .frameworks.request import FIRST_REFUSAL, SERVER_ERROR, Exchange, RecordedRequest
 from .hunter import OUT_OF_TIME, Assignment, Hunter, Written, describe_error
 from .isolation import Patches, without_mocks
 from .ledger import Ledger, RaceRecord, RequestTally
@@ -154,27 +154,45 @@ class Recorder:
         exchange, masked = request.exchange, set(map(sql.mask, statements))
         writes = {one: tables for one in masked if (tables := set(_WRITTEN.findall(one)) - SESSION_TABLES)}
         self._tally.counts.update(using=int(bool(masked)), writing=int(bool(writes)))
-        if not writes:
-            return
+        races: list[tuple[RaceRecord, int | None]] = []
         key = _hash(exchange.name, *sorted(set(map(_shape, writes))))
-        races: list[tuple[RaceRecord, int | None]] = [(one, None) for one in self._claim(key, exchange.name)]
-        if exchange.status == SERVER_ERROR:
-            problem = f"it gets {exchange.status} in the test"
-        elif isinstance(hunter, str):
-            problem = hunter
+        if writes:
+            races += [(one, None) for one in self._claim(key, exchange.name)]
+        if exchange.status == SERVER_ERROR or isinstance(hunter, str):
+            problem = hunter if isinstance(hunter, str) else f"it gets {SERVER_ERROR} in the test"
         else:
-            written = frozenset().union(*writes.values())
-            used = written.union(*map(_READ.findall, masked))
-            latest = Written(request, hunter.capture, key, written, used)
-            races += self._pair(latest)
+            if writes:
+                written = frozenset().union(*writes.values())
+                latest = Written(
+                    request, hunter.capture, key, written, written.union(*map(_READ.findall, masked))
+                )
+                races += self._pair(latest)
+                self._earlier.append(latest)
+            elif masked and (index := self._find_rival(exchange)) is not None:
+                rival = self._earlier[index]
+                exchange = evolve(exchange, status=rival.request.exchange.status)
+                races += [
+                    (one, index) for one in self._claim(_hash(rival.key, key), exchange.name, exchange.name)
+                ]
             problem = self._prepare_twin() if races else ""
-            self._earlier.append(latest)
             if races and not problem:
                 assignments = [Assignment(record, exchange, imported, partner) for record, partner in races]
                 self._waiting.append((hunter, assignments))
                 return
         for record, _ in races:
             self._ledger.add(evolve(record, reason=problem))
+
+    def _find_rival(self, refused: Exchange) -> int | None:
+        """Return the index of the request that may have caused a refusal, as when a test books the last seat twice."""
+        if refused.status >= FIRST_REFUSAL and self._earlier:
+            previous = self._earlier[-1].request.exchange
+            if (
+                previous.name == refused.name
+                and previous.status < FIRST_REFUSAL
+                and not _is_same(previous, refused)
+            ):
+                return len(self._earlier) - 1
+        return None
 
     def _pair(self, latest: Written) -> Iterator[tuple[RaceRecord, int]]:
         """Yield the races with earlier requests of the test, if each writes a table that the other uses."""

@@ -114,8 +114,6 @@ class _TwinStores(Stores):
 class TwinRunner(Runner):
     """Runs schedules on the twin, from captured data. A service that the test has not mocked is unreachable."""
 
-    tolerates_refusals = True
-
     def __init__(self, session: Session, scenario: Scenario, twin: Twin, capture: Capture) -> None:
         super().__init__(session, scenario, 1)
         self._twin, self._capture = twin, capture

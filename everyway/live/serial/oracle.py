@@ -98,8 +98,9 @@ class Oracle:
             key=lambda one: (one == found, ((one - found) + (found - one)).total()),
         )
         if (growth := _growth(found)) != (usual := _growth(expected)):
-            verb, sign = ("gains", 1) if max(growth, usual) > 0 else ("loses", -1)
-            return f"{table} {verb} {counted(sign * growth, 'row')} instead of {sign * usual}"
+            verb = "gains" if growth > 0 or growth == 0 < usual else "loses"
+            other = "" if growth * usual >= 0 else "losing " if usual < 0 else "gaining "
+            return f"{table} {verb} {counted(abs(growth), 'row')} instead of {other}{abs(usual)}"
         extra, missing = sorted(found - expected), sorted(expected - found)
         change = (extra or missing)[0]
         cells = [

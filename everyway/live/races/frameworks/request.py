@@ -12,7 +12,7 @@ from attrs import define, field, frozen
 from everyway.live.actors.source_lines import innermost_user_line
 from everyway.support.naming import truncate
 
-SERVER_ERROR = 500
+FIRST_REFUSAL, SERVER_ERROR = 400, 500
 MAX_ERROR_CHARACTERS = 200
 
 

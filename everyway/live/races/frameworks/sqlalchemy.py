@@ -6,7 +6,8 @@ import sys
 from importlib import import_module
 from typing import Any
 
-FIRST_REFUSAL = 400
+from .request import FIRST_REFUSAL
+
 _replaced: list[Any] = []
 """The test's pools and transactions. Their destructors would roll back."""
 

@@ -69,7 +69,21 @@ def redeem_conditionally(request):
     return Response(status_code=200 if changed else 409)
 
 
+def close(request):
+    with Session(engine) as session, session.begin():
+        vouchers = select(Voucher).where(~Voucher.is_used)
+        if (
+            len(session.scalars(vouchers.with_for_update() if "safe" in request.url.path else vouchers).all())
+            < 2
+        ):
+            return Response("the last voucher must stay", status_code=409)
+        session.get(Voucher, ("A", request.path_params["number"])).is_used = True
+    return Response()
+
+
 routes = {
+    "/racy/close/{number:int}": close,
+    "/safe/close/{number:int}": close,
     "/racy/deposit/{id:uuid}": deposit,
     "/safe/deposit/{id:uuid}": deposit_atomically,
     "/racy/redeem": redeem,

@@ -39,12 +39,24 @@ def test_deposit(kind, monkeypatch):
     asyncio.run(run())
 
 
-@both
-def test_redeem(kind):
+@pytest.fixture
+def client():
     with engine.begin() as connection:
         create_tables(connection)
         connection.execute(insert(Voucher).values(series="A", number=1))
     with TestClient(app) as client:
-        assert [client.post(f"/{kind}/redeem").status_code for _ in range(2)] == [200, 409]
+        yield client
     with engine.begin() as connection:
         connection.execute(text("DROP SCHEMA ledger CASCADE"))
+
+
+@both
+def test_redeem(client, kind):
+    assert [client.post(f"/{kind}/redeem").status_code for _ in range(2)] == [200, 409]
+
+
+@both
+def test_close(client, kind):
+    with engine.begin() as connection:
+        connection.execute(insert(Voucher).values(series="A", number=2))
+    assert [client.post(f"/{kind}/close/{number}").status_code for number in (1, 2)] == [200, 409]
