@@ -3,7 +3,7 @@
 For each model, the configurations are: no faults, each single fault, a crash with restart, and each parameter one
 higher. The automatic search runs until it has decided them or given them up. To save time it has no novelty search, and
 only the other half of the default budget. Each configuration that is left is then checked explicitly. It is an
-exception if that takes at most 4 CPU seconds.
+exception if that takes at most 4 CPU seconds. A configuration is not cheap if one below it is not.
 
     python benchmarks/cheap_checks.py [MODEL ...]
 
@@ -20,7 +20,7 @@ from typing import Any
 
 from everyway import check
 from everyway.explorer.frontier.climb import Climb
-from everyway.explorer.frontier.configurations import Configuration
+from everyway.explorer.frontier.configurations import Configuration, is_below
 from everyway.explorer.frontier.extent import Extent
 from everyway.explorer.frontier.frontier import combination
 from everyway.explorer.frontier.novelty_tasks import BUDGET_SHARE
@@ -48,7 +48,9 @@ def search_until_covered(name: str) -> Climb:
     def stop(search: Climb) -> None:
         if search.checks not in seen:
             seen.add(search.checks)
-            if not any(map(search.plan.will_check, undecided(search))):
+            left = undecided(search)
+            given_up = [one for one in left if not search.plan.will_check(one)]
+            if all(any(is_below(one, config) for one in given_up) for config in left):
                 raise KeyboardInterrupt
 
     work = (1 - BUDGET_SHARE) * DEFAULT_WORK
@@ -58,7 +60,7 @@ def search_until_covered(name: str) -> Climb:
     return search
 
 
-def explicit_seconds(search: Climb, config: Configuration) -> float:
+def explicit_seconds(system: Any) -> float:
     """Return the CPU time of a single check; infinity if it is not cheap, or if the model rejects it."""
     started = time.process_time()
 
@@ -67,7 +69,7 @@ def explicit_seconds(search: Climb, config: Configuration) -> float:
             raise KeyboardInterrupt
 
     try:
-        report = check(search.check_at(config).system, on_progress=stop)
+        report = check(system, on_progress=stop)
     except (EverywayError, KeyboardInterrupt):
         return math.inf
     return time.process_time() - started if report.is_complete else math.inf
@@ -81,13 +83,21 @@ def main() -> int:
     parser.add_argument("models", nargs="*", metavar="MODEL", help="default: the whole library")
     exceptions = 0
     for name in parser.parse_args().models or PLACES:
+        if explicit_seconds(model(name)()) > CHEAP_SECONDS:
+            print(f"{name:20} not cheap even without faults", flush=True)
+            continue
         search, left = search_until_covered(name), []
+        expensive: list[Configuration] = []
         for config in undecided(search):
-            seconds, words = explicit_seconds(search, config), combination(search, config).describe()
-            exceptions += seconds <= CHEAP_SECONDS
-            left.append(
-                f"EXCEPTION {words} in {seconds:.1f} s" if seconds <= CHEAP_SECONDS else f"not cheap: {words}"
-            )
+            is_above = any(is_below(one, config) for one in expensive)
+            seconds = math.inf if is_above else explicit_seconds(search.check_at(config).system)
+            words = combination(search, config).describe()
+            if seconds <= CHEAP_SECONDS:
+                exceptions += 1
+                left.append(f"EXCEPTION {words} in {seconds:.1f} s")
+            else:
+                expensive.append(config)
+                left.append(f"not cheap: {words}")
         print(f"{name:20} work {search.budget.used:5.1f}  {'; '.join(left) or 'all decided'}", flush=True)
     print(f"exceptions: {exceptions}")
     return 1 if exceptions else 0

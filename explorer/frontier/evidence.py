@@ -16,11 +16,15 @@ from .axes import ANY, Axis, axes_of
 from .cached_checker import CheckResult, Violation
 from .configurations import Configuration, ConfigurationSpace, is_below, is_unlimited, moved
 from .coverage import MESSAGE_FAULTS, Coverage, TotalCoverage
-from .inference import can_relax, delaying_faults, names_used, restarts_repair, seems_node_invariant
+from .inference import (
+    REPAIRABLE,
+    can_relax,
+    delaying_faults,
+    names_used,
+    restarts_repair,
+    seems_node_invariant,
+)
 from .tasks import CheckTemplate, TaskFailure
-
-REPAIRABLE = (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK, PropertyKind.TEMPORAL)
-"""The kinds of promises about whole runs, which a restart or another node can repair."""
 
 
 class Evidence:

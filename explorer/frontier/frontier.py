@@ -27,8 +27,8 @@ from .cached_checker import Violation, normalize_path
 from .climb import Climb, Ending
 from .configurations import Configuration, is_below
 from .coverage import UNUSED_BUDGET
-from .evidence import REPAIRABLE
 from .extent import Extent
+from .inference import REPAIRABLE
 
 
 def counted_faults(count: int, kind: str) -> str:

@@ -28,7 +28,8 @@ PARTITION_NAMES = frozenset(
 _MESSAGE_NAMES = frozenset({"in_flight", "mailboxes"})
 _OTHER_NAMES = frozenset({"observer", "faults_left", "network"})
 _NODE_PARTS = ("node", "up", "variable")
-_REPAIRABLE = (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK, PropertyKind.TEMPORAL)
+REPAIRABLE = (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK, PropertyKind.TEMPORAL)
+"""The kinds of promises about whole runs, which a restart or another node can repair."""
 
 
 def names_used(properties: Iterable[Property]) -> set[str]:
@@ -43,7 +44,7 @@ def restarts_repair(prop: Property, names: Collection[str]) -> bool:
 
     They do so for a safety promise only if it reads messages, which are dropped while their receiver may restart.
     """
-    return prop.kind in _REPAIRABLE or not _MESSAGE_NAMES.isdisjoint(names)
+    return prop.kind in REPAIRABLE or not _MESSAGE_NAMES.isdisjoint(names)
 
 
 def seems_node_invariant(prop: Property, names: Collection[str]) -> bool:

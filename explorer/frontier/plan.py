@@ -301,9 +301,8 @@ class Plan:
         if target is not None and target.names is not None:
             names &= target.names
         properties = [evidence.properties[name] for name in names]
-        if all(map(is_implicit, properties)) and evidence.has_found_bug:
-            return set()
-        if target is not None and target.tier is Tier.BEYOND and all(map(is_implicit, properties)):
+        is_beyond = target is not None and target.tier is Tier.BEYOND
+        if all(map(is_implicit, properties)) and (is_beyond or evidence.has_found_bug):
             return set()
         if names and not evidence.adds_only_impossible_fault(config, properties):
             return names

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from itertools import pairwise
+
 import pytest
 from attrs import frozen
 
@@ -9,6 +11,7 @@ from everyway import Faults, Limits, Node, Outcome, Protocol, always, choice, du
 from everyway.explorer import Check, explore
 from everyway.explorer.frontier.cached_checker import UNLIMITED_WIDTH, CachedChecker
 from everyway.explorer.frontier.tasks import CheckTemplate, Task, clear_cache, run
+from everyway.language import System
 from everyway.models.bully import Bully
 from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.models.two_phase_commit import TwoPhaseCommit
@@ -47,6 +50,17 @@ def test_states_and_verdicts_do_not_depend_on_earlier_checks(protocol: Protocol)
         assert found.held == {
             verdict.property.name for verdict in verdicts if verdict.outcome is Outcome.HOLDS
         }
+
+
+def test_a_check_with_symmetry_has_the_same_verdicts_and_real_runs():
+    checker, faults = CachedChecker(Check.of(TwoPhaseCommit())), Faults(crashes=1, restarts=1, partitions=1)
+    plain, found = checker.run(faults), checker.run(faults, symmetry=True)
+    assert found.states < plain.states
+    assert (found.held, found.broken.keys()) == (plain.held, {"non-blocking"})
+    assert found.broken["non-blocking"].length == plain.broken["non-blocking"].length
+    system = System(TwoPhaseCommit(), faults)
+    for before, after in pairwise(found.broken["non-blocking"].path):
+        assert (after.action, after.state) in system.steps(before.state)
 
 
 @frozen

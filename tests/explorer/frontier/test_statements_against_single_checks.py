@@ -122,7 +122,7 @@ class Asynchronous(Generated):
 
 @cache
 def _search(model, budgets):
-    # The reference engine would take minutes for many faults. A single check shares no tables with the climb.
+    # The reference engine would take minutes for many faults. A single check shares no tables with the frontier.
     engine = {"engine": "reference"} if sum(count for _, count in budgets) <= MAX_REFERENCE_FAULTS else {}
     search = explore(Check.of(model, faults=Faults(**dict(budgets)), **engine))
     return {one.property.name: one.outcome for one in search.verdicts()}, search
