@@ -121,6 +121,9 @@ def prove_protocol(
         raise UsageError(
             f"'{one.name}' is not a safety promise. Only always, never and every_step can be proved."
         )
+    for one in (*chosen, *helpers):
+        if one not in listed and one.name in [other.name for other in listed]:
+            raise UsageError(f"the protocol lists another promise called '{one.name}'. Pass that name, or rename yours.")
     skipped = () if chosen else tuple(one.name for one in listed if one.kind not in SAFETY)
     chosen = chosen or [one for one in listed if one.kind in SAFETY]
     if not chosen:
@@ -246,8 +249,8 @@ def find_violation(
         for small in instances(protocol, list(ranges_of(protocol, settings.fixed).values()), [extra]):
             settings.on_progress(f"{promises[0].name}: checking {small}")
             budgets = {kind: min(count, dict(coverage.limits).get(kind, count)) for kind in _kinds(coverage)}
-            for promise in filter(None, (counterpart(one, protocol, small) for one in promises)):
-                if (found := _check(small, promise, budgets, states)) is None:
+            for promise in (counterpart(one, protocol, small) for one in promises):
+                if promise is None or (found := _check(small, promise, budgets, states)) is None:
                     continue
                 for kind in reversed(budgets):
                     taken = faults_in(found)

@@ -252,5 +252,7 @@ def audit(translation: Translation, promises: Sequence[Property]) -> None:
             Faults(**budgets | {"partitions": 0, "cuts": min(budgets.get("cuts", 0), 1)}),
             timeouts=timeouts,
         )
-        own = [counterpart(one, translation.protocol, protocol) or one for one in promises]
-        Audit(translation, own, system).run(AUDITED_STEPS)
+        own = [counterpart(one, translation.protocol, protocol) for one in promises]
+        if None in own:
+            raise Mismatch(f"{protocol} does not list the promise")
+        Audit(translation, [one for one in own if one is not None], system).run(AUDITED_STEPS)

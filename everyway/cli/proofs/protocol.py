@@ -59,11 +59,16 @@ def prove_model(
     named = list({one.name: one for one in reversed(declared) if isinstance(one, Property)}.values())[::-1]
     given = [word[2:].partition("=")[0].replace("-", "_") for word in words if word.startswith("--")]
     fixed = [one.name for one in kind.parameters() if one.name in given]
+
+    def resolve(word: str) -> Property | str:
+        found = find_property(word, named)
+        return found.name if found.name in [one.name for one in protocol.promises()] else found
+
     with _progress() as show:
         proof = prove_protocol(
             protocol,
-            [find_property(one, named) for one in options.property],
-            hints=[find_property(one, named) for one in options.hint],
+            [resolve(one) for one in options.property],
+            hints=[resolve(one) for one in options.hint],
             without=[one for listed in options.without for one in listed.split(",")],
             saved=options.lemmas and read_lemmas(options.lemmas),
             settings=Settings(

@@ -232,6 +232,13 @@ def is_generator(function: ast.AST) -> bool:
 
 
 @cache
+def builds_steps(function: Definition) -> bool:
+    """Return whether a function seems to make steps or nodes. The answer affects only speed and precision."""
+    names = {getattr(one, "attr", getattr(one, "id", "")) for one in ast.walk(function)}
+    return is_generator(function) or not names.isdisjoint(("become", "send", "stay", "evolve", "Step", "named"))
+
+
+@cache
 def is_unaliased(function: Definition, name: str, shadowed: frozenset[str]) -> bool:
     """Return whether nothing else refers to a local's value whenever the function changes it in place.
 

@@ -90,6 +90,8 @@ class State(Start):
         """The reason for each field of a node or a message that may hold any value."""
         self.sequences: set[tuple[str, str]] = set()
         """The tuples whose length varies."""
+        self.touched: dict[Cell, None] = {}
+        """The collections that have been read."""
         self._hidden: dict[tuple[str, str], str] = {}
         self._symbols: dict[tuple[Cell, Shape | None, int | None], Symbol] = {}
 
@@ -157,6 +159,7 @@ class State(Start):
         cell = self.cells.get(key)
         if cell is None or not cell.known:
             return self.initial_value(*key, me)
+        self.touched |= {cell: None} if cell.kind else {}
         if cell.kind is tuple:
             self.assume(terms.at_most(ZERO, length := self.symbol(cell)(*me)))
             return Bag(tuple, self.members_of(cell, me), length)
@@ -171,11 +174,12 @@ class State(Start):
         if shape not in cell.shapes:
             cell.shapes.append(shape)
         if len(cell.shapes) > MAX_SHAPES and cell.owner in self.initial:
-            self._forget(cell, "values of too many shapes")
+            self.forget(cell, "values of too many shapes")
         elif len(cell.shapes) > 4 * MAX_SHAPES:
             self.refuse("messages of too many shapes")
 
-    def _forget(self, cell: Cell, why: str) -> Updates:
+    def forget(self, cell: Cell, why: str) -> Updates:
+        """Let a field hold any value, from the next pass on."""
         self.forgotten.setdefault((cell.owner, cell.name), why)
         return {}
 
@@ -203,7 +207,7 @@ class State(Start):
             self.sequences.add((owner, name))
             return {}
         if shape.is_vague:
-            return self._forget(cell, next(_reasons(shape)))
+            return self.forget(cell, next(_reasons(shape)))
         self.note(cell, shape)
         new = {self.symbol(cell): terms.integer(cell.shapes.index(shape))}
         new |= {self.symbol(cell, shape, k): hole for k, hole in enumerate(holes)}
@@ -216,12 +220,12 @@ class State(Start):
             or not is_atom(cell.default)
             or (cell.kind is Map and repr(value.default) != repr(cell.default))
         ):
-            return self._forget(cell, self.unknown("values of several types", value).why)
+            return self.forget(cell, self.unknown("values of several types", value).why)
         bag, updates = as_bag(value), {}
         generators = bag.generators
         if cell.kind is tuple:
             if bag.length is None:
-                return self._forget(cell, self.unknown("a tuple whose order is not known").why)
+                return self.forget(cell, self.unknown("a tuple whose order is not known").why)
             generators = tuple(
                 Generator(one.variables, one.guard, (_index(one), one.value)) for one in generators
             )
@@ -229,7 +233,7 @@ class State(Start):
             updates[length.name] = terms.ite(here, bag.length, length(*length.parameters))
         groups, guesses = self.by_shape(generators)
         for why in (*guesses, *(reason for shape in groups for reason in _reasons(shape))):
-            return self._forget(cell, why)
+            return self.forget(cell, why)
         for shape in groups:
             self.note(cell, shape)
         for shape in cell.shapes:

@@ -16,7 +16,7 @@ from .comparisons import as_tuple
 from .expressions import Closure, Expressions, Frame
 from .operators import MAX_UNROLLED
 from .paths import Infeasible, Raised, restricted
-from .source import assigned_in, is_generator, is_unaliased, mutation_in, shadowed_builtins
+from .source import assigned_in, builds_steps, is_generator, is_unaliased, mutation_in, shadowed_builtins
 from .values import SEQUENCES, Bag, Growing, Move, Record, Stream, Unknown, is_atom, is_number, kind_of
 
 MAX_CALL_DEPTH = 20
@@ -39,6 +39,29 @@ class Statements(Expressions):
         self, closure: Closure, arguments: tuple[Any, ...], named: dict[str, Any], verdict: Any = None
     ) -> Any:
         """Return the result of a function's body."""
+        given = [*arguments, *named.values()]
+        parts = [part for one in given for part in (one.fields.values() if isinstance(one, Record) else [one])]
+        is_vague = verdict is None and any(type(one) is Unknown and one.upper is None for one in parts)
+        if not is_vague or builds_steps(closure.definition) or any(isinstance(one, Stream) for one in given):
+            return self._run(closure, arguments, named, verdict)
+        # The paths that guess become one, so that they do not multiply with those of the next call.
+        failures, paths = len(self.failures), self.explore(self._run, closure, arguments, named, None)
+        vague = [one for one in paths if one.guesses and (isinstance(one.value, Unknown) or is_number(one.value))]
+        if len(vague) > 1:
+            guard = terms.disj(*(terms.exists(one.fresh, one.guard) for one in vague))
+            merged = evolve(vague[0], conditions={guard: None}, fresh=[], value=Unknown(vague[0].guesses[0]))
+            paths = [*(one for one in paths if one not in vague), merged]
+        chosen = self.choose(len(paths) + (len(self.failures) > failures))
+        if chosen == len(paths):
+            self.path.guesses.append(f"an exception ({self.place})")
+            raise Raised
+        self.path.fresh += paths[chosen].fresh
+        self.path.guesses += paths[chosen].guesses
+        self.assume(paths[chosen].guard)
+        found = paths[chosen].value
+        return evolve(found, depth=self.depth) if isinstance(found, Stream) else found
+
+    def _run(self, closure: Closure, arguments: tuple[Any, ...], named: dict[str, Any], verdict: Any) -> Any:
         definition, line = closure.definition, self.line
         names = self._parameters(closure, arguments, dict(named))
         frame = Frame(closure.frame.function, definition, closure.frame, names, verdict)
@@ -408,7 +431,8 @@ class _Loop:
         self.changing = {
             name: one for name, one in self.changing.items() if ends[name] or name not in self.before
         }
-        exits = machine.mapped(items, lambda one: [0] if self._attempt(one)[0] else [])
+        may_end = has_failed or any(jump for jump, _ in probes)
+        exits = machine.mapped(items, lambda one: [0] if self._attempt(one)[0] else []) if may_end else []
         if has_failed and self.frame.definition and is_generator(self.frame.definition):
             items = Unknown("a loop that may raise", Bag(list, machine.generators(items)))
         if not any(jump for jump, _ in probes) or not machine.truth(exits):

@@ -23,7 +23,7 @@ from everyway.language.node import survives
 
 from . import terms
 from .faults import Coverage
-from .paths import MAX_RUNS, Infeasible, Paused
+from .paths import MAX_RUNS, Infeasible, Path, Paused
 from .promises import NETWORK, Change, Promises
 from .smt import Solver
 from .source import fields_of
@@ -32,7 +32,7 @@ from .terms import FALSE, INT, TRUE, ZERO, Term
 from .values import Facade, Generator, Move, Record, Shape, Stored, Unknown, kind_of
 
 MAX_PASSES = 60
-_PROBING_RUNS = 60
+_RUNS_PER_STEP = 300
 GHOST = "<step promises>"
 _NETWORK_STEPS = (Kind.LOSS, Kind.DROP, Kind.DUPLICATION, Kind.PARTITION, Kind.HEAL, Kind.CUT)
 
@@ -95,28 +95,28 @@ class Translation(Promises):
         self.guesses: list[str] = []
         """What the first promise depends on that is not modelled."""
         self._loses = False
-        self._is_probing = True
-        """Whether long explorations are cut short. They are often about fields that will be forgotten."""
+        self._done: dict[Any, tuple[Any, list[Action]]] = {}
+        """The actions of each step, with the vocabulary in which they were found."""
         for _ in range(MAX_PASSES):
-            self._is_incomplete = False
-            before, structure = self._vocabulary(), (len(self.forgotten), len(self.sequences))
-            goals, actions = self._translate()
-            if structure != (len(self.forgotten), len(self.sequences)):
+            before = self._vocabulary()
+            try:
+                goals, actions = self._translate()
+            except Paused:
                 self.clear()
-                self._is_probing = True
-            elif before == self._vocabulary() and self._is_incomplete:
-                self._is_probing = False
-            elif before == self._vocabulary():
-                self.actions = actions
+                self._done.clear()
+                continue
+            if before == self._vocabulary():
                 self.system = self._sliced(goals, actions)
                 return
         self.refuse("values whose shapes keep growing")
 
     def _vocabulary(self) -> Any:
-        return {key: len(cell.shapes) for key, cell in self.cells.items()}, list(self.reads), self._loses
+        shapes = {key: len(cell.shapes) for key, cell in self.cells.items()}
+        return shapes, list(self.reads), self._loses, len(self.forgotten), len(self.sequences)
 
     def _translate(self) -> tuple[list[Term], list[Action]]:
         goals, actions = [], []
+        self.touched, self._structure = {}, (len(self.forgotten), len(self.sequences))
         self.network("in flight")
         for k, claims in enumerate(self._claims):
             self.refresh()
@@ -127,6 +127,7 @@ class Translation(Promises):
             violation, guesses = self.violation(claims, self.world())
             goals.append(terms.negate(violation))
             self.guesses = self.guesses if k else guesses
+        self._promised = set(self.touched)
         for owner, cls in self.classes.items():
             events: list[Any] = [*handlers_of(cls), Kind.DELIVERY, Kind.CRASH, Kind.RESTART]
             for event in events:
@@ -144,14 +145,10 @@ class Translation(Promises):
         self.refresh()
         self._watched = [owner for owner in self.reads if owner in self.initial]
         self._reads = set(self.reads)
+        if self._done.get((name, arguments), [None])[0] == (vocabulary := self._vocabulary()):
+            return self._done[name, arguments][1]
         found: dict[Any, tuple[Updates, list[Term], list[str]]] = {}
-        self.pause_at = self.runs + _PROBING_RUNS if self._is_probing else math.inf
-        try:
-            paths = self.explore(run, *arguments)
-        except Paused:
-            paths, self._is_incomplete = [], True
-        self.pause_at = math.inf
-        for path in paths:
+        for path in self._paths(run, *arguments):
             names = {one: terms.variable(f"a{k}", one.sort) for k, one in enumerate(path.fresh)}
             updates = {key: terms.substitute(body, names) for key, body in path.value.items()}
             updates = {key: body for key, body in updates.items() if body is not self._unchanged(key)}
@@ -159,7 +156,29 @@ class Translation(Promises):
                 _, guards, guesses = found.setdefault(tuple(updates.items()), (updates, [], []))
                 guards.append(terms.substitute(path.guard, names))
                 guesses += path.guesses
-        return [_action(name, guards, updates, guesses) for updates, guards, guesses in found.values()]
+        made = [_action(name, guards, updates, guesses) for updates, guards, guesses in found.values()]
+        self._done[name, arguments] = vocabulary, made
+        return made
+
+    def _paths(self, run: Any, *arguments: Any) -> list[Path]:
+        """Return the paths through a step. Raises ``Paused`` if the translation must start again.
+
+        If there are many, a complex collection that the step reads, but no promise does, is forgotten.
+        """
+        self.touched, self.pause_at = {}, self.runs + _RUNS_PER_STEP * (5 if self._steps else 1)
+        try:
+            found = self.explore(run, *arguments)
+        except Paused:
+            self.pause_at = math.inf
+            widths = {cell: max((len(one.sorts) for one in cell.shapes), default=0) for cell in self.touched}
+            costly = [cell for cell in widths if (cell.kind is tuple or widths[cell] > 2) and cell not in self._promised]
+            if costly:
+                self.forget(max(costly, key=widths.__getitem__), "values that take too many paths to follow")
+            found = [] if costly else self.explore(run, *arguments)
+        self.pause_at = math.inf
+        if self._structure != (len(self.forgotten), len(self.sequences)):
+            raise Paused
+        return found
 
     def _unchanged(self, name: str) -> Term:
         return self.symbols[name](*self.symbols[name].parameters)

@@ -1,0 +1,190 @@
+"""The symbolic interpreter against Python itself, on random programs and on programs that are easy to get wrong."""
+
+import itertools
+import random
+
+import pytest
+
+from everyway.api.loading import file_module
+from everyway.language import Map
+from everyway.proofs.protocols.audit import Structure
+from everyway.proofs.protocols.trusted import terms
+from everyway.proofs.protocols.trusted.smt import Solver
+from everyway.proofs.protocols.trusted.statements import Statements
+from everyway.proofs.protocols.trusted.terms import BOOL, INT
+from everyway.proofs.protocols.trusted.values import Bag, Family, Generator, Refusal, Scalar
+
+NAMES = ["n8", "n9", "n10"]
+HEADER = "from collections import Counter\nfrom itertools import combinations, pairwise\nfrom everyway import Map\n"
+SIGNATURE = "(a, b, me, nodes, numbers, log, table)"
+
+# Each $letter stands for an expression of that type: int, bool, set of ints, tuple of ints, set of names, or Map.
+GRAMMAR = {
+    "i": ["a", "b", "0", "1", "2", "($i + $i)", "($i - $i)", "(2 * $i)", "($i // 2)", "($i % 2)", "len($t)", "len($n)",
+          "len($s)", "max($i, $i)", "min($s, default=1)", "max($t)", "$t[$i]", "$t.count($i)", "$m[$i]", "$m.get($i, 2)",
+          "($i if $b else $i)", "($i or $i)", "($i and $i)", "sum(x > $i for x in $t)", "sum(1 for x in $n if x != me)",
+          "($b + $b)", "sorted($s)[0]", "sorted($t)[-1]", "next((x for x in $t if x > $i), 0)", "$t.index($i)", "abs($i)",
+          "Counter($t)[$i]", "sum($t)"],
+    "b": ["a < b", "me in nodes", "True", "($i == $i)", "($i <= $i < $i)", "($b and $b)", "($b or $b)", "(not $i)",
+          "($b == $i)", "($b is True)", "($i in $s)", "($i not in $t)", "($s <= $s)", "($s < $s)", "($s == $s)", "($t == $t)",
+          "bool($s)", "any(x > $i for x in $s)", "all(x != $i for x in $t)", "(len(log) == len(set(log)))", "($i in $m)",
+          "($m == $m)", "(($i, $i) < ($i, $i))", "(2 * len($n) > len(nodes))", "(len($n) > $i / 2)", "$s.isdisjoint($t)",
+          "all(x < y for x, y in pairwise($t))", "any(x == y for x, y in combinations($t, 2))", "(me == f'n{$i + 8}')",
+          "all(me <= x for x in $n)", "(list($t) == $t)", "(me == 'n10')", "($n == $n)", "(min($n) == me)"],
+    "s": ["numbers", "frozenset()", "{$i, $i}", "($s | $s)", "($s & $s)", "($s - $s)", "($s ^ $s)", "set($t)",
+          "{x // 2 for x in $s if x != $i}", "set($m.values())", "set($m)", "set(range($i, $i))"],
+    "t": ["log", "()", "($i, $i)", "($t + $t)", "(*$t, $i)", "$t[$i:]", "$t[:$i]", "tuple(x + 1 for x in $t)",
+          "tuple(x for x in $t if x > $i)", "tuple(reversed($t))", "tuple(k + x for k, x in enumerate($t))",
+          "tuple(x - y for x, y in zip($t, $t))", "(($i,) * $i)", "tuple(sorted($s))"],
+    "n": ["nodes", "{me}", "($n | $n)", "($n - $n)", "{x for x in $n if x > me}"],
+    "m": ["table", "$m.put($i, $i)", "$m.without($i)", "Map({x: $i for x in $t}, default=0)", "Map({**$m, $i: $i}, default=0)"],
+}  # fmt: skip
+LEAVES = {"i": 5, "b": 3, "s": 2, "t": 2, "n": 2, "m": 1}
+BODIES = [
+    "return $i",
+    "return $b",
+    "return $s",
+    "return $t",
+    "for x in $t:\n if x > $i:\n  return x\nreturn $i",
+    "for x in $s:\n if $b and x:\n  return False\nreturn True",
+    "k = 0\nfor x in $n:\n if x != me:\n  k += 1\nreturn k > $i",
+    "found = []\nfor x in $t:\n if x == $i:\n  continue\n found.append(x + $i)\nreturn tuple(found)",
+    "found = set()\nfor x in $t:\n if x == $i:\n  break\n found.add(x)\nreturn $i in found",
+    "seen = set()\nfor x in $t:\n if x in seen:\n  return True\n seen.add(x)\nreturn False",
+    "last = {}\nfor k, x in enumerate($t):\n if last.get(x, k) != k:\n  return last[x]\n last[x] = k\nreturn len(last)",
+    "flag = False\nfor x in $s:\n if x > $i:\n  flag = True\nreturn flag",
+    "best = $i\nfor x in $t:\n if x > best:\n  best = x\nreturn best",
+    "for x in $s:\n if x == $i:\n  break\nelse:\n return 5\nreturn x",
+    "groups = {}\nfor k, x in enumerate($t):\n groups.setdefault(x, set()).add(k)\nreturn any(len(v) > 1 for v in groups.values())",
+    "first, *rest = $t\nreturn first + len(rest)",
+    "match ($i, $b):\n case (0, True) | (1, _):\n  return $i\n case (k, False) if k > $i:\n  return k\nreturn 7",
+    "def each():\n for x in $t:\n  yield $t[x]\nreturn any(y > $i for y in each())",
+    "k = $i\nshifted = lambda x: x + k\nk = $i\nreturn shifted($i)",
+    "xs = list($t)\nxs[$i] = $i\nreturn tuple(xs)",
+    "k = 0\nfor x in $t:\n for y in $s:\n  k += x < y\nreturn k > 1",
+]
+
+
+def expand(text, chance, depth):
+    while "$" in text:
+        before, _, after = text.partition("$")
+        options = GRAMMAR[after[0]][: None if depth else LEAVES[after[0]]]
+        text = before + expand(chance.choice(options), chance, max(depth - 1, 0)) + after[1:]
+    return text
+
+
+def load(bodies, path):
+    functions = [f"def f{k}{SIGNATURE}:\n " + body.replace("\n", "\n ") for k, body in enumerate(bodies)]
+    path.write_text(HEADER + "\n".join(functions) + "\n")
+    module = file_module(str(path))
+    return [getattr(module, f"f{k}") for k in range(len(bodies))]
+
+
+def interpret(function, solver):
+    """Return the machine, and the paths through a function for all arguments."""
+    machine = Statements(solver, 3000)
+    machine.families["N"] = Family("N", ("n", ""), 8)
+    x, k, v = machine.variable("N"), machine.variable(INT), machine.variable(INT)
+    length = terms.apply("length", INT)
+    machine.facts.append(terms.at_most(terms.ZERO, length))
+    arguments = [
+        *(Scalar(terms.apply(name, sort)) for name, sort in (("a", INT), ("b", INT), ("me", "N"))),
+        Bag(frozenset, (Generator((x,), terms.apply("nodes", BOOL, x), Scalar(x)),)),
+        Bag(frozenset, (Generator((v,), terms.apply("numbers", BOOL, v), Scalar(v)),)),
+        Bag(tuple, (Generator((k, v), terms.apply("log", BOOL, k, v), Scalar(v), k),), length),
+        Bag(Map, (Generator((k, v), terms.apply("table", BOOL, k, v), (Scalar(k), Scalar(v))),), default=0),
+    ]
+    return machine, machine.explore(machine.call, function, *arguments)
+
+
+def inputs(chance):
+    """Return concrete arguments, and the same as a structure."""
+    a, b, me = chance.randint(-2, 3), chance.randint(-1, 3), chance.choice(NAMES)
+    nodes = frozenset(name for name in NAMES if chance.random() < 0.6)
+    numbers = frozenset(k for k in range(-1, 4) if chance.random() < 0.4)
+    log = tuple(chance.randint(0, 2) for _ in range(chance.randint(0, 3)))
+    table = Map({k: chance.randint(0, 2) for k in range(3)}, default=0)
+    tables = {name: {(): value} for name, value in (("a", a), ("b", b), ("me", me), ("length", len(log)))}
+    tables |= {"nodes": set(zip(nodes)), "numbers": set(zip(numbers)), "log": set(enumerate(log)), "table": table.entries}
+    tables |= {"index:N": dict(zip(zip(NAMES), range(3), strict=True)), "rank:N": dict(zip(zip(sorted(NAMES)), range(3), strict=True))}
+    return (a, b, me, nodes, numbers, log, table), Structure(tables, {"N": NAMES, INT: sorted(range(-14, 15), key=abs)})
+
+
+def verdicts(machine, paths, structure, expected):
+    """Yield for each path that the input may take whether it is exact, and whether it may give the expected value."""
+    for path in paths:
+        same = machine.equal(path.value, machine.lift(expected))
+        for values in structure.solutions(path.fresh, [path.guard], {}):
+            yield not path.guesses and same is not None, same is None or structure.value(same, values)
+
+
+def compare(body, function, solver, chance):
+    """Assert that Python's result is among those of the paths, and the only one if they are exact."""
+    try:
+        machine, paths = interpret(function, solver)
+    except Refusal:
+        return "refused"
+    exact = 0
+    for _ in range(6):
+        arguments, structure = inputs(chance)
+        try:
+            expected = function(*arguments)
+        except (IndexError, ValueError):
+            continue
+        found = list(verdicts(machine, paths, structure, expected))
+        assert any(agrees for _, agrees in found), (body, arguments, expected)
+        assert all(agrees for is_exact, agrees in found if is_exact), (body, arguments, expected)
+        exact += all(is_exact for is_exact, _ in found)
+    return "exact" if exact else "approximate"
+
+
+@pytest.mark.parametrize(("seed", "count"), [(0, 21), pytest.param(1, 300, marks=pytest.mark.slow)])
+def test_random_programs_give_what_python_gives(seed, count, tmp_path):
+    chance, solver = random.Random(seed), Solver()
+    bodies = [expand(body, chance, 2 if k < 4 else 1) for k, body in itertools.islice(itertools.cycle(enumerate(BODIES)), count)]
+    functions = load(bodies, tmp_path / f"random_programs_{seed}.py")
+    results = [compare(body, function, solver, chance) for body, function in zip(bodies, functions, strict=True)]
+    assert results.count("exact") > count // 3
+    assert results.count("refused") < count // 10
+
+
+ALIASED = "a change in place of xs, which something else may refer to"
+REFUSED = {
+    "xs = []\nys = xs\nxs.append(a)\nreturn len(ys)": ALIASED,
+    "ys = set()\nxs = ys\nxs |= numbers\nreturn len(ys)": ALIASED,
+    "xs = ys = []\nxs += [a]\nreturn len(ys)": ALIASED,
+    "xs, kept = [], []\nfor x in log:\n xs.append(x)\n kept.append(xs)\nreturn kept": ALIASED,
+    "xs = []\ndef add(x):\n xs.append(x)\nadd(a)\nreturn len(xs)": ALIASED,
+    "xs = [1]\nfor x in xs:\n if x < 3:\n  xs.append(x + 1)\nreturn len(xs)": ALIASED,
+    "xs = []\nxs.extend(x for x in log if x not in xs)\nreturn len(xs)": ALIASED,
+    "ys = []\nxs = {0: ys}\nxs.setdefault(0, []).append(a)\nreturn len(ys)": ALIASED,
+    "xs = {}\nkeys = xs.keys()\nxs[a] = 1\nreturn len(keys)": ALIASED,
+    "ys = []\nxs = max(ys, ys)\nxs.append(a)\nreturn len(ys)": ALIASED,
+    "xs = [a]\nreturn xs.pop() + len(xs)": "the attribute .pop of a list",
+    "xs = [[]]\nxs[0].append(a)\nreturn xs": "the attribute .append of a list",
+    "xs = (x + a for x in log)\na = 0\nreturn sum(xs)": "an iterator that is stored; make a list of it",
+    "twice = lambda xs: any(xs) and any(xs)\nreturn twice(x for x in log)": "an iterator that is used more than once",
+    "for x in (y for y in log if y > a):\n a = x\nreturn a": "a loop that changes what its iterator reads",
+    "try:\n return log[9]\nexcept IndexError:\n return 0": "the statement `try:`",
+    "while a > 0:\n a -= 1\nreturn a": "a while loop that may run any number of times",
+    "global counter\ncounter = a": "the statement `global counter`",
+    "return hash(me) % 2": "a call of hash",
+}
+
+
+def test_what_is_not_modelled_is_refused_by_name(tmp_path):
+    solver, found = Solver(), {}
+    for body, function in zip(REFUSED, load(list(REFUSED), tmp_path / "refused_programs.py"), strict=True):
+        with pytest.raises(Refusal) as refusal:
+            interpret(function, solver)
+        found[body] = refusal.value.what
+        assert refusal.value.place.startswith("refused_programs.py, line ")
+    assert found == REFUSED
+
+
+def test_a_function_whose_source_has_changed_is_refused(tmp_path):
+    path = tmp_path / "edited_program.py"
+    (function,) = load(["return a + 1"], path)
+    path.write_text(path.read_text().replace("a + 1", "a + 2"))
+    with pytest.raises(Refusal, match="whose source is missing or has changed"):
+        interpret(function, Solver())
