@@ -123,7 +123,9 @@ def prove_protocol(
         )
     for one in (*chosen, *helpers):
         if one not in listed and one.name in [other.name for other in listed]:
-            raise UsageError(f"the protocol lists another promise called '{one.name}'. Pass that name, or rename yours.")
+            raise UsageError(
+                f"the protocol lists another promise called '{one.name}'. Pass that name, or rename yours."
+            )
     skipped = () if chosen else tuple(one.name for one in listed if one.kind not in SAFETY)
     chosen = chosen or [one for one in listed if one.kind in SAFETY]
     if not chosen:
@@ -148,9 +150,7 @@ def is_readable(protocol: Any) -> bool:
         return False
     try:
         first = [one for one in protocol.promises() if one.kind in SAFETY][:1]
-        return bool(
-            first and read(protocol, first, Coverage.of(protocol, first[0].name), Settings(runs=1500))
-        )
+        return bool(first and read(protocol, first, Coverage.of(protocol, first[0].name), Settings(runs=800)))
     except Refusal:
         return False
 

@@ -261,7 +261,14 @@ def run_automatic_search(
                 **options,
             )
     found = evolve(found, seconds=time.monotonic() - budget.started)
-    print_frontier(found, report, words_of(context, model), mutants, timing, base)
+    proof: list[str] = []
+    if found.outcome is Outcome.HOLDS and not (
+        report.json or report.quiet or report.brief or found.is_interrupted
+    ):
+        from .proofs.protocol import proof_suggestion
+
+        proof = proof_suggestion(subject, words_of(context, model))
+    print_frontier(found, report, words_of(context, model), mutants, timing, base, proof)
     silent = report.json or report.quiet
     for line in () if silent else saved:
         typer.echo(printable(line), file=results())

@@ -58,6 +58,7 @@ def print_frontier(
     strength: Strength | None = None,
     timing: tuple[str, tuple[str, ...]] | None = None,
     base: Mapping[str, Any] | None = None,
+    proof: Sequence[str] = (),
 ) -> None:
     """Print the result of an automatic search, as text or as JSON.
 
@@ -68,6 +69,7 @@ def print_frontier(
         strength: the result of mutation testing, if it ran.
         timing: a promise that only premature timeouts break, and the alternative conditions under which it holds.
         base: the JSON fields from the base check.
+        proof: a line that suggests a proof, if one may succeed.
     """
     if options.brief:
         print_json(frontier_in_brief(frontier, words, strength), ascii_only=options.ascii)
@@ -102,6 +104,7 @@ def print_frontier(
     print_section(out, "assumes", frontier.assumptions, "yellow", ascii_only=ascii_only)
     print_section(out, "notice", frontier.notices, "yellow", ascii_only=ascii_only)
     print_section(out, "try", deciding_commands(frontier, words), ascii_only=ascii_only)
+    print_section(out, "prove", proof, ascii_only=ascii_only)
     style = "bold" if frontier.outcome is Outcome.HOLDS else STYLES[frontier.outcome]
     print_section(out, "verdict", [describe_outcome(frontier)], style, ascii_only=ascii_only)
 

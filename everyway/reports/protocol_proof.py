@@ -161,10 +161,10 @@ def _promise(protocol: Protocol, result: PromiseProof) -> dict[str, Any]:
         result.outcome is ProofOutcome.PROVED,
     )
     scope = {
-        "ranges": {one.name: {"least": one.least, "most": one.most} for one in attempt.ranges},
-        "fixed": {name: shown(value) for name, value in _fixed(protocol, attempt).items()},
+        "ranges": [{"name": one.name, "least": one.least, "most": one.most} for one in attempt.ranges],
+        "fixed": [{"name": name, "value": shown(value)} for name, value in _fixed(protocol, attempt).items()],
         "faults": [kind for kind in COVERED if result.coverage.has(kind)],
-        "text": theorem(protocol, result),
+        "text": [f"{lead}: {words}" for lead, words in theorem(protocol, result).items()],
     }
     step = [{"name": name, "before": before, "after": after} for name, before, after in attempt.step]
     return {

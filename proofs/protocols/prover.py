@@ -21,6 +21,7 @@ from .trusted.induction import Failure, Induction
 from .trusted.paths import MAX_RUNS
 from .trusted.smt import Solver
 from .trusted.start import Range
+from .trusted.statements import UNFORESEEN
 from .trusted.terms import FALSE
 from .trusted.translation import Translation
 from .trusted.values import Refusal
@@ -80,6 +81,8 @@ def read(
         translation = Translation(
             protocol, names, coverage, settings.fixed, Solver(settings.timeout), settings.runs
         )
+    except UNFORESEEN as error:
+        raise Refusal(f"this model, which gave a {type(error).__name__} in the translation") from error
     except RecursionError:
         raise Refusal("code or values that are nested too deeply") from None
     if translation.system.goals[0] is FALSE and translation.guesses:

@@ -49,6 +49,7 @@ COMMANDS = {
     "everyway-history/1": ["history {tmp}/history.txt --object register --json"],
     "everyway-claims/1": ["claims 2pc.blocking --on 1 --json"],
     "everyway-timing/1": ["timing {root}/examples/leader_lease/leader_lease.py -p one-leader --json"],
+    "everyway-prove-protocol/1": ["prove --model gray-lamport --json"],
     "everyway-prove/1": ["prove 2pc --json", "prove 2pc --variant abort-after-yes --json"],
     "everyway-invariant/1": ["prove 2pc --find-invariant --json"],
     "everyway-prove-cap/1": ["prove cap --max-seconds 3 --json"],

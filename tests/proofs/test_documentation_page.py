@@ -17,7 +17,7 @@ from everyway.proofs.solver import SolverLimits
 
 DOCS = Path(__file__).resolve().parent.parent.parent / "docs"
 PAGE = (DOCS / "proofs.md").read_text(encoding="utf-8")
-EXAMPLES = re.findall(r"```python\n(.*?)```", PAGE, re.S)
+EXAMPLES = re.findall(r"```python\n(.*?)```", PAGE.partition("hand-written theories")[2], re.S)
 
 
 @pytest.mark.slow

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import re
+import shlex
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -12,7 +13,7 @@ from typing import TYPE_CHECKING
 
 import typer
 
-from everyway.api.prove import PromiseProof, ProofOutcome, ProtocolProof, prove_protocol
+from everyway.api.prove import PromiseProof, ProofOutcome, ProtocolProof, is_readable, prove_protocol
 from everyway.cli.parameters import build
 from everyway.cli.summary import ASCII_MARKS, COLUMN, MARKS, STYLES, print_section
 from everyway.cli.terminal import console, print_json, say
@@ -20,6 +21,7 @@ from everyway.explorer import Outcome
 from everyway.explorer.check import find_property
 from everyway.invariants import Property
 from everyway.language import Protocol, UsageError
+from everyway.models.catalogue import PLACES
 from everyway.proofs.protocols.prover import Settings
 from everyway.proofs.protocols.saved import read_lemmas, write_lemmas
 from everyway.reports.protocol_proof import advice, as_json, exit_code, headline, reason, theorem
@@ -85,6 +87,14 @@ def prove_model(
         _print_proof(console(), proof, options)
     _save(proof, options)
     return exit_code(proof)
+
+
+def proof_suggestion(subject: object, words: Sequence[str]) -> list[str]:
+    """Return a line with the command for a proof, if the prover can read the model."""
+    if words and is_readable(subject):
+        command = shlex.join(["everyway", "prove", *["--model"] * (words[0].lower() in PLACES), *words])
+        return [f"for any size: `{command}`"]
+    return []
 
 
 @contextmanager

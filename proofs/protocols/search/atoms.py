@@ -78,7 +78,11 @@ class Atoms:
             tags = [one for one in symbols if one.cell is symbol.cell and one.shape is None and symbol.shape]
             for me in itertools.product(*([v for v in variables if v.sort == sort] for sort in symbol.sorts)):
                 number = terms.integer(symbol.cell.shapes.index(symbol.shape) if symbol.shape else 0)
-                yield symbol, terms.equal(tags[0](*me), number) if tags else TRUE, symbol(*me)
+                yield (
+                    symbol,
+                    terms.equal(tags[0](*me), number) if tags and len(symbol.cell.shapes) > 1 else TRUE,
+                    symbol(*me),
+                )
 
     def _generate(self, variables: tuple[Term, ...]) -> Iterator[tuple[Term, tuple[float, float]]]:
         values = [(TRUE, one) for one in variables]
@@ -164,7 +168,7 @@ def sign_lemmas(system: TransitionSystem) -> list[Term]:
             for one in system.symbols.values()
             if one.cell is symbol.cell and one.shape is None and not one.cell.kind
         ]
-        if tags and symbol.shape:
+        if tags and symbol.shape and len(symbol.cell.shapes) > 1:
             premise = terms.equal(
                 tags[0](*symbol.parameters), terms.integer(symbol.cell.shapes.index(symbol.shape))
             )

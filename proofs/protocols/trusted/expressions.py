@@ -382,8 +382,8 @@ class Expressions(Library):
                 return of(then if self.truth(of(test)) else otherwise)
             case ast.UnaryOp(ast.Not(), inner):
                 return not self.truth(of(inner))
-            case ast.UnaryOp(ast.USub(), inner):
-                return self.binary(ast.Sub, 0, of(inner))
+            case ast.UnaryOp(ast.USub() | ast.UAdd() as sign, inner):
+                return self.binary(ast.Sub if isinstance(sign, ast.USub) else ast.Add, 0, of(inner))
             case ast.BinOp(left, op, right):
                 return self.binary(type(op), of(left), of(right))
             case ast.BoolOp(op, parts):

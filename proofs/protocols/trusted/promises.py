@@ -13,7 +13,7 @@ from attrs import evolve, frozen
 from everyway.invariants import Property, PropertyKind, always, every_step, never
 from everyway.invariants.consistency import EverSeen
 from everyway.invariants.quantified import Quantified, every, every_pair
-from everyway.language import Envelope, Node, Protocol
+from everyway.language import Envelope, Model, Node, Protocol
 
 from . import terms
 from .expressions import Closure
@@ -86,11 +86,9 @@ class Promises(State):
         if function is EverSeen:
             return lambda of: Record(EverSeen, {"of": of, "values": Bag(frozenset, ())})
         found = super().framework(function)
-        if (
-            found is None
-            and self._is_declaring
-            and str(getattr(function, "__module__", "")).startswith("everyway.invariants")
-        ):
+        is_library = str(getattr(function, "__module__", "")).startswith("everyway.invariants")
+        is_specification = isinstance(function, type) and issubclass(function, Model)
+        if found is None and self._is_declaring and (is_library or is_specification):
             return lambda *_, **__: self.unknown(f"a result of {function.__name__}")
         return found
 

@@ -235,7 +235,9 @@ def is_generator(function: ast.AST) -> bool:
 def builds_steps(function: Definition) -> bool:
     """Return whether a function seems to make steps or nodes. The answer affects only speed and precision."""
     names = {getattr(one, "attr", getattr(one, "id", "")) for one in ast.walk(function)}
-    return is_generator(function) or not names.isdisjoint(("become", "send", "stay", "evolve", "Step", "named"))
+    return is_generator(function) or not names.isdisjoint(
+        ("become", "send", "stay", "evolve", "Step", "named")
+    )
 
 
 @cache

@@ -155,7 +155,7 @@ class State(Start):
         """Return the value of a field in the current state."""
         key, me = (stored.owner, stored.name), stored.me
         if key in self._hidden:
-            return Unknown(f"the field {stored.name}, which may hold {self._hidden[key]}")
+            return Unknown(self._hidden[key])
         cell = self.cells.get(key)
         if cell is None or not cell.known:
             return self.initial_value(*key, me)

@@ -20,6 +20,8 @@ from .source import assigned_in, builds_steps, is_generator, is_unaliased, mutat
 from .values import SEQUENCES, Bag, Growing, Move, Record, Stream, Unknown, is_atom, is_number, kind_of
 
 MAX_CALL_DEPTH = 20
+UNFORESEEN = (AttributeError, LookupError, TypeError, ValueError)
+"""What the interpreter raises if an operation meets a kind of value that it does not expect."""
 _YIELDED = "<yield>"
 
 
@@ -40,13 +42,17 @@ class Statements(Expressions):
     ) -> Any:
         """Return the result of a function's body."""
         given = [*arguments, *named.values()]
-        parts = [part for one in given for part in (one.fields.values() if isinstance(one, Record) else [one])]
+        parts = [
+            part for one in given for part in (one.fields.values() if isinstance(one, Record) else [one])
+        ]
         is_vague = verdict is None and any(type(one) is Unknown and one.upper is None for one in parts)
         if not is_vague or builds_steps(closure.definition) or any(isinstance(one, Stream) for one in given):
             return self._run(closure, arguments, named, verdict)
         # The paths that guess become one, so that they do not multiply with those of the next call.
         failures, paths = len(self.failures), self.explore(self._run, closure, arguments, named, None)
-        vague = [one for one in paths if one.guesses and (isinstance(one.value, Unknown) or is_number(one.value))]
+        vague = [
+            one for one in paths if one.guesses and (isinstance(one.value, Unknown) or is_number(one.value))
+        ]
         if len(vague) > 1:
             guard = terms.disj(*(terms.exists(one.fresh, one.guard) for one in vague))
             merged = evolve(vague[0], conditions={guard: None}, fresh=[], value=Unknown(vague[0].guesses[0]))
@@ -142,10 +148,14 @@ class Statements(Expressions):
     def _block(self, body: Sequence[ast.stmt], frame: Frame) -> None:
         for statement in body:
             self.line = (frame.function.__code__.co_filename, statement.lineno)
-            if mutation := mutation_in(statement):
-                self._mutate(statement, mutation[0].id, mutation[1], frame)
-            else:
-                self._statement(statement, frame)
+            try:
+                if mutation := mutation_in(statement):
+                    self._mutate(statement, mutation[0].id, mutation[1], frame)
+                else:
+                    self._statement(statement, frame)
+            except UNFORESEEN as error:
+                self.line = (frame.function.__code__.co_filename, statement.lineno)
+                self.refuse(f"this statement, which gave a {type(error).__name__} in the interpreter")
 
     def _statement(self, node: ast.stmt, frame: Frame) -> None:
         match node:

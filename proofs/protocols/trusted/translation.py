@@ -171,7 +171,11 @@ class Translation(Promises):
         except Paused:
             self.pause_at = math.inf
             widths = {cell: max((len(one.sorts) for one in cell.shapes), default=0) for cell in self.touched}
-            costly = [cell for cell in widths if (cell.kind is tuple or widths[cell] > 2) and cell not in self._promised]
+            costly = [
+                cell
+                for cell in widths
+                if (cell.kind is tuple or widths[cell] > 2) and cell not in self._promised
+            ]
             if costly:
                 self.forget(max(costly, key=widths.__getitem__), "values that take too many paths to follow")
             found = [] if costly else self.explore(run, *arguments)
@@ -189,7 +193,7 @@ class Translation(Promises):
             cell for key, cell in self.cells.items() if key not in self.forgotten and cell.owner != NETWORK
         ]
         initial = {cell: self.initial_condition(cell) for cell in cells}
-        facts = {cell: self.representation_facts(cell) for cell in cells if cell.kind or len(cell.shapes) > 1}
+        facts = {cell: self.representation_facts(cell) for cell in cells}
         needed, size = set[str]().union(*(one.symbols for one in (*goals, *self.facts))), -1
         while size < len(needed):
             size = len(needed)
@@ -438,7 +442,7 @@ class Translation(Promises):
                     key, shape.detail if shape.kind == "any" else "a collection inside another value"
                 )
             if key in self.forgotten:
-                fields[name] = Unknown(f"the field {name} of a message, which may hold {self.forgotten[key]}")
+                fields[name] = Unknown(self.forgotten[key])
                 self._loses = True
         return self.split((sender, self.name_of(*self.locate(send[0])), Record(send[1].cls, fields)))
 

@@ -1,0 +1,150 @@
+"""``everyway prove`` for a protocol: the three answers, hints, saved lemmas and bad input."""
+
+import json
+
+import pytest
+import z3
+
+from everyway.cli.proofs.protocol import proof_suggestion
+from everyway.cli.target import find_target
+from everyway.proofs.protocols import prover
+
+MODEL = """
+from attrs import frozen
+from everyway import *
+
+class Ping(Message):
+    pass
+
+@frozen
+class Client(Node):
+    is_done: bool = durable(False)
+
+    @choice
+    def ping(self):
+        if not self.is_done:
+            return self.become(is_done=True).send("server", Ping())
+
+@frozen
+class Server(Node):
+    heard: frozenset = durable(frozenset())
+
+    @on(Ping)
+    def hear(self, _, client):
+        return self.become(heard=self.heard | {client})
+
+@always
+def honest(world):
+    return all(world[name].is_done for name in world["server"].heard)
+
+@always
+def senders_are_done(world):
+    return all(world[one.sender].is_done for one in world.in_flight(Ping))
+
+@always
+def deaf(world):
+    return not world["server"].heard
+
+@frozen
+class Pings(Protocol):
+    clients: int = parameter(2, at_least=1)
+
+    def nodes(self):
+        return {"server": Server()} | {f"c{k}": Client() for k in range(self.clients)}
+
+    def promises(self):
+        return [honest]
+"""
+
+
+def squeezed(words):
+    return " ".join(words.split())
+
+
+@pytest.fixture
+def model(tmp_path):
+    def write(old="", new=""):
+        path = tmp_path / "pings.py"
+        path.write_text(MODEL.replace(old, new))
+        return path
+
+    return write
+
+
+def test_a_proof_states_its_theorem_and_is_repeated_without_a_search(everyway, model, tmp_path, monkeypatch):
+    lemmas, queries = tmp_path / "lemmas.json", tmp_path / "queries"
+    result = everyway("prove", model(), "--save-lemmas", lemmas, "--save-queries", queries)
+    assert result.exit_code == 0
+    assert max(map(len, result.stdout.splitlines())) <= 80
+    for words in (
+        "honest proved for any number of clients, with 1 lemma",
+        "for clients ≥ 1 under any number of losses, duplicates, crashes, restarts",
+        "not for wipes",
+        "for each Client c1: if Ping() from c1 to server was sent, then c1.is_done",
+    ):
+        assert words in squeezed(result.stdout)
+    solver = z3.Solver()
+    solver.from_file(str(min(queries.iterdir())))
+    assert solver.check() == z3.unsat
+    monkeypatch.setattr(prover, "STAGES", ())
+    (promise,) = json.loads(everyway("prove", model(), "--lemmas", lemmas, "--json").stdout)["promises"]
+    assert (promise["outcome"], promise["from_saved_lemmas"]) == ("proved", True)
+    assert everyway("prove", model("durable(False)", "volatile(False)"), "--lemmas", lemmas).exit_code == 1
+
+
+@pytest.mark.slow
+def test_a_violation_names_its_faults_and_how_to_assume_them_away(everyway, model):
+    path = model("durable(False)", "volatile(False)")
+    result = everyway("prove", path)
+    assert result.exit_code == 1
+    assert "violated with 1 crash" in result.stdout
+    assert "assume(crashes=0)" in result.stdout
+    result = everyway("prove", path, "--without", "crashes", "--clients", "2")
+    assert result.exit_code == 0
+    assert "for clients = 2" in squeezed(result.stdout)
+    assert "not for crashes (assumed away)" in squeezed(result.stdout)
+
+
+@pytest.mark.slow
+def test_a_refusal_shows_the_line(everyway, model):
+    result = everyway("prove", model("{client}", "{client if divmod(1, 1) else None}"))
+    assert result.exit_code == 3
+    assert "The prover cannot read a call of divmod (pings.py, line 23)." in squeezed(result.stdout)
+
+
+@pytest.mark.slow
+def test_a_hint_replaces_the_search_and_a_false_one_is_refuted(everyway, model, monkeypatch):
+    monkeypatch.setattr(prover.LemmaSearch, "_excluding", lambda *_: None)
+    monkeypatch.setattr(prover, "STAGES", prover.STAGES[:1])
+    result = everyway("prove", model())
+    assert result.exit_code == 3
+    assert "Server.hear breaks it from this state, which may be unreachable" in squeezed(result.stdout)
+    assert everyway("prove", model(), "--hint", "senders-are-done").exit_code == 0
+    result = everyway("prove", model(), "--hint", "deaf")
+    assert result.exit_code == 3
+    assert "The hint 'deaf' is violated without faults." in result.stdout
+
+
+def test_ctrl_c_proves_nothing(everyway, model, monkeypatch):
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(prover.LemmaSearch, "run", interrupt)
+    result = everyway("prove", model())
+    assert result.exit_code == 130
+    assert "The proof was interrupted." in result.stdout
+
+
+def test_bad_input_is_explained_and_overwrites_nothing(everyway, model):
+    path = model()
+    assert "is not a file of lemmas" in squeezed(everyway.complaint("prove", path, "--save-lemmas", path))
+    assert path.read_text() == MODEL
+    assert "Did you mean 'crashes'?" in squeezed(everyway.complaint("prove", path, "--without", "crash"))
+    assert "--model 3pc" in squeezed(everyway.complaint("prove", "3pc"))
+    assert "are for protocols" in squeezed(everyway.complaint("prove", "2pc", "-p", "agreement"))
+
+
+def test_a_proof_is_suggested_only_for_a_model_that_can_be_read():
+    found = proof_suggestion(find_target("gray-lamport")(), ["gray-lamport"])
+    assert found == ["for any size: `everyway prove --model gray-lamport`"]
+    assert proof_suggestion(find_target("abd")(), ["abd"]) == []

@@ -1,0 +1,365 @@
+"""Proofs of plain Python protocols: what is proved, and above all what is not."""
+
+import json
+from pathlib import Path
+from typing import ClassVar
+
+import pytest
+from attrs import evolve, field, frozen
+
+from everyway import (
+    Message,
+    Node,
+    Protocol,
+    always,
+    assume,
+    choice,
+    durable,
+    every_step,
+    on,
+    parameter,
+    restart,
+    volatile,
+)
+from everyway.api.prove import ProofOutcome, prove_protocol
+from everyway.cli.target import find_target
+from everyway.invariants.quantified import every
+from everyway.language import Network, Observer, UsageError, suspect
+from everyway.proofs.protocols import prover
+from everyway.proofs.protocols.prover import Settings
+from everyway.proofs.protocols.trusted import terms
+from everyway.proofs.protocols.trusted.translation import Translation
+from everyway.testing import CounterexampleFound, assert_proved
+
+HERE = Path(__file__).parent
+
+
+class Hello(Message):
+    pass
+
+
+@frozen
+class Guest(Node):
+    has_greeted: bool = durable(False)
+
+    @choice
+    def greet(self):
+        if not self.has_greeted:
+            return self.become(has_greeted=True).send("host", Hello())
+
+
+@frozen
+class Host(Node):
+    guests: frozenset[str]
+    seen: frozenset[str] = durable(frozenset())
+    is_broken: bool = durable(False)
+
+    @on(Hello)
+    def count(self, _, guest):
+        return self.become(seen=self.seen | {guest}, is_broken=self.breaks(self.seen | {guest}, guest))
+
+    def breaks(self, seen, guest):
+        return len(seen) > len(self.guests)
+
+
+@always
+def whole(world):
+    return not world["host"].is_broken
+
+
+@frozen
+class Party(Protocol):
+    host_class: ClassVar[type] = Host
+    guest_class: ClassVar[type] = Guest
+    guests: int = parameter(2, at_least=1)
+
+    def nodes(self):
+        names = [f"g{k}" for k in range(self.guests)]
+        return {"host": self.host(names)} | {name: self.guest_class() for name in names}
+
+    def host(self, names):
+        return self.host_class(frozenset(names))
+
+    def promises(self):
+        return [whole]
+
+
+def party(**members):
+    return type("Party", (Party,), {"__slots__": (), **members})()
+
+
+def with_host(**members):
+    return party(host_class=type("Host", (Host,), {"__slots__": (), **members}))
+
+
+def attempt(protocol, *properties, **options):
+    """Return the attempt at the only promise, without any help from the explorer."""
+    proof = prove_protocol(protocol, properties, checks_first=False, settings=Settings(effort=0.3), **options)
+    return proof.promises[0].attempt
+
+
+@pytest.fixture(autouse=True)
+def _one_stage(monkeypatch):
+    monkeypatch.setattr(prover, "STAGES", prover.STAGES[:1])
+
+
+def test_a_correct_protocol_is_proved_for_all_sizes():
+    (result,) = assert_proved(Party).promises
+    assert [(one.name, one.least, one.most) for one in result.attempt.ranges] == [("guests", 1, None)]
+
+
+def counts_in_a_loop(self, seen, guest):
+    count = 0
+    for _ in seen:
+        count += 1
+    return count > 9
+
+
+def changes_an_alias(self, seen, guest):
+    found = set()
+    alias = found
+    alias |= seen
+    return len(found) > 9
+
+
+LARGE_BUGS = {
+    "many seen": lambda self, seen, guest: len(seen) > 17,
+    "many invited": lambda self, seen, guest: len(self.guests) == 23,
+    "one name": lambda self, seen, guest: guest == "g11",
+    "the order of names": lambda self, seen, guest: "g1" < guest < "g2",
+    "a method of names": lambda self, seen, guest: guest.endswith("9"),
+    "the length of names": lambda self, seen, guest: len(guest) > 2,
+    "a position": lambda self, seen, guest: sorted(seen)[-1] != max(seen, key=lambda one: int(one[1:])),
+    "a remainder": lambda self, seen, guest: len(seen) % 12 == 0,
+    "a counter": counts_in_a_loop,
+    "an alias": changes_an_alias,
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", LARGE_BUGS)
+def test_bugs_that_need_ten_nodes_or_more_are_not_proved(name):
+    assert attempt(with_host(breaks=LARGE_BUGS[name])).obstacle in ("unreadable", "reachable", "undecided")
+
+
+@always(name="whole")
+def false(world):
+    return False
+
+
+def raises_when_large(world):
+    assert len(world.nodes(Guest)) < 20
+    return True
+
+
+def one_odd_guest(self):
+    return Party.nodes(self) | ({"g60": Host(frozenset())} if self.guests > 60 else {})
+
+
+LARGE_DECLARATIONS = {
+    "a field": {"host": lambda self, names: Host(frozenset(names), is_broken=self.guests > 50)},
+    "a cap": {"host": lambda self, names: Host(frozenset(names[:50]))},
+    "a class": {"nodes": one_odd_guest},
+    "a promise": {"promises": lambda self: [whole if self.guests < 50 else false]},
+    "a closure": {"promises": lambda self: [always(lambda world: self.guests < 50, name="small")]},
+    "an assertion": {"promises": lambda self: [always(raises_when_large)]},
+    "the network": {"network": property(lambda self: Network.SET if self.guests > 50 else Network.BAG)},
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", LARGE_DECLARATIONS)
+def test_declarations_that_change_at_large_sizes_are_not_proved(name):
+    assert attempt(party(**LARGE_DECLARATIONS[name])).obstacle in ("unreadable", "undecided")
+
+
+@frozen
+class Counting(Host):
+    def breaks(self, seen, guest):
+        return guest in self.seen
+
+
+@frozen
+class Hasty(Guest):
+    def greet(self):
+        return (step := super().greet()) and step.sending_first()
+
+
+@frozen
+class Forgetful(Guest):
+    has_greeted: bool = volatile(False)
+
+
+@frozen
+class Restarting(Guest):
+    @restart
+    def again(self):
+        return self.send("host", Hello())
+
+
+@frozen
+class Suspicious(Guest):
+    @suspect
+    def again(self, other):
+        return self.send("host", Hello())
+
+
+@frozen
+class Doubling(Guest):
+    def greet(self):
+        return (step := super().greet()) and step.send(["host"], Hello())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("guest", "without", "is_proved"),
+    [
+        (Guest, [], False),
+        (Guest, ["duplicates"], True),
+        (Doubling, ["duplicates"], False),
+        (Hasty, ["duplicates"], False),
+        (Hasty, ["duplicates", "crashes"], True),
+        (Forgetful, ["duplicates"], False),
+        (Forgetful, ["duplicates", "restarts"], True),
+        (Restarting, ["duplicates"], False),
+        (Suspicious, ["duplicates", "crashes"], False),
+        (Suspicious, ["duplicates", "suspicions"], False),
+        (Suspicious, ["duplicates", "suspicions", "crashes"], True),
+    ],
+)
+def test_a_message_arrives_once_only_without_the_faults_that_repeat_it(guest, without, is_proved):
+    found = attempt(party(host_class=Counting, guest_class=guest), without=without)
+    assert found.obstacle == ("" if is_proved else "reachable")
+
+
+def test_a_set_network_repeats_messages_whatever_is_assumed():
+    protocol = party(host_class=Counting, links={("host", "Guest"): "set"}, assumes=(assume(duplicates=0),))
+    assert attempt(protocol).obstacle == "reachable"
+
+
+@always
+def greeting_is_somewhere(world):
+    flying = {one.sender for one in world.in_flight(Hello)}
+    return all(one.id in flying | world["host"].seen for one in world.nodes(Guest) if one.has_greeted)
+
+
+@every_step
+def greetings_stay(before, action, after):
+    return all(
+        b.has_greeted for a, b in zip(before.nodes(Guest), after.nodes(Guest), strict=True) if a.has_greeted
+    )
+
+
+@every(Guest)
+def nobody_greets(guest):
+    return not guest.has_greeted
+
+
+@frozen
+class Crashes(Observer):
+    has_seen_one: bool = False
+
+    def observe(self, event):
+        return evolve(self, has_seen_one=True) if event.action.crashed else self
+
+
+@always
+def no_step_is_cut(world):
+    return not world.observer("crashes").has_seen_one
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("promise", "guest", "without", "is_proved"),
+    [
+        (greeting_is_somewhere, Guest, ["losses", "crashes", "duplicates"], True),
+        (greeting_is_somewhere, Guest, ["crashes", "duplicates"], False),
+        (greeting_is_somewhere, Guest, ["losses", "duplicates"], False),
+        (greetings_stay, Guest, [], True),
+        (greetings_stay, Forgetful, [], False),
+        (nobody_greets, Guest, [], False),
+        (no_step_is_cut, Guest, [], False),
+        (no_step_is_cut, Guest, ["crashes"], True),
+    ],
+)
+def test_promises_about_messages_steps_and_observers(promise, guest, without, is_proved):
+    protocol = party(guest_class=guest, observers=lambda self: {"crashes": Crashes()})
+    assert attempt(protocol, promise, without=without).obstacle == ("" if is_proved else "reachable")
+
+
+@frozen
+class Converting(Host):
+    is_broken: bool = field(default=False, converter=bool)
+
+
+def test_classes_that_change_how_values_behave_are_refused():
+    assert attempt(party(host_class=Converting)).reason.startswith(
+        "Converting.is_broken, a field with a converter"
+    )
+    assert attempt(with_host(__len__=lambda self: 0)).reason.startswith(
+        "Host.__len__, which changes how values behave"
+    )
+
+
+def test_a_wrong_translation_is_caught_by_the_explorer(monkeypatch):
+    monkeypatch.setattr(Translation, "_transmit", lambda *_: {})
+    assert attempt(party(host_class=Counting)).obstacle == "audit"
+
+
+def test_a_wrong_search_proves_nothing(monkeypatch):
+    monkeypatch.setattr(prover.LemmaSearch, "run", lambda *_: {terms.TRUE: []})
+    assert attempt(party(host_class=Counting)).obstacle == "undecided"
+
+
+@pytest.mark.parametrize(
+    "formula",
+    [
+        ["const", False, "Bool"],
+        ["var", "x", "Bool"],
+        ["app", "x) (assert false", "Bool"],
+        "__import__('os')",
+        [],
+    ],
+)
+def test_saved_lemmas_are_not_trusted(formula):
+    entry = json.loads(json.dumps({"hints": [], "needs": [[1], [1]], "lemmas": [{"formula": formula}]}))
+    assert attempt(party(host_class=Counting), saved={"whole": entry}).obstacle == "reachable"
+
+
+def test_a_size_without_nodes_of_a_class_is_not_claimed():
+    @frozen
+    class Optional(Party):
+        guests: int = parameter(2, at_least=0)
+
+    assert [(one.least, one.declared_least) for one in attempt(Optional()).ranges] == [(1, 0)]
+
+
+def test_assert_proved_raises_with_the_counterexample():
+    with pytest.raises(CounterexampleFound, match="'whole' is violated with 1 duplicate") as failure:
+        assert_proved(party(host_class=Counting))
+    assert len(failure.value.trace.steps) == 4
+    with pytest.raises(UsageError, match="lists another promise called 'whole'"):
+        assert_proved(Party, false)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "promises"),
+    [
+        ("2pc", ["agreement"]),
+        ("gray-lamport", []),
+        *(
+            (str(HERE / f"user_models/{name}.py"), [])
+            for name in ("token_ring", "log_shipping", "cache_invalidation")
+        ),
+    ],
+    ids=lambda value: Path(value).stem if isinstance(value, str) else "",
+)
+def test_unmodified_models_are_proved(name, promises):
+    assert assert_proved(find_target(name), *promises).outcome is ProofOutcome.PROVED
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("variant", ["commit-on-majority", "participant-log-lost"])
+def test_wrong_variants_are_not_proved(variant):
+    assert attempt(find_target("2pc", variant)(), "agreement").obstacle == "reachable"
