@@ -43,6 +43,7 @@ def find_conflicts(
             is_named,
             is_checked,
             -order.index(conflict.pattern),
+            conflict.pattern is Pattern.CHECK_THEN_INSERT and bool(conflict.columns),  # a lookup, not a count
             len(conflict.steps),
             conflict.steps[-1],
             conflict.steps[0],

@@ -11,7 +11,7 @@ from enum import StrEnum
 
 from attrs import evolve, frozen
 
-from ..actors.source_lines import project_folder
+from ..actors.source_lines import is_user_code, project_folder
 from ..events import CallSite, LiveEvent, ScheduleFailure
 from ..explanation import Conflict, Pattern, find_conflicts, operations_of
 from ..explanation.conditions import is_number
@@ -123,6 +123,7 @@ class Diagnosis:
             evolve(one, server="", request="") if n in sessions else one for n, one in enumerate(steps, 1)
         ]
         self._conflicts = list(find_conflicts(others, failure))
+        self._repeated_inserts: dict[Conflict, LiveEvent] = {}
         self._symptoms: dict[Conflict, list[tuple[Harm, str]]] = defaultdict(list)
 
     def findings(self) -> Iterator[RaceFinding]:
@@ -165,6 +166,12 @@ class Diagnosis:
         harm = Harm.LOST_UPDATE if cause.pattern is Pattern.LOST_UPDATE else Harm.WRONG_DATA
         if oracle.count_surplus_rows(table, self._outcome, orders):
             harm = Harm.DUPLICATE
+            inserts = (
+                one for one in self._operations if one.verb == "INSERT" and _same_table(one.target, table)
+            )
+            step = next((self._steps[one.step - 1] for one in inserts), None)
+            if step is not None and step.source and is_user_code(_path_of(step.source)):
+                self._repeated_inserts.setdefault(cause, step)
         self._symptoms[cause].append((harm, oracle.describe_table(table, self._outcome, orders)))
 
     def _blame_for_double_success(self) -> None:
@@ -266,12 +273,21 @@ class Diagnosis:
             texts[MAX_SYMPTOMS - 1 :] = [f"there are {len(texts) - MAX_SYMPTOMS + 1} more differences"]
         outcome = "; ".join(texts)
         lines, code = tuple(sites), tuple(sorted(set(sites.values())))
+        if conflict.pattern is Pattern.CHECK_THEN_UPDATE and (insert := self._repeated_inserts.get(conflict)):
+            # Every route that changes this column writes its history, or its follow-up, through that line.
+            code = tuple(sorted([_describe_code(insert.call_site), f"a change of {conflict.columns[0]}"]))
         table = REDIS if conflict.server == REDIS else conflict.target  # keys contain ids
         return RaceFinding(symptoms[0][0], table, lines, code, outcome, conflict, self._steps)
 
 
+def _path_of(line: str) -> str:
+    """Return the file of a source line, whose path begins in the project's folder or in that of a package."""
+    files = [os.path.join(folder, line.rpartition(":")[0]) for folder in (project_folder(), *sys.path)]
+    return next(filter(os.path.isfile, files), files[0])
+
+
 def _is_in_tests(line: str) -> bool:
-    return is_test_file(os.path.join(project_folder(), line.rpartition(":")[0]))
+    return is_test_file(_path_of(line))
 
 
 def _same_table(first: str, second: str) -> bool:
@@ -287,6 +303,5 @@ def _describe_code(site: CallSite) -> str:
     function = next(
         (one.partition(" in ")[2] for one in site.stack if one.startswith(f"{site.line} in ")), ""
     )
-    files = (os.path.join(folder, path) for folder in (project_folder(), *sys.path))
-    text = linecache.getline(next(filter(os.path.isfile, files), ""), int(number))
+    text = linecache.getline(_path_of(site.line), int(number))
     return ": ".join(filter(None, (path, function, " ".join(text.split()))))

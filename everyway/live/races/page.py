@@ -9,7 +9,6 @@ from importlib import resources
 from everyway.counterexamples.canvas import escaped
 from everyway.counterexamples.request_svg import requests_to_svg
 from everyway.counterexamples.theme import page_colours
-from everyway.support.naming import counted
 
 from ..counterexample import make_trace
 from ..events import ScheduleFailure
@@ -29,8 +28,8 @@ figure { margin: 12px 0; overflow-x: auto }
 figure svg { width: 100%; min-width: 720px; height: auto }
 table { width: 100%; margin-top: 16px; border-collapse: collapse; font-size: 14px }
 th, td { padding: 5px 12px 5px 0; border-bottom: 1px solid var(--line); text-align: left; vertical-align: top }
-td { overflow-wrap: anywhere }
-td:first-child { min-width: 9em }
+td { overflow-wrap: break-word }
+td a { white-space: nowrap }
 th { color: var(--soft) }"""
 
 
@@ -39,7 +38,7 @@ def races_page(report: RaceReport) -> str:
     shared = (
         resources.files("everyway.counterexamples.page").joinpath("style.css").read_text(encoding="utf-8")
     )
-    title = "No request was raced" if report.error else counted(len(report.new), "new race")
+    title = "No request was raced" if report.error else "Findings of pytest --races"
     causes = list(enumerate(sorted(report.causes, key=lambda one: one.accepted is not None), 1))
     index = [
         [

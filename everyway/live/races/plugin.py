@@ -132,7 +132,8 @@ class RacesPlugin:
         if self._is_worker or terminal is None or not (is_due or sys.stdout.isatty()):
             return
         records, _ = self._ledger.read()
-        text = f"{sum(not one.reason for one in records)} raced, {len(group_by_cause(records))} found"
+        causes = group_by_cause([(finding, one) for one in records for finding in one.findings])
+        text = f"{sum(not one.reason for one in records)} raced, {len(causes)} found"
         if not sys.stdout.isatty():
             self._last_line = os.times().elapsed
             terminal.write(

@@ -24,6 +24,7 @@ SCHEMA = "everyway-races/1"
 WIDTH = 79
 MAX_OTHER_RACES, MAX_MASKED = 3, 12
 CAVEAT = "This is a hunt, not a proof: only some schedules of the tests' own requests were run."
+_Found = list[tuple[RaceFinding, RaceRecord]]
 _HOW_TO_SWITCH = (
     "--races needs PostgreSQL, and these tests run on {}. It starts a private server, so only the test settings must "
     "change. In Django, set the ENGINE of DATABASES to 'django.db.backends.postgresql', with any NAME. With "
@@ -89,16 +90,23 @@ class RaceReport:
         self.masked = sorted({name for one in self.raced for name in one.masked})
         self._counts = sum((one.counts for one in tallies), Counter[str]())
         self._other_databases = sorted({name for one in tallies for name in one.other_databases})
-        groups = group_by_cause(records)
-        causes = [_summarize(group, accepted, command) for group in groups]
+        found = [(finding, record) for record in records for finding in record.findings]
+        by_reason = defaultdict(list)
+        for finding, record in found:
+            by_reason[next((one.reason for one in accepted if one.covers(finding)), None)].append(
+                (finding, record)
+            )
+        causes = [
+            _summarize(group, reason, command)
+            for reason, some in by_reason.items()
+            for group in group_by_cause(some)
+        ]
         self.causes = sorted(
             causes, key=lambda one: (one.finding.harm.rank, one.race.name, one.finding.cause)
         )
         self.new = [one for one in self.causes if one.accepted is None]
         self.unused = [
-            one
-            for one in accepted
-            if not any(cause.finding.has_cause(one.table, one.code) for cause in causes)
+            one for one in accepted if not any(own.has_cause(one.table, one.code) for own, _ in found)
         ]
 
     @property
@@ -186,22 +194,18 @@ class RaceReport:
         }
 
 
-def group_by_cause(records: Sequence[RaceRecord]) -> list[list[tuple[RaceFinding, RaceRecord]]]:
-    """Return the findings with their races in groups, each finding with the ``code`` that its group shares."""
-    groups: dict[tuple[str, tuple[str, ...]], list[tuple[RaceFinding, RaceRecord]]] = defaultdict(list)
-    found = [(finding, record) for record in records for finding in record.findings]
+def group_by_cause(found: _Found) -> list[_Found]:
+    """Return findings in groups, each finding with the ``code`` that its group shares."""
+    groups: dict[tuple[str, tuple[str, ...]], _Found] = defaultdict(list)
     for finding, record in sorted(found, key=lambda one: len(one[0].code)):
         cause = next((one for one in groups if finding.has_cause(*one)), finding.cause)
         groups[cause].append((evolve(finding, code=cause[1]), record))
     return list(groups.values())
 
 
-def _summarize(
-    group: list[tuple[RaceFinding, RaceRecord]], accepted: Sequence[Acceptance], command: Sequence[str]
-) -> Cause:
+def _summarize(group: _Found, reason: str | None, command: Sequence[str]) -> Cause:
     finding, race = min(group, key=lambda one: (one[0].harm.rank, len(one[1].requests), len(one[0].steps)))
     others = tuple(sorted({record.name for _, record in group} - {race.name}))
-    reason = next((one.reason for one in accepted if one.covers(finding)), None)
     return Cause(finding, race, others, shlex.join([*command, race.test, "--races-only", race.name]), reason)
 
 
