@@ -198,9 +198,11 @@ class Recorder:
         """Yield the races with earlier requests of the test, if each writes a table that the other uses."""
         for index, other in list(enumerate(self._earlier))[-MAX_PARTNERS:]:
             first, second = other.request.exchange, latest.request.exchange
-            is_redirect = other is self._earlier[-1] and first.status // 100 == 3 and second.method == "GET"
+            # The page after a redirect cannot overlap it, and two pages only write such things as the last visit.
+            is_redirect = other is self._earlier[-1] and first.status // 100 == 3
+            is_pointless = second.method == "GET" and (is_redirect or first.method == "GET")
             shares_tables = other.written & latest.used and latest.written & other.used
-            if shares_tables and not is_redirect and not _is_same(first, second):
+            if shares_tables and not is_pointless and not _is_same(first, second):
                 for record in self._claim(_hash(other.key, latest.key), first.name, second.name):
                     yield record, index
 
