@@ -256,7 +256,7 @@ class Audit:
                 if name in self._system.start
                 else world.observer(name.removeprefix("<observer ")[:-1])
             )
-            value = world.is_up(name) if cell.name == "<up>" else getattr(owner, cell.name)
+            value: Any = world.is_up(name) if cell.name == "<up>" else getattr(owner, cell.name)
             members = (
                 [value]
                 if cell.kind is None
@@ -277,10 +277,11 @@ class Audit:
     ) -> list[tuple[str, Any, Any]]:
         """Return the symbol, arguments and value of each table entry that represents a member or a single value."""
         symbol = self._translation.symbol
+        found: list[tuple[str, Any, Any]]
         if cell.kind:
             found = [(symbol(cell, shape).name, (*me, *holes), True)]
         else:
-            found = [(symbol(cell, shape, k).name, me, hole) for k, hole in enumerate((*holes,))]
+            found = [(symbol(cell, shape, k).name, me, hole) for k, hole in enumerate(holes)]
             found.append((symbol(cell).name, me, cell.shapes.index(shape)))
         return [one for one in found if one[0] in self._abstract.symbols]
 

@@ -27,7 +27,9 @@ from .trusted.translation import Translation
 from .trusted.values import Refusal
 from .wording import Wording
 
-STAGES = (Stage(3, 256, 300, 150_000), Stage(3, 2048, 2400, 2_000_000), Stage(4, 1024, 1200, 500_000))
+STAGES = (Stage(3, 256, 300, 400_000), Stage(3, 1536, 2400, 2_000_000), Stage(4, 1024, 1200, 500_000))
+_MAX_ACTIONS_AT_FIRST = 30
+"""The short runs of the first stage do not get far in a larger system."""
 AUDITED_STEPS = 120
 """For each of two sizes."""
 
@@ -197,6 +199,8 @@ def _candidates(
     suggested = [*translation.system.goals[required:], *(old or ())]
     is_inductive_when_small = False
     for number, stage in enumerate(STAGES, 1):
+        if number == 1 < len(STAGES) and len(system.actions) > _MAX_ACTIONS_AT_FIRST:
+            continue
         if stage.nodes > STAGES[0].nodes and not is_inductive_when_small:
             return
 

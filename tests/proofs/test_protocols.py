@@ -94,7 +94,7 @@ def with_host(**members):
 
 def attempt(protocol, *properties, **options):
     """Return the attempt at the only promise, without any help from the explorer."""
-    proof = prove_protocol(protocol, properties, checks_first=False, settings=Settings(effort=0.3), **options)
+    proof = prove_protocol(protocol, properties, checks_first=False, settings=Settings(effort=0.1), **options)
     return proof.promises[0].attempt
 
 

@@ -271,7 +271,7 @@ class BoundedChecker:
 
 
 def _junction(op: str, parts: Any) -> Ground:
-    texts = {}
+    texts: dict[str, None] = {}
     for one in parts:
         if one is (op == "or"):
             return one

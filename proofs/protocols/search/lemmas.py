@@ -154,15 +154,21 @@ class LemmaSearch:
             tuple(k if sort in self._atoms.counted else min(k, nodes) for sort in self._sorts)
             for k in (nodes, nodes + 2, 2, 1)
         ]
-        for size in dict.fromkeys(sizes):
+        plans = [(size, numbers) for size in dict.fromkeys(sizes)]
+        if not self._atoms.counted:  # more numbers keep out lemmas that hold only because the numbers end
+            plans.append(((2,) * len(self._sorts), sorted({*numbers, *range(2 * nodes + 2)})))
+        for size, numbers in plans:
             instance = Instance(self._system, dict(zip(self._sorts, size, strict=True)), numbers)
+            large = max(one for one in numbers if one < 2 * nodes + 2)
             if instance.place_count > MAX_PLACES:
                 continue
             self._on_progress(0)
             checker, random = BoundedChecker(instance), instance.random
             wishes = [
                 {
-                    name: int(random.choice([self._defaults.get(name, k), 2, 3, 3][: 1 + 3 * bool(k % 4)]))
+                    name: int(
+                        random.choice([self._defaults.get(name, k), 2, large, large][: 1 + 3 * bool(k % 4)])
+                    )
                     for name in instance.parameters
                 }
                 | ({"start": k} if "start" in instance.parameters else {})

@@ -74,7 +74,9 @@ class Bags(Comparisons):
         if isinstance(value, Text):
             return Shape("text", value.parts, (INTEGER,) * len(value.holes)), list(value.holes)
         if type(value) is tuple or isinstance(value, Record):
-            parts = [self.split(one) for one in (value if type(value) is tuple else value.fields.values())]
+            parts = [
+                self.split(one) for one in (value.fields.values() if isinstance(value, Record) else value)
+            ]
             shapes, holes = tuple(one[0] for one in parts), [hole for one in parts for hole in one[1]]
             if isinstance(value, Record):
                 return Shape("record", value.cls, shapes, tuple(value.fields)), holes

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import builtins
 import dataclasses
+import functools
 import inspect
 from collections.abc import Callable
 from enum import Enum
@@ -37,6 +38,7 @@ from .values import (
 BROKEN = Facade("broken", {})
 """Any result of ``broken(...)``."""
 _MISSING: Any = object()
+_signature = functools.cache(inspect.signature)
 _STEP_METHODS = ("send", "named", "because", "weighted", "sending_first")
 
 
@@ -44,8 +46,8 @@ _STEP_METHODS = ("send", "named", "because", "weighted", "sending_first")
 class Frame:
     """The local variables of a call or of a comprehension."""
 
-    function: FunctionType
-    """The outermost enclosing function, which provides the globals and the closure."""
+    function: Any
+    """The outermost enclosing Python function, which provides the globals and the closure."""
     definition: Definition | None
     """None for a comprehension."""
     parent: Frame | None = None
@@ -215,12 +217,11 @@ class Expressions(Library):
                     name: self.items(one) if isinstance(one, Stream) else one for name, one in named.items()
                 }
             try:
-                inspect.signature(native).bind(*arguments, **named)
+                return native(*arguments, **named)
             except TypeError:
                 self.refuse(
                     f"a call of {getattr(function, '__name__', 'this function')} with these arguments"
                 )
-            return native(*arguments, **named)
         if isinstance(function, FunctionType):
             return self.run(self.closure(function), arguments, named)
         if isinstance(function, type) and issubclass(function, Enum) and len(arguments) == 1:
@@ -236,7 +237,7 @@ class Expressions(Library):
         self.refuse(f"a call of {getattr(function, '__name__', 'this value')}")
 
     def _construct(self, cls: Any, arguments: tuple[Any, ...], named: dict[str, Any]) -> Record:
-        names, signature = fields_of(cls), inspect.signature(cls)
+        names, signature = fields_of(cls), _signature(cls)
         try:
             given = signature.bind(
                 *map(self.storable, arguments), **{k: self.storable(v) for k, v in named.items()}
@@ -426,7 +427,7 @@ class Expressions(Library):
 
     def _call(self, node: ast.Call, frame: Frame) -> Any:
         function = self.value(node.func, frame)
-        arguments, named = self._spread(node.args, frame, are_arguments=True), {}
+        arguments, named = self._spread(node.args, frame, are_arguments=True), dict[str, Any]()
         for keyword in node.keywords:
             value = self.value(keyword.value, frame)
             if keyword.arg is None and type(value) is not dict:

@@ -136,7 +136,7 @@ class Promises(State):
         """Return a promise for each condition on the parameters. A name stands for one that the protocol lists."""
         if isinstance(promise, Property):
             return [(TRUE, self._claim(promise))]
-        found = []
+        found: list[tuple[Term, Any]] = []
         for path in self._declared("promises"):
             declared = [one for one in path.value if isinstance(one, (Property, Claim))]
             named = [one for one in declared if self.equal(one.name, promise) not in (terms.FALSE, None)]
@@ -147,7 +147,8 @@ class Promises(State):
         return [(guard, self._claim(one) if isinstance(one, Property) else one) for guard, one in found]
 
     def _claim(self, promise: Property) -> Claim:
-        predicate, over = promise.predicate, ()
+        predicate: Any = promise.predicate
+        over: tuple[Any, ...] = ()
         if type(predicate) is Quantified:
             predicate, over = predicate.relation, (predicate.kind,) * predicate.count
         if promise.refines is not None or promise.kind not in SAFETY or promise.role.name != "GOAL":
@@ -269,7 +270,7 @@ class Promises(State):
             "nodes": nodes,
             "__iter__": nodes,
             "__getitem__": lambda name: node(*self.locate(name)),
-            "live": lambda kind=Node: self.collected(tuple, self.filtered(self.items(nodes(kind)), is_up)),
+            "live": lambda *kind: self.collected(tuple, self.filtered(self.items(nodes(*kind)), is_up)),
             "is_up": is_up,
         }
         members |= {} if change else {"observer": self._observer, "in_flight": in_flight}

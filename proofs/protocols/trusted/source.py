@@ -6,7 +6,7 @@ import ast
 import builtins
 import dataclasses
 import linecache
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from enum import Enum
 from functools import cache
 from pathlib import Path
@@ -31,6 +31,7 @@ _HARMLESS = {
     "__annotate_func__",
 }
 _HARMLESS |= {"__getstate__", "__setstate__", "__getnewargs__", "__replace__", "__annotate__"}
+_plain_enums: set[type] = set()
 _ORDER = {"__lt__", "__le__", "__gt__", "__ge__"}
 _COPYING = {
     "len",
@@ -54,7 +55,7 @@ def definition_of(code: CodeType) -> Definition:
     """Return the syntax tree of a function. Raises ``Refusal`` unless the source on disk compiles to this code."""
     source = "".join(linecache.getlines(code.co_filename))
     definitions, codes = _parse(source, code.co_filename)
-    found = definitions.get((code.co_name, code.co_firstlineno), [])
+    found: Sequence[Definition] = definitions.get((code.co_name, code.co_firstlineno), [])
     if len(found) > 1:  # several lambdas begin on this line
         spans = [(line, column) for line, _, column, end in code.co_positions() if line and end]
         found = [one for one in found if isinstance(one, ast.Lambda) and _covers(one.body, spans)][-1:]
@@ -92,9 +93,9 @@ def _parse(source: str, path: str) -> tuple[dict[tuple[str, int], list[Definitio
     found: dict[tuple[str, int], list[Definition]] = {}
     for node in ast.walk(tree):
         if isinstance(node, ast.FunctionDef):
-            found.setdefault((node.name, min(one.lineno for one in (node, *node.decorator_list))), []).append(
-                node
-            )
+            found.setdefault(
+                (node.name, min([node.lineno, *(one.lineno for one in node.decorator_list)])), []
+            ).append(node)
         elif isinstance(node, ast.Lambda):
             found.setdefault(("<lambda>", node.lineno), []).append(node)
     return found, codes
@@ -135,17 +136,23 @@ def _refuse_class(cls: type, what: str, method: Any = None) -> Refusal:
     )
 
 
-@cache
 def check_enum(cls: type[Enum]) -> None:
     """Raise ``Refusal`` if an enum defines an operator."""
+    if cls in _plain_enums:
+        return
     for name, method in _special_methods(cls):
         if isinstance(method, FunctionType) and method.__module__ != "enum" and name != "__init__":
             raise _refuse_class(cls, f".{name}, which changes how values behave", method)
+    _plain_enums.add(cls)
+
+
+def fields_of(cls: Any) -> tuple[str, ...]:
+    """Return the fields of a record. Raises ``Refusal`` unless its construction and equality are the plain ones."""
+    return _plain_fields(cls)
 
 
 @cache
-def fields_of(cls: Any) -> tuple[str, ...]:
-    """Return the fields of a record. Raises ``Refusal`` unless its construction and equality are the plain ones."""
+def _plain_fields(cls: Any) -> tuple[str, ...]:
     for name, method in _special_methods(cls):
         is_read = name in ("__attrs_post_init__", "__post_init__") or name in _ORDER
         if not is_read and (name in ("__getattr__", "__getattribute__") or not _is_generated(method)):
@@ -184,7 +191,7 @@ def is_ordered(cls: Any) -> bool:
     """Return whether instances of a record are ordered like the tuples of their fields."""
     if not attrs.has(cls) and not dataclasses.is_dataclass(cls):
         return all(getattr(cls, name) is getattr(tuple, name) for name in _ORDER)
-    is_plain = not attrs.has(cls) or all(one.order and not one.order_key for one in attrs.fields(cls))
+    is_plain = all(one.order and not one.order_key for one in getattr(cls, "__attrs_attrs__", ()))
     return is_plain and all(_is_generated(vars(cls).get(name)) for name in _ORDER)
 
 

@@ -253,7 +253,7 @@ class Statements(Expressions):
             return self.with_sends(old, addition)
         if operation in ("add", "append"):  # to the groups of a dict
             kind = set if operation == "add" else list
-            before = (kind, []) if old == {} else getattr(old, "grouped", None)
+            before: Any = (kind, []) if old == {} else getattr(old, "grouped", None)
             if before is None or before[0] is not kind:
                 return self.unknown("this dict", old)
             pairs = self.joined([before[1], addition])
@@ -301,7 +301,7 @@ class Statements(Expressions):
         frame.names[name] = new
 
     def _with_item(self, node: Any, old: Any, kind: type | None, value: Any, frame: Frame) -> Any:
-        target = node.target if isinstance(node, ast.AugAssign) else node.targets[0]
+        target: Any = node.target if isinstance(node, ast.AugAssign) else node.targets[0]
         key = self.value(target.slice, frame)
         if isinstance(node, ast.AugAssign):
             if not is_number(value) or not isinstance(node.op, (ast.Add, ast.Sub)):

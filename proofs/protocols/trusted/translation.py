@@ -401,7 +401,10 @@ class Translation(Promises):
             "after": change and change.after,
             "message": envelope and envelope[2],
         }
-        event, updates = Facade("event", members | {"kind": action["kind"], "node": action["node"]}), {}
+        event, updates = (
+            Facade("event", members | {"kind": action["kind"], "node": action["node"]}),
+            Updates(),
+        )
         for owner in self._watched:
             observer = self.record(owner, ())
             if owner in self.recorders:

@@ -317,7 +317,7 @@ def renamed(value: Any, names: Mapping[Term, Term]) -> Any:
         case Count():
             return Count(*renamed((value.generators, value.with_repeats, value.term), names))
         case Move():
-            return Move(*renamed((value.state, value.sends), names), value.writes_last)
+            return Move(renamed(value.state, names), renamed(value.sends, names), value.writes_last)
         case Unknown():
             return Unknown(value.why, renamed(value.upper, names))
         case Facade():
