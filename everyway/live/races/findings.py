@@ -95,7 +95,11 @@ class RaceFinding:
             )
         if conflict.pattern is Pattern.LOST_UPDATE and conflict.read == conflict.written[-1]:
             return f"Write only the columns that the request changes (update_fields in Django), or {_LOCK}."
-        if conflict.pattern is Pattern.LOST_UPDATE and is_number(conflict.read or ""):
+        if (
+            conflict.pattern is Pattern.LOST_UPDATE
+            and is_number(conflict.read or "")
+            and not column.endswith("_id")
+        ):
             return f"Use an atomic update (SET {column} = {column} + ...), or {_LOCK}."
         if conflict.pattern in (Pattern.LOST_UPDATE, Pattern.CHECK_THEN_UPDATE):
             return (
@@ -156,7 +160,8 @@ class Diagnosis:
             self._blame_for_double_success()
         found = (self._make_finding(conflict, symptoms) for conflict, symptoms in self._symptoms.items())
         # A mock may send statements of its own. They are no bug, unless the application itself is in such a file.
-        has_application = any(one.source and not _is_in_tests(one.source) for one in self._steps)
+        lines = {one.source for one in self._steps if one.source}
+        has_application = any(is_user_code(_path_of(one)) and not _is_in_tests(one) for one in lines)
         return (
             one for one in found if not (has_application and one.lines and all(map(_is_in_tests, one.lines)))
         )
