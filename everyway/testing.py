@@ -425,7 +425,7 @@ def _assert_protocol_proved(
         if one.outcome is proof.outcome is not ProofOutcome.PROVED:
             lines = [f"'{one.promise.name}' is {headline(one)}."]
             lines += [reason(one)] * (one.outcome is ProofOutcome.UNKNOWN) + advice(protocol, one)
-            trace = one.violation and one.violation.trace(one.violation.verdicts[0])
+            trace = one.violation.trace(one.violation.verdicts[0]) if one.violation else None
             raise CounterexampleFound("\n".join(lines), trace)
     return proof
 

@@ -135,10 +135,10 @@ def prove_protocol(
     found = [PromiseProof(one, Coverage.of(protocol, one.name, without)) for one in chosen]
     prover = _Prover(protocol, [*listed, *chosen], helpers, saved or {}, settings, checks_first)
     try:
-        for k, one in enumerate(found):
-            found[k] = prover.answer(one)
-        for k, one in enumerate(found):
-            found[k] = prover.with_others(one, found)
+        for k, result in enumerate(found):
+            found[k] = prover.answer(result)
+        for k, result in enumerate(found):
+            found[k] = prover.with_others(result, found)
     except KeyboardInterrupt:
         return ProtocolProof(protocol, tuple(found), skipped, is_interrupted=True)
     return ProtocolProof(protocol, tuple(found), skipped)

@@ -219,10 +219,12 @@ def test_bad_input_is_explained(everyway, words, complaint):
     assert complaint in squeezed(everyway.complaint("prove", *words))
 
 
-def test_a_file_without_a_theory_is_explained(everyway, counting):
-    assert "must have one theory" in squeezed(everyway.complaint("prove", counting))
+def test_a_file_without_a_theory_is_explained(everyway, tmp_path):
+    path = tmp_path / "neither.py"
+    path.write_text("class Counting: ...\n")
+    assert "must have one theory" in squeezed(everyway.complaint("prove", path))
     assert "has no theory 'Counting'. It has: none." in squeezed(
-        everyway.complaint("prove", f"{counting}:Counting")
+        everyway.complaint("prove", f"{path}:Counting")
     )
 
 

@@ -72,7 +72,7 @@ def prove_model(
             [resolve(one) for one in options.property],
             hints=[resolve(one) for one in options.hint],
             without=[one for listed in options.without for one in listed.split(",")],
-            saved=options.lemmas and read_lemmas(options.lemmas),
+            saved=read_lemmas(options.lemmas) if options.lemmas else None,
             settings=Settings(
                 fixed,
                 options.effort,

@@ -64,14 +64,6 @@ class Induction:
             focus = [_named(one, witnesses) for one in (self._system.after(focus[0], action), action.guard)]
         if terms.conj(*focus) is FALSE:
             return []
-        for one in (one for part in focus for one in terms.subterms(part)):
-            if (
-                one.op == "app"
-                and one.sort != terms.BOOL
-                and set(one.free) <= set(witnesses)
-                and one not in witnesses
-            ):
-                witnesses.append(one)
         title = f"{'preserved by ' + action.name if action else 'holds initially'}"
         for attempt, (effort, is_thorough) in enumerate(_ATTEMPTS):
             for premises in list(options):
