@@ -136,7 +136,9 @@ class Query:
                     found.append(
                         quantified(first, terms.equal(terms.less(terms.ONE, a), has_two(node, in_a)))
                     )
-            is_wanted = (one in main or other in main or (is_thorough and len(keys) < 8)) and (one is not other or first)
+            is_wanted = (one in main or other in main or (is_thorough and len(keys) < 8)) and (
+                one is not other or first
+            )
             if node is same and is_wanted and terms.TRUE not in (in_a, in_b):
                 only_a, only_b = terms.conj(in_a, terms.negate(in_b)), terms.conj(in_b, terms.negate(in_a))
                 is_same = terms.conj(terms.equal(a, b), terms.negate(terms.exists([node], only_b)))
