@@ -175,7 +175,7 @@ def describe_standing(
             most = {
                 kind: standing.budgets.most(kind) for kind in _occurring(frontier) if kind not in together
             }
-            alone = f"; separately, {enumerated(others, 'or')}" if (others := _each_kind(most)) else ""
+            alone = f"; separately, {enumerated(single, 'or')}" if (single := _each_kind(most)) else ""
             yield f"{scope}survives {_unlimited(standing, _occurring(frontier))[0]}{alone}", LineKind.PLAIN
     elif not standing.breaks or standing.outcome is Outcome.UNKNOWN:
         yield _why_undecided(frontier, standing), LineKind.UNDECIDED
