@@ -363,3 +363,10 @@ def test_unmodified_models_are_proved(name, promises):
 @pytest.mark.parametrize("variant", ["commit-on-majority", "participant-log-lost"])
 def test_wrong_variants_are_not_proved(variant):
     assert attempt(find_target("2pc", variant)(), "agreement").obstacle == "reachable"
+
+
+@pytest.mark.slow
+def test_rafts_election_safety_is_proved_from_saved_lemmas(monkeypatch):
+    monkeypatch.setattr(prover, "STAGES", ())
+    proof = assert_proved(find_target("raft"), "election safety", lemmas=HERE / "raft_lemmas.json")
+    assert proof.promises[0].attempt.is_repeated
