@@ -29,6 +29,8 @@ Sizes = Sequence[tuple[int, int]]
 _SIZES: Sizes = ((0, 0), (-99, 2), (0, 1), (1, 0), (1, 1), (0, 2), (2, 0))
 _FIRST_STATES, _LATER_STATES = 2_000, 20_000
 """The limits of the small checks before a proof is tried, and after it has failed."""
+_WORK_FOR_A_SUGGESTION = 12_000
+"""A few tenths of a second."""
 
 
 class ProofOutcome(Enum):
@@ -150,7 +152,12 @@ def is_readable(protocol: Any) -> bool:
         return False
     try:
         first = [one for one in protocol.promises() if one.kind in SAFETY][:1]
-        return bool(first and read(protocol, first, Coverage.of(protocol, first[0].name), Settings(runs=800)))
+        return bool(
+            first
+            and read(
+                protocol, first, Coverage.of(protocol, first[0].name), Settings(work=_WORK_FOR_A_SUGGESTION)
+            )
+        )
     except Refusal:
         return False
 

@@ -18,7 +18,7 @@ from .search.atoms import sign_lemmas
 from .search.lemmas import Invariant, LemmaSearch, Stage, Stuck
 from .trusted.faults import COVERED, Coverage
 from .trusted.induction import Failure, Induction
-from .trusted.paths import MAX_RUNS
+from .trusted.paths import MAX_WORK
 from .trusted.smt import Solver
 from .trusted.start import Range
 from .trusted.statements import UNFORESEEN
@@ -44,8 +44,8 @@ class Settings:
     """A factor on the limits on the search's work."""
     timeout: float = 60.0
     """Seconds for one query of the final check. Its limit on work normally ends it first."""
-    runs: int = MAX_RUNS
-    """The most paths to explore in reading the model."""
+    work: int = MAX_WORK
+    """The limit on the work of reading the model."""
     on_progress: Callable[[str], None] = lambda _: None
     on_query: Callable[[str, str], None] = lambda *_: None
     """Gets the title and the SMT-LIB text of each query of a successful proof."""
@@ -81,7 +81,7 @@ def read(
     names = [one.name if _is_listed(one, protocol) else one for one in promises]
     try:
         translation = Translation(
-            protocol, names, coverage, settings.fixed, Solver(settings.timeout), settings.runs
+            protocol, names, coverage, settings.fixed, Solver(settings.timeout), settings.work
         )
     except UNFORESEEN as error:
         raise Refusal(f"this model, which gave a {type(error).__name__} in the translation") from error

@@ -1,8 +1,11 @@
 """Proofs of plain Python protocols: what is proved, and above all what is not."""
 
 import json
+import typing
+from dataclasses import InitVar, dataclass
+from enum import StrEnum
 from pathlib import Path
-from typing import ClassVar
+from typing import ClassVar, runtime_checkable
 
 import pytest
 from attrs import evolve, field, frozen
@@ -140,6 +143,53 @@ LARGE_BUGS = {
 @pytest.mark.parametrize("name", LARGE_BUGS)
 def test_bugs_that_need_ten_nodes_or_more_are_not_proved(name):
     assert attempt(with_host(breaks=LARGE_BUGS[name])).obstacle in ("unreadable", "reachable", "undecided")
+
+
+@dataclass(frozen=True)
+class Scaled:
+    number: int
+    factor: InitVar[int]
+
+    def __post_init__(self, factor):
+        pass
+
+
+@runtime_checkable
+class HasSeen(typing.Protocol):
+    seen: frozenset[str]
+
+
+class Name(StrEnum):
+    LATE = "g11"
+
+
+def names_by_enum(self, _, guest):
+    return self.become(is_broken=True).send(Name.LATE, Hello()) if len(self.guests) > 17 else None
+
+
+def binds_late(self, seen, guest):
+    tests = {k: lambda: len(seen) > 17 and k == 2 for k in (1, 2)}  # noqa: B023
+    return tests[1]()
+
+
+def stops_before_an_exception(self, seen, guest):
+    small = [one for one in seen if one.endswith("9") and len(seen) < 9]
+    return len(seen) > 17 and any(k == 0 or small[0] for k in (0, 1))
+
+
+UNRAISED = {
+    "an InitVar": {"breaks": lambda self, seen, guest: len(seen) > 17 and Scaled(1, 2).number == 1},
+    "a structural type": {"breaks": lambda self, seen, guest: len(seen) > 17 and isinstance(self, HasSeen)},
+    "an enum as a name": {"count": names_by_enum},
+    "late binding": {"breaks": binds_late},
+    "a lazy generator": {"breaks": stops_before_an_exception},
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", UNRAISED)
+def test_no_path_that_python_takes_is_dropped(name):
+    assert attempt(with_host(**UNRAISED[name])).obstacle in ("unreadable", "reachable", "undecided")
 
 
 @always(name="whole")

@@ -15,6 +15,7 @@ from everyway.language import Map
 from . import terms
 from .comparisons import Comparisons, as_bag, as_tuple
 from .paths import any_of, restricted, simplified
+from .source import check_enum
 from .terms import BOOL, FALSE, INT, TRUE, ZERO, Term
 from .values import (
     MAPS,
@@ -141,7 +142,10 @@ class Bags(Comparisons):
             return self.items(value.items)
         if isinstance(value, Facade) and "__iter__" in value.members:
             return self.items(value.members["__iter__"].call())
-        if type(value) in (tuple, list, dict, str) or (isinstance(value, type) and issubclass(value, Enum)):
+        if isinstance(value, type) and issubclass(value, Enum):
+            check_enum(value)
+            return list(value)
+        if type(value) in (tuple, list, dict, str):
             return list(value)
         if isinstance(value, Unknown) and value.upper is not None:
             is_map = value.upper.kind in MAPS
@@ -351,11 +355,8 @@ class Bags(Comparisons):
         found = None if is_open else self.matching(self.generators(pairs), key, by_key=True)
         if found is None:
             return self.unknown("a map with such keys", pairs, key)
-        if isinstance(pairs, Unknown):  # the default of a Map is not known
-            is_plain = pairs.upper is not None and mapping.upper.kind is dict
-            return (
-                self.pick(found, pairs.why)[1] if self.guess(pairs.why) else missing() if is_plain else pairs
-            )
+        if isinstance(pairs, Unknown):  # a dict, because an unknown Map has no upper bound
+            return self.pick(found, pairs.why)[1] if self.guess(pairs.why) else missing()
         return self.pick(found)[1] if self.holds(any_of(found)) else missing()
 
     def grouped(self, pairs: Any, summary: Callable[[Any], Any]) -> Any:
@@ -398,7 +399,7 @@ class Bags(Comparisons):
             return self.unknown("", items)
         length = None if isinstance(items, Unknown) else as_bag(items).length
         if length is None or not is_number(index):
-            if not isinstance(items, Unknown) and not self.truth(items):
+            if not self.holds(any_of(self.generators(items))):
                 self.fail()
             if getattr(items, "is_sorted", False) and type(index) is int and index in (0, -1):
                 return self.extreme(items, None, index == -1)

@@ -78,7 +78,7 @@ class Comparisons(Paths):
             return all_known(None if one is None else terms.negate(one) for one in sides)
         first, second = kind_of(a), kind_of(b)
         if first is None or second is None:
-            return TRUE if a is b and not isinstance(a, Unknown) else None
+            return TRUE if a is b and not isinstance(a, (Unknown, Facade)) else None
         if issubclass(first, str) and issubclass(second, str):
             return self._equal_strings(a, b)
         if isinstance(a, Record) and isinstance(b, Record) and first is second:

@@ -8,13 +8,14 @@ import dataclasses
 import functools
 import inspect
 from collections.abc import Callable
-from enum import Enum
+from enum import Enum, EnumType
 from types import FunctionType, ModuleType
 from typing import Any
 
 import attrs
 from attrs import Factory, define, evolve, frozen
 
+from everyway.inspection.factories import default_factories
 from everyway.invariants import broken
 from everyway.language import Node, Step
 
@@ -186,7 +187,11 @@ class Expressions(Library):
 
     def framework(self, function: Any) -> Callable[..., Any] | None:
         """Return the implementation of a function of everyway or attrs, or of one that inspects its arguments."""
-        known: dict[Any, Callable[..., Any]] = {
+        return self._framework.get(function)
+
+    @functools.cached_property
+    def _framework(self) -> dict[Any, Callable[..., Any]]:
+        return {
             Node.become: lambda node, /, **changes: Move(self.evolved(node, **changes), []),
             Node.stay: lambda node: Move(node, []),
             Node.send: lambda node, to, message: self._send(Move(node, []), to, message),
@@ -200,7 +205,6 @@ class Expressions(Library):
             hasattr: lambda value, name: self._optional(value, name, None),
             getattr: lambda value, name, default=_MISSING: self._optional(value, name, [default]),
         }
-        return known.get(function)
 
     def call(self, function: Any, /, *arguments: Any, **named: Any) -> Any:
         """Return the result of a call."""
@@ -238,29 +242,11 @@ class Expressions(Library):
 
     def _construct(self, cls: Any, arguments: tuple[Any, ...], named: dict[str, Any]) -> Record:
         names, signature = fields_of(cls), _signature(cls)
-        try:
-            given = signature.bind(
-                *map(self.storable, arguments), **{k: self.storable(v) for k, v in named.items()}
-            )
-        except TypeError:
-            self.fail()
-
-        def default(name: str) -> Any:
-            declared = (
-                attrs.fields_dict(cls)[name].default if attrs.has(cls) else signature.parameters[name].default
-            )
-            factory = getattr(declared, "factory", None) if attrs.has(cls) else None
-            if dataclasses.is_dataclass(cls) and callable(cls.__dataclass_fields__[name].default_factory):
-                factory = cls.__dataclass_fields__[name].default_factory
-            if factory is None:
-                return self.lift(declared)
-            return (
-                self.refuse(f"the default of .{name}")
-                if getattr(declared, "takes_self", 0)
-                else self.call(factory)
-            )
-
-        fields = {name: given.arguments[name] if name in given.arguments else default(name) for name in names}
+        given = signature.bind(*arguments, **named).arguments
+        fields = {name: self.storable(given.get(name, signature.parameters[name].default)) for name in names}
+        for name in (name for name in names if name not in given):
+            factory = default_factories(cls).get(name)
+            fields[name] = self.lift(fields[name]) if factory is None else self.call(self.lift(factory))
         return self.initialized(Record(cls, fields))
 
     def initialized(self, record: Record) -> Record:
@@ -281,9 +267,12 @@ class Expressions(Library):
     def is_instance(self, value: Any, classes: Any) -> Any:
         """Return ``isinstance(value, classes)``."""
         kind = kind_of(value)
-        if kind is None or not is_concrete(classes) or kind.__module__ == "collections.abc":
+        is_nominal = all(
+            type(one) in (type, EnumType) for one in (classes if type(classes) is tuple else [classes])
+        )
+        if kind is None or not is_nominal or kind.__module__ == "collections.abc":
             return self.unknown("the type of such a value", value, classes)
-        return self.natively(issubclass, kind, classes)
+        return issubclass(kind, classes)
 
     def _optional(self, value: Any, name: Any, default: list[Any] | None) -> Any:
         """Return ``hasattr(value, name)``, or with a list of one default, ``getattr``."""
@@ -339,6 +328,7 @@ class Expressions(Library):
     def value(self, node: ast.expr, frame: Frame) -> Any:
         """Return the value of an expression."""
         self.line = (frame.function.__code__.co_filename, node.lineno)
+        self.spend(1)
 
         def of(part: ast.expr | None) -> Any:
             return None if part is None else self.value(part, frame)
@@ -460,16 +450,16 @@ class Expressions(Library):
             if not clauses:
                 if isinstance(node, ast.DictComp):
                     return [tuple(self.storable(self.value(part, outer)) for part in (node.key, node.value))]
-                found = self.storable(self.value(node.elt, outer))
-                return [
-                    self.unknown("a function inside a collection") if isinstance(found, Closure) else found
-                ]
+                return [self.storable(self.value(node.elt, outer))]
 
             def each(one: Any) -> Any:
                 inner = Frame(frame.function, None, outer)
                 self.bind(clauses[0].target, one, inner)
                 is_wanted = all(self.truth(self.value(test, inner)) for test in clauses[0].ifs)
-                return loop(clauses[1:], inner) if is_wanted else []
+                found = loop(clauses[1:], inner) if is_wanted else []
+                # A function that outlives its iteration sees the values of a later one.
+                inner.names = dict.fromkeys(inner.names, Unknown("a variable of a finished comprehension"))
+                return found
 
             if clauses[0].is_async or (leaked and len(node.generators) > 1):
                 self.refuse("this comprehension")

@@ -140,7 +140,7 @@ class Library(Operators):
         items = self.items(values[0]) if len(values) == 1 else list(values)
         if key is None and (is_open := [one for one in values if isinstance(one, Unknown) and not one.upper]):
             return self.unknown("", *is_open)
-        if not (default is _ABSENT and isinstance(items, Unknown)) and not self.truth(items):
+        if not self.truth(items if default is not _ABSENT else Bag(list, self.generators(items))):
             return self.fail() if default is _ABSENT else default
         return self.extreme(items, None if key is None else lambda one: self.call(key, one), is_max)
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import linecache
 import math
+import os
 from collections.abc import Callable, Iterable, Sequence
-from pathlib import Path as FilePath
 from typing import Any, NoReturn
 
 from attrs import Factory, define, evolve
@@ -17,8 +17,9 @@ from .smt import Query, Solver
 from .terms import FALSE, TRUE, Term
 from .values import Family, Generator, Refusal, Unknown, renamed
 
-MAX_RUNS = 25_000
-"""The most runs of functions in one translation."""
+MAX_WORK = 1_000_000
+"""The limit on the work of one translation. A unit is the evaluation of one expression."""
+_WORK_PER_RUN, _WORK_PER_GENERATOR, _WORK_PER_QUERY = 5, 3, 100
 _EFFORT_PER_BRANCH = 50_000
 
 
@@ -61,8 +62,8 @@ class Path:
 class Paths:
     """The state of an exploration."""
 
-    def __init__(self, solver: Solver, runs: int = MAX_RUNS) -> None:
-        self.solver, self._max_runs = solver, runs
+    def __init__(self, solver: Solver, work: int = MAX_WORK) -> None:
+        self.solver, self.work_left = solver, work
         self.path = Path((), {}, [])
         self.depth = self.runs = self._variables = 0
         self.pause_at = math.inf
@@ -85,11 +86,17 @@ class Paths:
     @property
     def place(self) -> str:
         """The current file and line, for messages."""
-        return f"{FilePath(self.line[0]).name}, line {self.line[1]}" if self.line[1] else ""
+        return f"{os.path.basename(self.line[0])}, line {self.line[1]}" if self.line[1] else ""
 
     def refuse(self, what: str) -> NoReturn:
         """Raise ``Refusal`` for the current line."""
         raise Refusal(what, self.place, linecache.getline(*self.line).strip())
+
+    def spend(self, work: int) -> None:
+        """Count work, and refuse the model at the limit."""
+        self.work_left -= work
+        if self.work_left < 0:
+            self.refuse("code with too many paths")
 
     def unknown(self, what: str, *causes: Any) -> Unknown:
         """Return an arbitrary value, which is blamed on the first unknown cause, or else on the current line."""
@@ -114,8 +121,7 @@ class Paths:
             while pending:
                 self.path, self.line = Path(pending.pop(), outer, pending), line
                 self.runs += 1
-                if self.runs > self._max_runs:
-                    self.refuse("code with too many paths")
+                self.spend(_WORK_PER_RUN)
                 if self.runs > self.pause_at:
                     raise Paused
                 try:
@@ -175,6 +181,7 @@ class Paths:
         names = {one: terms.variable(f"v{k}", one.sort) for k, one in enumerate(formula.free)}
         formula = terms.substitute(formula, names)
         if formula not in self._answers:
+            self.spend(_WORK_PER_QUERY)
             self._answers[formula] = self.solver.decide(Query([formula]), _EFFORT_PER_BRANCH) is Answer.UNSAT
         return self._answers[formula]
 
@@ -208,8 +215,11 @@ class Paths:
         """Return generators with new variables."""
         found = []
         for one in generators:
+            self.spend(_WORK_PER_GENERATOR)
             names = {old: self.variable(old.sort) for old in one.variables}
-            found.append(evolve(renamed(one, names), variables=tuple(names.values())))
+            found.append(
+                Generator(tuple(names.values()), *renamed((one.guard, one.value, one.position), names))
+            )
         return found
 
     def pick(self, generators: Iterable[Generator], why: str = "") -> Any:

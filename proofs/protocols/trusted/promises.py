@@ -28,6 +28,7 @@ from .values import (
     Native,
     Record,
     Refusal,
+    Scalar,
     Stored,
     Unknown,
     is_concrete,
@@ -64,9 +65,9 @@ class Change:
 class Promises(State):
     """Evaluates promises."""
 
-    def __init__(self, protocol: Protocol, fixed: Collection[str], solver: Solver, runs: int) -> None:
+    def __init__(self, protocol: Protocol, fixed: Collection[str], solver: Solver, work: int) -> None:
         self._is_declaring = False
-        super().__init__(protocol, fixed, solver, runs)
+        super().__init__(protocol, fixed, solver, work)
         self.reads: dict[str, None] = {}
         """What promises read besides the fields of nodes: "up", "network", and the owners of observers."""
         self.recorders: dict[str, Any] = {}
@@ -149,7 +150,7 @@ class Promises(State):
     def _claim(self, promise: Property) -> Claim:
         predicate: Any = promise.predicate
         over: tuple[Any, ...] = ()
-        if type(predicate) is Quantified:
+        if type(predicate) is Quantified and promise.kind is PropertyKind.ALWAYS:
             predicate, over = predicate.relation, (predicate.kind,) * predicate.count
         if promise.refines is not None or promise.kind not in SAFETY or promise.role.name != "GOAL":
             self.refuse(f"'{promise.name}', which is not a plain safety promise")
@@ -209,11 +210,10 @@ class Promises(State):
             return found
         if isinstance(name, str) and name in self.singles:
             return next(one for one in self.singles if one == name), ()
-        if kind_of(name) is None:
+        if kind_of(name) not in (str, int, bool, type(None)):
             self.refuse("such a value as the name of a node")
-        return (
-            (name.term.sort, (name.term,)) if kind_of(name) is str and hasattr(name, "term") else self.fail()
-        )
+        is_node = isinstance(name, Scalar) and name.term.sort in self.families
+        return (name.term.sort, (name.term,)) if is_node else self.fail()
 
     def world(self, change: Change | None = None) -> Facade:
         """Return the current world, or the one after a change."""

@@ -160,6 +160,8 @@ def _plain_fields(cls: Any) -> tuple[str, ...]:
     is_model = issubclass(cls, Model)
     if type(cls).__call__ is not type.__call__ and not type(cls).__module__.startswith("everyway."):
         raise _refuse_class(cls, ", which has a metaclass")
+    if any(base.__module__ == "builtins" and base not in (object, tuple) for base in cls.__mro__):
+        raise _refuse_class(cls, ", which derives from a builtin type")
     if issubclass(cls, tuple):
         return tuple(cls._fields)
     if attrs.has(cls):

@@ -77,8 +77,8 @@ class Start(Statements):
     An *owner* is the sort of a family, or the name of a node that exists at every size.
     """
 
-    def __init__(self, protocol: Protocol, fixed: Collection[str], solver: Solver, runs: int) -> None:
-        super().__init__(solver, runs)
+    def __init__(self, protocol: Protocol, fixed: Collection[str], solver: Solver, work: int) -> None:
+        super().__init__(solver, work)
         self.protocol = protocol
         self.ranges = ranges_of(protocol, fixed)
         for one in self.ranges.values():
@@ -98,6 +98,8 @@ class Start(Statements):
         """For each owner, generators of its initial value in terms of ``me(owner)``. Exactly one produces it."""
         self.order: list[str] | None = None
         """The order of the nodes, if there is no family and it is known."""
+        self._is_uniform: dict[tuple[str, str], bool] = {}
+        """Whether one value describes a field at the start, whatever the parameters."""
         self.prunes = True
         self._read_nodes()
         self.prunes = False
@@ -216,6 +218,8 @@ class Start(Statements):
         if not self.is_implied(terms.less(ZERO, total)) or self.is_implied(terms.less(total, ONE)):
             self.refuse(f"the {cls.__name__} nodes, of which there may be none")
         sort = f"{cls.__name__} {parts[0]}#{parts[1]}"
+        if sort in self.families:
+            self.refuse(f"two classes of nodes called {cls.__name__}")
         self.families[sort], self.classes[sort] = Family(sort, parts, first or 0), cls
         self.facts.append(terms.equal(terms.size(sort), total))
         return sort
@@ -276,13 +280,14 @@ class Start(Statements):
     def initial_value(self, owner: str, name: str, me: tuple[Term, ...]) -> Any:
         """Return the value of a field at the start."""
         names = dict(zip(self.me(owner), me, strict=True))
-        cases = [renamed(evolve(one, value=one.value.fields[name]), names) for one in self.initial[owner]]
-        first, again = cases[0].value, self.opened(cases)
-        if all(
-            kind_of(one.value) is kind_of(first) and self.equal(first, one.value) is TRUE for one in again
-        ):
-            return first
-        return first if len(cases) == 1 and not cases[0].variables else self.pick(cases)
+        cases = [evolve(one, value=one.value.fields[name]) for one in self.initial[owner]]
+        first = cases[0].value
+        if (owner, name) not in self._is_uniform:
+            self._is_uniform[owner, name] = (len(cases) == 1 and not cases[0].variables) or all(
+                kind_of(one.value) is kind_of(first) and self.equal(first, one.value) is TRUE
+                for one in self.opened(cases)
+            )
+        return renamed(first, names) if self._is_uniform[owner, name] else self.pick(renamed(cases, names))
 
 
 def _fits(parts: tuple[str, ...], key: Any) -> bool:

@@ -82,8 +82,8 @@ def label(shape: Shape) -> str:
 class State(Start):
     """Reads and writes fields."""
 
-    def __init__(self, protocol: Protocol, fixed: Collection[str], solver: Solver, runs: int) -> None:
-        super().__init__(protocol, fixed, solver, runs)
+    def __init__(self, protocol: Protocol, fixed: Collection[str], solver: Solver, work: int) -> None:
+        super().__init__(protocol, fixed, solver, work)
         self.cells: dict[tuple[str, str], Cell] = {}
         self.symbols: dict[str, Symbol] = {}
         self.forgotten: dict[tuple[str, str], str] = {}

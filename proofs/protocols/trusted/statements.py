@@ -97,7 +97,9 @@ class Statements(Expressions):
         order = [one.arg for one in (*declared.posonlyargs, *declared.args)]
         given = dict(zip(order, arguments, strict=False))
         for name in [one.arg for one in (*declared.args, *declared.kwonlyargs) if one.arg in named]:
-            given[name] = self.fail() if name in given else named.pop(name)
+            given[name] = (
+                self.refuse(f"a call that passes {name} twice") if name in given else named.pop(name)
+            )
         found = (
             dict(zip(reversed(order), reversed(closure.defaults), strict=False))
             | closure.keyword_defaults
@@ -105,7 +107,7 @@ class Statements(Expressions):
         )
         is_short = len(found) < len(order) + len(declared.kwonlyargs)
         if is_short or (arguments[len(order) :] and not declared.vararg) or (named and not declared.kwarg):
-            self.fail()
+            self.refuse("a call whose arguments do not fit the function")
         if declared.vararg:
             found[declared.vararg.arg] = tuple(map(self.storable, arguments[len(order) :]))
         if declared.kwarg:

@@ -23,7 +23,7 @@ from everyway.language.node import survives
 
 from . import terms
 from .faults import Coverage
-from .paths import MAX_RUNS, Infeasible, Path, Paused
+from .paths import MAX_WORK, Infeasible, Path, Paused
 from .promises import NETWORK, Change, Promises
 from .smt import Solver
 from .source import fields_of
@@ -75,9 +75,9 @@ class Translation(Promises):
         coverage: Coverage,
         fixed: Collection[str],
         solver: Solver,
-        runs: int = MAX_RUNS,
+        work: int = MAX_WORK,
     ) -> None:
-        super().__init__(protocol, fixed, solver, runs)
+        super().__init__(protocol, fixed, solver, work)
         self.coverage = coverage
         for name in ("network", "links", "timeouts", "assumes"):
             if name in fields_of(type(protocol)) or hasattr(
