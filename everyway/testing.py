@@ -414,7 +414,7 @@ def _assert_protocol_proved(
     from everyway.api.prove import ProofOutcome, prove_protocol
     from everyway.proofs.protocols.prover import Settings
     from everyway.proofs.protocols.saved import read_lemmas
-    from everyway.reports.protocol_proof import advice, headline, reason
+    from everyway.reports.protocol_proof import advice, headline, reason, unlisted_reason
 
     settings = Settings(fixed, timeout=6 * parse_duration(timeout, "timeout"))
     saved = None if lemmas is None else read_lemmas(Path(lemmas))
@@ -427,6 +427,8 @@ def _assert_protocol_proved(
             lines += [reason(one)] * (one.outcome is ProofOutcome.UNKNOWN) + advice(protocol, one)
             trace = one.violation.trace(one.violation.verdicts[0]) if one.violation else None
             raise CounterexampleFound("\n".join(lines), trace)
+    if proof.unlisted:
+        raise CounterexampleFound(unlisted_reason(proof))
     return proof
 
 

@@ -70,11 +70,13 @@ class ProtocolProof:
     skipped: tuple[str, ...] = ()
     """The protocol's other promises, which are not about safety."""
     is_interrupted: bool = False
+    unlisted: tuple[str, ...] = ()
+    """If all promises were asked for: those that the protocol lists only for other parameters. They are unknown."""
 
     @property
     def outcome(self) -> ProofOutcome:
         """Violated if any promise is, and proved if all are."""
-        found = {one.outcome for one in self.promises}
+        found = [one.outcome for one in self.promises] + [ProofOutcome.UNKNOWN for _ in self.unlisted]
         return next(
             one for one in (ProofOutcome.VIOLATED, ProofOutcome.UNKNOWN, ProofOutcome.PROVED) if one in found
         )
@@ -143,7 +145,8 @@ def prove_protocol(
             found[k] = prover.with_others(result, found)
     except KeyboardInterrupt:
         return ProtocolProof(protocol, tuple(found), skipped, is_interrupted=True)
-    return ProtocolProof(protocol, tuple(found), skipped)
+    others = [name for one in found if one.attempt and not properties for name in one.attempt.other_promises]
+    return ProtocolProof(protocol, tuple(found), skipped, unlisted=tuple(dict.fromkeys(others)))
 
 
 def is_readable(protocol: Any) -> bool:

@@ -106,6 +106,14 @@ def reason(result: PromiseProof) -> str:
     }[attempt.obstacle]
 
 
+def unlisted_reason(proof: ProtocolProof) -> str:
+    """Return why the promises that depend on the parameters are not proved."""
+    return (
+        f"promises() lists {enumerated([repr(name) for name in proof.unlisted])} only for other parameters. "
+        f"Pass such parameters, or name the promises to prove."
+    )
+
+
 def advice(protocol: Protocol, result: PromiseProof) -> list[str]:
     """Return what the user can try about a promise that is violated or not proved."""
     attempt, coverage = result.attempt, result.coverage
@@ -151,6 +159,7 @@ def as_json(proof: ProtocolProof) -> dict[str, Any]:
         "interrupted": proof.is_interrupted,
         "promises": [_promise(proof.protocol, one) for one in proof.promises],
         "skipped": list(proof.skipped),
+        "unlisted": list(proof.unlisted),
     }
 
 

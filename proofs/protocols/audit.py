@@ -167,12 +167,8 @@ class Audit:
                     )
                 is_watched += [goal] * (len(arguments) > 1)
         own = type(world[action.node]).__name__ if action.node else ""
-        names = {f"{own}.{action.handler or action.kind.value}", f"{own}.ignore", "network"}
-        names |= {
-            one.name
-            for one in self._abstract.actions
-            if not action.handler and one.name.startswith(f"{own}.")
-        }
+        prefixes = ("network", f"{own}.ignore", f"{own}.{action.handler}")
+        names = {one.name for one in self._abstract.actions if one.name.startswith(prefixes)}
         before = Structure(before.tables, self._domains())
         reached: Iterable[Structure] = self._successors([before], names)
         if action.crashed:
@@ -237,18 +233,12 @@ class Audit:
         """Yield each owner of a cell, with the members of its collection or its single value."""
         if cell.owner == NETWORK:
             found = [(one.sender, one.to, one.message) for one in world.in_flight()]
-            is_counted = [
-                not self._translation.coverage.may_repeat(
-                    all(type(world[end]).can_fail is not False for end in one[:2])
-                )
-                for one in found
-            ]
-            yield (
-                (),
-                found
-                if cell.name != "many"
-                else [one for one in itertools.compress(found, is_counted) if found.count(one) > 1],
-            )
+            if cell.name == "many":
+                reliable = {node.id for node in world if type(node).can_fail is False}
+                may_repeat = self._translation.coverage.may_repeat
+                found = [one for one in found if found.count(one) > 1]
+                found = [one for one in found if not may_repeat(reliable.isdisjoint(one[:2]))]
+            yield (), found
             return
         for name in self._nodes.get(cell.owner, [cell.owner]):
             owner = (

@@ -72,6 +72,8 @@ class Attempt:
     """The step that could not be excluded: each field or message, with its value before and after."""
     unmodelled: tuple[str, ...] = ()
     """What the translation replaced by arbitrary values."""
+    other_promises: tuple[str, ...] = ()
+    """The safety promises that the protocol lists only for other parameters."""
 
 
 def read(
@@ -138,6 +140,7 @@ def attempt(
         ranges=tuple(translation.ranges.values()),
         rejects_parameters=translation.rejects_parameters,
         unmodelled=tuple(dict.fromkeys(guesses)),
+        other_promises=tuple(translation.other_promises),
     )
     old = None if saved is None else from_entry(saved, translation)
     for invariant in _candidates(translation, required, old, settings):

@@ -185,7 +185,7 @@ REFUSED = {
     "twice = lambda xs: any(xs) and any(xs)\nreturn twice(x for x in log)": "an iterator that is used more than once",
     "for x in (y for y in log if y > a):\n a = x\nreturn a": "a loop that changes what its iterator reads",
     "try:\n return log[9]\nexcept IndexError:\n return 0": "the statement `try:`",
-    "while a > 0:\n a -= 1\nreturn a": "a while loop that may run any number of times",
+    "while a > 0:\n a -= 1\nreturn a": "the statement `while a > 0:`",
     "global counter\ncounter = a": "the statement `global counter`",
     "return hash(me) % 2": "a call of hash",
 }

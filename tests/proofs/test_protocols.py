@@ -223,6 +223,13 @@ def test_declarations_that_change_at_large_sizes_are_not_proved(name):
     assert attempt(party(**LARGE_DECLARATIONS[name])).obstacle in ("unreadable", "undecided")
 
 
+def test_a_promise_that_is_listed_only_at_large_sizes_is_not_proved():
+    protocol = party(promises=lambda self: [whole, nobody_greets] if self.guests > 12 else [whole])
+    with pytest.raises(AssertionError, match="lists 'nobody greets' only for other parameters"):
+        assert_proved(protocol)
+    assert assert_proved(protocol, "whole").outcome is ProofOutcome.PROVED
+
+
 @frozen
 class Counting(Host):
     def breaks(self, seen, guest):

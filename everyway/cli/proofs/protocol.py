@@ -24,7 +24,15 @@ from everyway.language import Protocol, UsageError
 from everyway.models.catalogue import PLACES
 from everyway.proofs.protocols.prover import Settings
 from everyway.proofs.protocols.saved import read_lemmas, write_lemmas
-from everyway.reports.protocol_proof import advice, as_json, exit_code, headline, reason, theorem
+from everyway.reports.protocol_proof import (
+    advice,
+    as_json,
+    exit_code,
+    headline,
+    reason,
+    theorem,
+    unlisted_reason,
+)
 from everyway.support.naming import enumerated
 from everyway.support.printable import printable
 
@@ -186,6 +194,9 @@ def _print_proof(out: Console, proof: ProtocolProof, options: ProofOptions) -> N
             section("unproved", one.promise.name, reason(one))
         _print_evidence(out, one, options.ascii)
         section("try", *advice(proof.protocol, one))
+    if proof.unlisted:
+        out.print()
+        section("unproved", unlisted_reason(proof))
     if proof.skipped:
         out.print()
         section("skipped", f"{enumerated(proof.skipped)}: only safety promises can be proved")

@@ -14,7 +14,7 @@ from everyway.language import Map
 
 from . import terms
 from .comparisons import Comparisons, as_bag, as_tuple
-from .paths import any_of, restricted, simplified
+from .paths import Raised, any_of, restricted, simplified
 from .source import check_enum
 from .terms import BOOL, FALSE, INT, TRUE, ZERO, Term
 from .values import (
@@ -208,6 +208,17 @@ class Bags(Comparisons):
                 by_node=source.by_node and most < 2,
             )
         )
+
+    def lazily(self, source: Any, each: Callable[[Any], Any]) -> Any:
+        """Like ``mapped``, for an iterator: an exception matters only if the consumer gets that far."""
+
+        def unless_raising(one: Any) -> Any:
+            try:
+                return each(one)
+            except Raised:
+                return []
+
+        return self.mapped(source, unless_raising)
 
     def filtered(self, source: Any, test: Callable[[Any], Any]) -> Any:
         """Return the items that pass a test."""

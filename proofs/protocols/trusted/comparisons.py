@@ -276,14 +276,10 @@ class Comparisons(Paths):
     def formula(self, value: Any) -> Term | None:
         """Return the condition that a value is true."""
         match as_tuple(value):
+            case Scalar(term) if term.sort == INT:
+                return terms.negate(terms.equal(term, terms.ZERO))
             case Scalar(term):
-                return (
-                    term
-                    if term.sort == BOOL
-                    else terms.negate(terms.equal(term, terms.ZERO))
-                    if term.sort == INT
-                    else TRUE
-                )
+                return term if term.sort == BOOL else TRUE
             case Bag(length=Term() as length) | Count(term=Term() as length):
                 return terms.less(terms.ZERO, length)
             case Bag() | Count():

@@ -16,11 +16,11 @@ import attrs
 from attrs import Factory, define, evolve, frozen
 
 from everyway.inspection.factories import default_factories
+from everyway.inspection.references import defaults_of
 from everyway.invariants import broken
 from everyway.language import Node, Step
 
 from .library import PURE_METHODS, Library
-from .paths import Raised
 from .source import Definition, definition_of, fields_of, is_record
 from .values import (
     Facade,
@@ -63,8 +63,7 @@ class Closure:
 
     definition: Definition
     frame: Frame
-    defaults: tuple[Any, ...]
-    keyword_defaults: dict[str, Any]
+    defaults: dict[str, Any]
 
 
 class Expressions(Library):
@@ -106,7 +105,7 @@ class Expressions(Library):
         if isinstance(value, Enum) and name in ("name", "value") and not self._overrides(type(value), name):
             return self.lift(getattr(value, name))
         if isinstance(value, Enum) and name in vars(value):
-            return self.lift(vars(value)[name])
+            self.refuse(f"the attribute .{name} of an enum")
         if isinstance(value, (Record, Enum)):
             return self._class_attribute(value, kind_of(value), name, after)
         if value is dict and name == "fromkeys":
@@ -181,9 +180,8 @@ class Expressions(Library):
 
     def closure(self, function: FunctionType) -> Closure:
         """Return a Python function as a closure."""
-        defaults = self.lift(function.__defaults__ or ())
-        keywords = {name: self.lift(one) for name, one in (function.__kwdefaults__ or {}).items()}
-        return Closure(definition_of(function.__code__), Frame(function, None), defaults, keywords)
+        defaults = {name: self.lift(one) for name, one in defaults_of(function).items()}
+        return Closure(definition_of(function.__code__), Frame(function, None), defaults)
 
     def framework(self, function: Any) -> Callable[..., Any] | None:
         """Return the implementation of a function of everyway or attrs, or of one that inspects its arguments."""
@@ -319,11 +317,11 @@ class Expressions(Library):
     def define(self, definition: Definition, frame: Frame) -> Closure:
         """Return a nested function."""
         declared = definition.args
-        defaults = tuple(self.storable(self.value(one, frame)) for one in declared.defaults)
-        pairs = zip(declared.kwonlyargs, declared.kw_defaults, strict=True)
-        return Closure(
-            definition, frame, defaults, {k.arg: self.storable(self.value(v, frame)) for k, v in pairs if v}
-        )
+        pairs = [
+            *zip(reversed(declared.posonlyargs + declared.args), reversed(declared.defaults), strict=False),
+            *zip(declared.kwonlyargs, declared.kw_defaults, strict=True),
+        ]
+        return Closure(definition, frame, {k.arg: self.storable(self.value(v, frame)) for k, v in pairs if v})
 
     def value(self, node: ast.expr, frame: Frame) -> Any:
         """Return the value of an expression."""
@@ -429,17 +427,6 @@ class Expressions(Library):
         if function is next and arguments and not isinstance(arguments[0], Stream):
             self.refuse("next() of an iterator that was made elsewhere")
         return self.call(function, *arguments, **named)
-
-    def lazily(self, source: Any, each: Callable[[Any], Any]) -> Any:
-        """Like ``mapped``, for an iterator: an exception matters only if the consumer gets that far."""
-
-        def unless_raising(one: Any) -> Any:
-            try:
-                return each(one)
-            except Raised:
-                return []
-
-        return self.mapped(source, unless_raising)
 
     def _comprehension(self, node: Any, frame: Frame) -> Any:
         mapped = self.lazily if isinstance(node, ast.GeneratorExp) else self.mapped

@@ -20,7 +20,7 @@ from . import terms
 from .comparisons import as_bag, as_tuple
 from .operators import MAX_UNROLLED, Operators
 from .paths import restricted
-from .terms import ONE, ZERO
+from .terms import ZERO
 from .values import (
     MAPS,
     SEQUENCES,
@@ -73,7 +73,6 @@ class Library(Operators):
             next: self._next,
             print: lambda *_, **__: None,
             typing.cast: lambda _, value: value,
-            functools.partial: self.bound,
             math.floor: lambda x: self._rounded(x, math.floor),
             math.ceil: lambda x: self._rounded(x, math.ceil),
             repr: lambda x: self.unknown("a formatted value"),
@@ -102,10 +101,6 @@ class Library(Operators):
 
     def _streaming(self, function: Callable[..., Any]) -> Callable[..., Stream]:
         return functools.wraps(function)(lambda *args, **named: Stream(function(*args, **named), self.depth))
-
-    def lazily(self, source: Any, each: Callable[[Any], Any]) -> Any:
-        """Like ``mapped``, for an iterator: an exception matters only if the consumer gets that far."""
-        raise NotImplementedError
 
     def _unordered(self, values: Any) -> Any:
         """Return items whose members are explored one by one, so that their paths do not multiply."""
@@ -149,17 +144,10 @@ class Library(Operators):
         items = self.items(values)
         if type(items) is list:
             return functools.reduce(functools.partial(self.binary, ast.Add), items, start)
-        if isinstance(items, Bag) and all(
-            not one.variables and is_number(one.value) for one in items.generators
-        ):
-            parts = [terms.ite(one.guard, self.number(one.value), ZERO) for one in items.generators]
-            return self.binary(ast.Add, start, scalar(terms.add(*parts)))
 
         def units(value: Any) -> Any:
             if kind_of(value) is bool or (type(value) is int and value in (0, 1)):
                 return [None] * self.truth(value)
-            if hasattr(value, "with_repeats"):
-                return Bag(list, value.generators)
             return self.unknown("a sum over any number of members", value)
 
         return self.binary(ast.Add, start, self.length(self.mapped(items, units)))
@@ -215,11 +203,9 @@ class Library(Operators):
 
     def _reversed(self, values: Any) -> Any:
         items = self.items(values)
-        if not isinstance(items, Bag):
-            return items[::-1] if type(items) is list else items
-        last = items.length and terms.subtract(items.length, ONE)
-        made = (evolve(one, position=last and terms.subtract(last, one.position)) for one in items.generators)
-        return Bag(list, tuple(made), items.length)
+        if isinstance(items, Bag):
+            return Bag(list, items.generators)  # in an unknown order
+        return items[::-1] if type(items) is list else items
 
     def _enumerate(self, values: Any, start: Any = 0) -> Any:
         items = self.items(values)

@@ -8,7 +8,7 @@ import operator
 from collections import Counter
 from collections.abc import Callable
 from enum import Enum
-from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
+from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import Any
 
 from attrs import evolve
@@ -87,21 +87,16 @@ class Operators(Bags):
             return found if kind is dict else self.as_map(found, self.lift(value.default))
         if kind is range:
             return self.call(range, value.start, value.stop, value.step)
-        if kind is MethodType:
-            return self.bound(value.__func__, self.lift(value.__self__))
-        if kind is functools.partial:
-            named = {name: self.lift(one) for name, one in value.keywords.items()}
-            return self.bound(self.lift(value.func), *self.lift(value.args), **named)
         if kind is type(functools.cache(len)):
             return self.lift(value.__wrapped__)
         if is_record(kind):
             return Record(kind, {name: self.lift(getattr(value, name)) for name in fields_of(kind)})
         return self.unknown(f"a value of the type {kind.__name__}")
 
-    def bound(self, function: Any, /, *first: Any, **fixed: Any) -> Native:
-        """Return a function with some of its arguments filled in."""
+    def bound(self, function: Any, /, *first: Any) -> Native:
+        """Return a function with its first arguments filled in."""
         name = getattr(function, "__name__", "function")
-        return Native(lambda *more, **named: self.call(function, *first, *more, **(fixed | named)), name)
+        return Native(lambda *more, **named: self.call(function, *first, *more, **named), name)
 
     def natively(self, function: Callable[..., Any], /, *arguments: Any, **named: Any) -> Any:
         """Apply a pure builtin to concrete values."""
@@ -134,13 +129,9 @@ class Operators(Bags):
         if op is ast.Is:
             return self._is(a, b)
         if op is ast.In:
-            if kind_of(b) is str or isinstance(b, (type, Facade)):
-                return (
-                    self.natively(operator.contains, b, a)
-                    if is_concrete([a, b])
-                    else self.unknown("this test")
-                )
-            return self.has(b, a)
+            if is_concrete([a, b]):
+                return self.natively(operator.contains, b, a)
+            return self.unknown("this test") if is_atom(b) or isinstance(b, Facade) else self.has(b, a)
         a, b = (b, a) if op in (ast.Gt, ast.GtE) else (a, b)
         is_strict = op in (ast.Lt, ast.Gt)
         if op is not ast.Eq and is_concrete([a, b]):
@@ -176,8 +167,6 @@ class Operators(Bags):
         """Return the result of an arithmetic or set operator."""
         if isinstance(a, Growing) and op in (ast.Add, ast.BitOr):
             return self.grown(a, "+" if op is ast.Add else "|", b)
-        if op is ast.BitOr and isinstance(a, type) and isinstance(b, type):
-            return self.unknown("a union of types")
         if op in _BINARY and is_atom(a) and is_atom(b):
             return self.natively(_BINARY[op], a, b)
         a, b = as_tuple(a), as_tuple(b)
@@ -193,12 +182,7 @@ class Operators(Bags):
             return self.collected(kind, self._repeated(self.items(a), b))
         if op is ast.BitOr and kinds == [dict, dict]:
             return self.merged(a, b)
-        if (
-            kind
-            and is_known
-            and all(one in SETS for one in kinds)
-            and op in (ast.BitOr, ast.BitAnd, ast.Sub, ast.BitXor)
-        ):
+        if kind and is_known and {*kinds} <= {*SETS} and op in (ast.BitOr, ast.BitAnd, ast.Sub, ast.BitXor):
             return self.set_operation(op, a, b, kind if {*kinds} <= {set, frozenset} else set)
         return self.unknown("this operator", a, b)
 
@@ -221,10 +205,6 @@ class Operators(Bags):
         return self.mapped(self.range(ZERO, self.number(times)), lambda _: items)
 
     def _arithmetic(self, op: type, a: Any, b: Any) -> Any:
-        if op in (ast.BitOr, ast.BitAnd) and kind_of(a) is kind_of(b) is bool:
-            return scalar(
-                (terms.disj if op is ast.BitOr else terms.conj)(*(self.formula(v) or FALSE for v in (a, b)))
-            )
         if op is ast.Add and Count in (type(a), type(b)) and None not in (sides := [_units(a), _units(b)]):
             total = Count(sides[0] + sides[1])
             # A count without a term is a new arbitrary number at each use, so len(xs) + 1 is given one at once.

@@ -72,6 +72,8 @@ class Promises(State):
         """What promises read besides the fields of nodes: "up", "network", and the owners of observers."""
         self.recorders: dict[str, Any] = {}
         """The function of each ``EverSeen``."""
+        self.other_promises: dict[str, None] = {}
+        """The names of the safety promises that the protocol may list only for other parameters."""
         self._observers: Any = None
 
     # Declarations.
@@ -140,12 +142,19 @@ class Promises(State):
         found: list[tuple[Term, Any]] = []
         for path in self._declared("promises"):
             declared = [one for one in path.value if isinstance(one, (Property, Claim))]
+            self._note_others(path.value, declared)
             named = [one for one in declared if self.equal(one.name, promise) not in (terms.FALSE, None)]
             if len(named) != 1 or (found and named[0].kind is not found[0][1].kind):
                 self.refuse(f"promises(), which may not list '{promise}' for all parameters")
             found.append((path.guard, named[0]))
         found = [(TRUE, found[0][1])] if all(one is found[0][1] for _, one in found) else found
         return [(guard, self._claim(one) if isinstance(one, Property) else one) for guard, one in found]
+
+    def _note_others(self, listed: list[Any], declared: list[Any]) -> None:
+        own = [one.name for one in self.protocol.promises()]
+        names = [one.name for one in declared if one.kind in SAFETY and one.name not in own]
+        names += [None] * (len(listed) > max(len(own), len(declared)))  # one that is not read may be new
+        self.other_promises |= {name if type(name) is str else "another promise": None for name in names}
 
     def _claim(self, promise: Property) -> Claim:
         predicate: Any = promise.predicate

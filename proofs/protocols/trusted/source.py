@@ -15,6 +15,8 @@ from typing import Any
 
 import attrs
 
+from everyway.inspection.attributes import per_class
+from everyway.inspection.references import nested_codes
 from everyway.language import Message, Model, Node, Observer, Protocol
 
 from .values import Refusal
@@ -22,32 +24,14 @@ from .values import Refusal
 Definition = ast.FunctionDef | ast.Lambda
 MUTATORS = ("append", "add", "extend", "update", "discard", "remove")
 _FRAMEWORK = {*Node.__mro__, *Message.__mro__, *Protocol.__mro__, *Observer.__mro__, tuple}
-_HARMLESS = {
-    "__str__",
-    "__repr__",
-    "__format__",
-    "__init_subclass__",
-    "__class_getitem__",
-    "__annotate_func__",
-}
-_HARMLESS |= {"__getstate__", "__setstate__", "__getnewargs__", "__replace__", "__annotate__"}
-_plain_enums: set[type] = set()
+_FORMATTING = {"__str__", "__repr__", "__format__"}
+_PICKLING = {"__getstate__", "__setstate__", "__getnewargs__", "__replace__"}
+_DECLARING = {"__init_subclass__", "__class_getitem__", "__annotate__", "__annotate_func__"}
+_HARMLESS = _FORMATTING | _PICKLING | _DECLARING
 _ORDER = {"__lt__", "__le__", "__gt__", "__ge__"}
-_COPYING = {
-    "len",
-    "sorted",
-    "set",
-    "frozenset",
-    "list",
-    "tuple",
-    "dict",
-    "any",
-    "all",
-    "sum",
-    "min",
-    "max",
-    "bool",
-}
+_CONSTRUCTORS = {"sorted", "set", "frozenset", "list", "tuple", "dict"}
+_COPYING = _CONSTRUCTORS | {"len", "any", "all", "sum", "min", "max", "bool"}
+"""The builtins that keep no reference to their argument."""
 _READING = {"get", "count", "index", "copy", "issubset", "issuperset", "isdisjoint", "union", "intersection"}
 
 
@@ -59,7 +43,9 @@ def definition_of(code: CodeType) -> Definition:
     if len(found) > 1:  # several lambdas begin on this line
         spans = [(line, column) for line, _, column, end in code.co_positions() if line and end]
         found = [one for one in found if isinstance(one, ast.Lambda) and _covers(one.body, spans)][-1:]
-    is_rewritten = any(name.startswith("@py") for one in _nested(code) for name in one.co_names)  # by pytest
+    is_rewritten = any(
+        name.startswith("@py") for one in nested_codes(code) for name in one.co_names
+    )  # by pytest
     if len(found) != 1 or not (is_rewritten or _fingerprint(code) in codes):
         place = f"{Path(code.co_filename).name}, line {code.co_firstlineno}"
         raise Refusal(f"the function {code.co_name}, whose source is missing or has changed", place)
@@ -71,13 +57,6 @@ def _covers(node: ast.expr, spans: list[tuple[int, Any]]) -> bool:
     return bool(spans) and all(first <= span <= last for span in spans)
 
 
-def _nested(code: CodeType) -> Iterator[CodeType]:
-    yield code
-    for one in code.co_consts:
-        if isinstance(one, CodeType):
-            yield from _nested(one)
-
-
 def _fingerprint(code: CodeType) -> tuple[Any, ...]:
     constants = tuple(_fingerprint(one) if isinstance(one, CodeType) else one for one in code.co_consts)
     return code.co_firstlineno, code.co_code, code.co_names, code.co_varnames, constants
@@ -87,7 +66,7 @@ def _fingerprint(code: CodeType) -> tuple[Any, ...]:
 def _parse(source: str, path: str) -> tuple[dict[tuple[str, int], list[Definition]], set[tuple[Any, ...]]]:
     try:
         tree = ast.parse(source)
-        codes = set(map(_fingerprint, _nested(compile(tree, path, "exec", dont_inherit=True))))
+        codes = set(map(_fingerprint, nested_codes(compile(tree, path, "exec", dont_inherit=True))))
     except SyntaxError:
         return {}, set()
     found: dict[tuple[str, int], list[Definition]] = {}
@@ -136,23 +115,17 @@ def _refuse_class(cls: type, what: str, method: Any = None) -> Refusal:
     )
 
 
+@per_class
 def check_enum(cls: type[Enum]) -> None:
     """Raise ``Refusal`` if an enum defines an operator."""
-    if cls in _plain_enums:
-        return
     for name, method in _special_methods(cls):
         if isinstance(method, FunctionType) and method.__module__ != "enum" and name != "__init__":
             raise _refuse_class(cls, f".{name}, which changes how values behave", method)
-    _plain_enums.add(cls)
 
 
+@per_class
 def fields_of(cls: Any) -> tuple[str, ...]:
     """Return the fields of a record. Raises ``Refusal`` unless its construction and equality are the plain ones."""
-    return _plain_fields(cls)
-
-
-@cache
-def _plain_fields(cls: Any) -> tuple[str, ...]:
     for name, method in _special_methods(cls):
         is_read = name in ("__attrs_post_init__", "__post_init__") or name in _ORDER
         if not is_read and (name in ("__getattr__", "__getattribute__") or not _is_generated(method)):
@@ -275,7 +248,7 @@ def is_unaliased(function: Definition, name: str, shadowed: frozenset[str]) -> b
             return kinds == {"group"} and isinstance(value, ast.Dict) and not value.keys
         match value:
             case ast.Call(ast.Name(called)):
-                return called in copying - {"min", "max", "sum"}
+                return called in copying & _CONSTRUCTORS
             case ast.Subscript(slice=ast.Slice()) | ast.Call(ast.Attribute(attr="copy"), []):
                 return True
         displays = (ast.List, ast.Set, ast.Dict, ast.Tuple, ast.Constant, ast.BinOp)
@@ -293,35 +266,21 @@ def is_unaliased(function: Definition, name: str, shadowed: frozenset[str]) -> b
                 return only is use and called in copying
             case ast.Attribute():
                 return parent.attr in _READING and getattr(parents[parent], "func", None) is parent
-            case ast.If() | ast.IfExp() | ast.While() | ast.Assert():
+            case ast.If() | ast.IfExp() | ast.Assert():
                 return parent.test is use
             case ast.For():
                 return not any(parent in ancestors(change) for change in changes)
-        plain = (
-            ast.Compare,
-            ast.BinOp,
-            ast.UnaryOp,
-            ast.Subscript,
-            ast.Starred,
-            ast.FormattedValue,
-            ast.comprehension,
-        )
-        return isinstance(parent, plain)
+        operators = (ast.Compare, ast.BinOp, ast.UnaryOp, ast.Subscript)
+        return isinstance(parent, (*operators, ast.Starred, ast.FormattedValue, ast.comprehension))
 
     def is_safe(use: ast.Name) -> bool:
         parent = parents[use]
         if any(use is found[0] for found in changes.values()):
             return not any(isinstance(one, Definition) for one in ancestors(use))
         if isinstance(use.ctx, ast.Store):
-            if isinstance(parent, ast.Tuple) and isinstance(
-                values := getattr(parents[parent], "value", 0), ast.Tuple
-            ):
-                is_pairwise = not any(isinstance(one, ast.Starred) for one in (*parent.elts, *values.elts))
-                is_single = len(getattr(parents[parent], "targets", ())) == 1
-                return is_pairwise and is_single and all(map(is_new, values.elts))
             is_single = isinstance(parent, ast.AnnAssign) or len(getattr(parent, "targets", ())) == 1
             return is_single and is_new(getattr(parent, "value", None))
-        loops = {one for one in ancestors(use) if isinstance(one, (ast.For, ast.While))}
+        loops = {one for one in ancestors(use) if isinstance(one, ast.For)}
         is_later = all(
             (use.lineno, use.col_offset) >= (one.end_lineno, one.end_col_offset)
             and loops.isdisjoint(ancestors(one))

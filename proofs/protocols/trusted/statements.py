@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ast
-import itertools
 from collections.abc import Sequence
 from typing import Any
 
@@ -14,9 +13,16 @@ from everyway.invariants import broken
 from . import terms
 from .comparisons import as_tuple
 from .expressions import Closure, Expressions, Frame
-from .operators import MAX_UNROLLED
 from .paths import Infeasible, Raised, restricted
-from .source import assigned_in, builds_steps, is_generator, is_unaliased, mutation_in, shadowed_builtins
+from .source import (
+    Definition,
+    assigned_in,
+    builds_steps,
+    is_generator,
+    is_unaliased,
+    mutation_in,
+    shadowed_builtins,
+)
 from .values import SEQUENCES, Bag, Growing, Move, Record, Stream, Unknown, is_atom, is_number, kind_of
 
 MAX_CALL_DEPTH = 20
@@ -69,7 +75,7 @@ class Statements(Expressions):
 
     def _run(self, closure: Closure, arguments: tuple[Any, ...], named: dict[str, Any], verdict: Any) -> Any:
         definition, line = closure.definition, self.line
-        names = self._parameters(closure, arguments, dict(named))
+        names = self._parameters(closure, arguments, named)
         frame = Frame(closure.frame.function, definition, closure.frame, names, verdict)
         if self._calls > MAX_CALL_DEPTH:
             self.refuse("recursion")
@@ -90,29 +96,21 @@ class Statements(Expressions):
         self.line = line
         return Stream(frame.names[_YIELDED], self.depth) if is_generator(definition) else result
 
-    def _parameters(
-        self, closure: Closure, arguments: tuple[Any, ...], named: dict[str, Any]
-    ) -> dict[str, Any]:
+    def _parameters(self, closure: Closure, values: tuple[Any, ...], named: dict[str, Any]) -> dict[str, Any]:
         declared = closure.definition.args
         order = [one.arg for one in (*declared.posonlyargs, *declared.args)]
-        given = dict(zip(order, arguments, strict=False))
-        for name in [one.arg for one in (*declared.args, *declared.kwonlyargs) if one.arg in named]:
-            given[name] = (
-                self.refuse(f"a call that passes {name} twice") if name in given else named.pop(name)
-            )
-        found = (
-            dict(zip(reversed(order), reversed(closure.defaults), strict=False))
-            | closure.keyword_defaults
-            | given
-        )
-        is_short = len(found) < len(order) + len(declared.kwonlyargs)
-        if is_short or (arguments[len(order) :] and not declared.vararg) or (named and not declared.kwarg):
-            self.refuse("a call whose arguments do not fit the function")
+        given = dict(zip(order, values, strict=False))
+        found = closure.defaults | given | named
+        is_fitting = (len(values) <= len(order) or declared.vararg) and given.keys().isdisjoint(named)
+        if (
+            declared.kwarg
+            or not is_fitting
+            or found.keys() != {*order, *(one.arg for one in declared.kwonlyargs)}
+        ):
+            self.refuse("a call whose arguments do not fit the function, or go to **kwargs")
         if declared.vararg:
-            found[declared.vararg.arg] = tuple(map(self.storable, arguments[len(order) :]))
-        if declared.kwarg:
-            found[declared.kwarg.arg] = {name: self.storable(one) for name, one in named.items()}
-        return found | ({"<self>": arguments[0]} if arguments else {})
+            found[declared.vararg.arg] = tuple(map(self.storable, values[len(order) :]))
+        return found | ({"<self>": values[0]} if values else {})
 
     def _result(self, node: ast.expr, frame: Frame) -> Any:
         """Return the value of a returned expression. A promise's reason for being broken is not evaluated."""
@@ -184,14 +182,8 @@ class Statements(Expressions):
                 found = self.value(inner, frame)
                 for target in node.targets if isinstance(node, ast.Assign) else [node.target]:
                     self.bind(target, found, frame)
-            case ast.FunctionDef(name):
-                decorators, made = (
-                    [self.value(one, frame) for one in node.decorator_list],
-                    self.define(node, frame),
-                )
-                for decorator in reversed(decorators):
-                    made = self.call(decorator, made)
-                frame.names[name] = made
+            case ast.FunctionDef(name, decorator_list=[]):
+                frame.names[name] = self.define(node, frame)
             case ast.Match(subject, cases):
                 found = self.storable(self.value(subject, frame))
                 for case in cases:
@@ -200,13 +192,6 @@ class Statements(Expressions):
                         return self._block(case.body, frame)
             case ast.For():
                 self._for(node, frame)
-            case ast.While(test, orelse=[]):
-                for turn in itertools.count():
-                    if not self.truth(self.value(test, frame)) or self._turn(node.body, frame):
-                        break
-                    if turn > MAX_UNROLLED // 8:
-                        self.line = (self.line[0], node.lineno)
-                        self.refuse("a while loop that may run any number of times")
             case _:
                 self.refuse(f"the statement `{ast.unparse(node).splitlines()[0][:50]}`")
 
@@ -261,13 +246,6 @@ class Statements(Expressions):
             pairs = self.joined([before[1], addition])
             found = self.grouped(pairs, lambda values: self.collected(kind, values))
             return found if isinstance(found, Unknown) else evolve(found, grouped=(kind, pairs))
-        if (
-            operation == "|"
-            and kind_of(old) in (set, frozenset)
-            and isinstance(addition, Unknown)
-            and addition.upper
-        ):
-            return self.set_operation(ast.BitOr, old, addition, set)
         if (operation == "+" and kind_of(old) is list) or (
             isinstance(old, Unknown) and type(addition) is list
         ):
@@ -311,18 +289,6 @@ class Statements(Expressions):
             value = self.binary(type(node.op), self.subscript(old, key), value)
         if kind is dict and not isinstance(node, ast.Delete):
             return self._extended(old, "|", self.mapping([(key, self.storable(value))]))
-        if (
-            kind is list
-            and is_number(key)
-            and not isinstance(old, Unknown)
-            and not isinstance(node, ast.Delete)
-        ):
-            self.at(old, key)
-            if self.decides(terms.at_most(terms.ZERO, self.number(key))):
-                after = self.sliced(old, self.binary(ast.Add, key, 1), None)
-                return self.collected(
-                    list, self.joined([self.sliced(old, None, key), [self.storable(value)], after])
-                )
         return self.without(old, [key]) if kind_of(old) is dict else self.unknown("this change", old)
 
     def _with_call(self, call: Any, how: str, old: Any, kind: type | None, frame: Frame) -> Any:
@@ -352,35 +318,12 @@ class Statements(Expressions):
 
     # Loops.
 
-    def _turn(self, body: Sequence[ast.stmt], frame: Frame) -> bool:
-        """Execute a loop's body, and return whether it ended with ``break``."""
-        try:
-            self._block(body, frame)
-        except Jump as jump:
-            if jump.kind is ast.Return:
-                raise
-            return jump.kind is ast.Break
-        return False
-
     def _for(self, node: ast.For, frame: Frame) -> None:
         source = self.value(node.iter, frame)
         if isinstance(source, Stream) and frame.definition is not None:
-            lazy = [
-                node.iter,
-                *(
-                    one
-                    for one in ast.walk(frame.definition)
-                    if isinstance(one, (ast.Lambda, ast.FunctionDef))
-                ),
-            ]
-            own = {name for part in lazy[:1] for name in assigned_in(part)}
-            read = {
-                one.id
-                for part in lazy
-                if part is not frame.definition
-                for one in ast.walk(part)
-                if isinstance(one, ast.Name)
-            }
+            functions = [one for one in ast.walk(frame.definition) if isinstance(one, Definition)][1:]
+            parts = [part for one in (node.iter, *functions) for part in ast.walk(one)]
+            read, own = {one.id for one in parts if isinstance(one, ast.Name)}, set(assigned_in(node.iter))
             if (read - own) & {name for one in node.body for name in assigned_in(one)}:
                 self.refuse("a loop that changes what its iterator reads")
         items = self.items(source)
@@ -394,7 +337,13 @@ class Statements(Expressions):
     def iterate(self, node: ast.For, member: Any, frame: Frame) -> bool:
         """Execute one iteration of a loop, and return whether it ended with ``break``."""
         self.bind(node.target, member, frame)
-        return self._turn(node.body, frame)
+        try:
+            self._block(node.body, frame)
+        except Jump as jump:
+            if jump.kind is ast.Return:
+                raise
+            return jump.kind is ast.Break
+        return False
 
 
 class _Loop:

@@ -34,6 +34,8 @@ from .values import Facade, Generator, Move, Record, Shape, Stored, Unknown, kin
 MAX_PASSES = 60
 _RUNS_PER_STEP = 300
 GHOST = "<step promises>"
+_UNHANDLED = {Kind.DELIVERY: "ignore", Kind.CRASH: "crash", Kind.RESTART: "restart"}
+"""The names of the steps of a node that need no handler."""
 _NETWORK_STEPS = (Kind.LOSS, Kind.DROP, Kind.DUPLICATION, Kind.PARTITION, Kind.HEAL, Kind.CUT)
 
 
@@ -129,15 +131,9 @@ class Translation(Promises):
             self.guesses = self.guesses if k else guesses
         self._promised = set(self.touched)
         for owner, cls in self.classes.items():
-            events: list[Any] = [*handlers_of(cls), Kind.DELIVERY, Kind.CRASH, Kind.RESTART]
+            events: list[Any] = [*handlers_of(cls), *_UNHANDLED]
             for event in events:
-                name = (
-                    event.name
-                    if isinstance(event, Handler)
-                    else "ignore"
-                    if event is Kind.DELIVERY
-                    else event.value
-                )
+                name = _UNHANDLED[event] if isinstance(event, Kind) else event.name
                 actions += self._actions(f"{cls.__name__}.{name}", self._step, owner, event)
         return goals, actions + self._actions("network", self._network_step)
 
