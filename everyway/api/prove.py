@@ -29,7 +29,8 @@ Sizes = Sequence[tuple[int, int]]
 _SIZES: Sizes = ((0, 0), (-99, 2), (0, 1), (1, 0), (1, 1), (0, 2), (2, 0))
 _FIRST_STATES, _LATER_STATES = 2_000, 20_000
 """The limits of the small checks before a proof is tried, and after it has failed."""
-_WORK_FOR_A_SUGGESTION = 12_000
+_MAX_CHECKED_PARAMETER = 64
+_WORK_FOR_A_SUGGESTION = 10_000
 """A few tenths of a second."""
 
 
@@ -205,12 +206,19 @@ class _Prover:
             required=len(required),
             saved=entry,
         )
-        is_suspect = made.obstacle in ("reachable", "undecided")
-        found = (
-            self._violation(required, result.coverage, _SIZES[: None if is_suspect else 3], _LATER_STATES)
-            if made.obstacle
-            else None
-        )
+        if not made.obstacle:
+            return evolve(result, attempt=made)
+        sizes = _SIZES if made.obstacle in ("reachable", "undecided") else _SIZES[:3]
+        found = self._violation(required, result.coverage, sizes, _LATER_STATES)
+        values = {name: value for name, value in made.parameters if value <= _MAX_CHECKED_PARAMETER}
+        ranges = [
+            evolve(one, least=values[one.name], most=values[one.name])
+            for one in made.ranges
+            if one.name in values
+        ]
+        for large in instances(self.protocol, ranges, [0]) if ranges and not found else ():  # z3's size
+            own = [it for one in required if (it := counterpart(one, self.protocol, large)) is not None]
+            found = evolve(self, protocol=large)._violation(own, result.coverage, [(0, 0)], _FIRST_STATES)
         return evolve(result, attempt=made, violation=found)
 
     def with_others(self, result: PromiseProof, results: Sequence[PromiseProof]) -> PromiseProof:
@@ -239,11 +247,9 @@ class _Prover:
     def _violation(
         self, promises: list[Property], coverage: Coverage, sizes: Sizes, states: int
     ) -> Report | None:
-        return (
-            find_violation(self.protocol, promises, coverage, self.settings, sizes, states)
-            if self.checks
-            else None
-        )
+        if not self.checks or not promises:
+            return None
+        return find_violation(self.protocol, promises, coverage, self.settings, sizes, states)
 
 
 def find_violation(

@@ -28,8 +28,8 @@ def headline(result: PromiseProof) -> str:
     """Return the answer for one promise in a few words."""
     if result.outcome is ProofOutcome.PROVED and result.attempt:
         lemmas = counted(len(result.attempt.lemmas), "saved lemma" if result.attempt.is_repeated else "lemma")
-        sizes = enumerated([one.name.replace("_", " ") for one in result.attempt.ranges if one.most is None])
-        return f"proved for {f'any number of {sizes}' if sizes else 'runs of any length'}, with {lemmas}"
+        sizes = enumerated([one.name for one in result.attempt.ranges if one.most is None])
+        return f"proved for {f'every value of {sizes}' if sizes else 'runs of any length'}, with {lemmas}"
     if result.outcome is ProofOutcome.VIOLATED and result.violation:
         return f"violated {_under(result)}: {result.violation.system.protocol}"
     return "not proved"
@@ -142,11 +142,15 @@ def advice(protocol: Protocol, result: PromiseProof) -> list[str]:
     ignored += ["late timeouts"] * (coverage.timeouts is Timeouts.LATE and not coverage.has("premature"))
     ignored += ["within_boundary"] * hasattr(protocol, "within_boundary")
     found += [f"A proof cannot rely on {enumerated(ignored, 'or')}."] * bool(ignored)
+    options = " ".join(f"--{name.replace('_', '-')} {value}" for name, value in attempt.parameters)
+    check = f"`everyway check` with {options}" if options else "`everyway check` at larger sizes"
+    found.append(f"The promise may be false: {check} looks for a counterexample.")
     if attempt.obstacle != "reachable":
+        more = "The hints are not proved either. If you know more of" if result.hints else "If you know"
         found.append(
-            "If you know why the promise holds, write that as an @always and pass --hint NAME. Or raise --effort."
+            f"{more} why the promise holds, write that as an @always and pass --hint NAME. Or raise --effort."
         )
-    return [*found, "`everyway check` looks for a counterexample at larger sizes."]
+    return found
 
 
 def as_json(proof: ProtocolProof) -> dict[str, Any]:

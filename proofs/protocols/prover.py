@@ -15,7 +15,9 @@ from everyway.support.errors import EverywayError
 from .audit import Audit, Mismatch
 from .saved import from_entry, to_entry
 from .search.atoms import sign_lemmas
+from .search.bounded import Counterexample
 from .search.lemmas import Invariant, LemmaSearch, Stage, Stuck
+from .search.witness import parameters_in, small_model, step_in
 from .trusted.faults import COVERED, Coverage
 from .trusted.induction import Failure, Induction
 from .trusted.paths import MAX_WORK
@@ -70,6 +72,8 @@ class Attempt:
     action: str = ""
     step: tuple[tuple[str, str, str], ...] = ()
     """The step that could not be excluded: each field or message, with its value before and after."""
+    parameters: tuple[tuple[str, int], ...] = ()
+    """The values of the parameters in that step, if z3 chose them."""
     unmodelled: tuple[str, ...] = ()
     """What the translation replaced by arbitrary values."""
     other_promises: tuple[str, ...] = ()
@@ -143,18 +147,12 @@ def attempt(
         other_promises=tuple(translation.other_promises),
     )
     old = None if saved is None else from_entry(saved, translation)
+    failed = evolve(result, obstacle="no lemmas")
     for invariant in _candidates(translation, required, old, settings):
         if isinstance(invariant, Stuck):
-            found, obstacle = invariant.counterexample, "reachable" if invariant.is_reached else "no lemmas"
-            if obstacle == "reachable" or result.obstacle != "undecided":
-                action = found.action.name if found and found.action else ""
-                result = evolve(
-                    result,
-                    obstacle=obstacle,
-                    reason="",
-                    action=action,
-                    step=tuple(wording.step(found) if found else ()),
-                )
+            if invariant.is_reached or failed.obstacle != "undecided":
+                obstacle = "reachable" if invariant.is_reached else "no lemmas"
+                failed = _with_step(evolve(result, obstacle=obstacle), invariant.counterexample, wording)
             continue
         is_old = invariant is old
         invariant = {goal: [] for goal in goals} | invariant
@@ -162,31 +160,44 @@ def attempt(
         if failure is not None and not is_old:
             invariant, failure = _with_signs(invariant, sign_lemmas(system), induction)
         if failure is not None:
-            what = (
-                "the promise" if failure.formula in goals else f"the lemma `{wording.lemma(failure.formula)}`"
-            )
-            result = evolve(
-                result,
-                obstacle="undecided",
-                reason=what,
-                action=failure.action.name if failure.action else "",
-                step=(),
-            )
-            result = evolve(result, obstacle="no lemmas", reason="", action="") if is_old else result
+            failed = failed if is_old else _undecided(result, failure, promises, translation)
             continue
         settings.on_progress("comparing the translation with the explorer")
         try:
             audit(translation, promises)
         except Mismatch as mismatch:
-            return evolve(result, obstacle="audit", reason=str(mismatch), step=())
+            return evolve(result, obstacle="audit", reason=str(mismatch))
         for query in queries:
             settings.on_query(*query)
         entry = to_entry(invariant, translation, [one.name for one in promises[1:]])
         lemmas = tuple(one["text"] for one in entry["lemmas"])
-        return evolve(
-            result, obstacle="", reason="", action="", step=(), lemmas=lemmas, entry=entry, is_repeated=is_old
-        )
-    return result
+        return evolve(result, lemmas=lemmas, entry=entry, is_repeated=is_old)
+    return failed
+
+
+def _with_step(result: Attempt, found: Counterexample | None, wording: Wording) -> Attempt:
+    if found is None:
+        return result
+    return evolve(result, action=found.action.name if found.action else "", step=tuple(wording.step(found)))
+
+
+def _undecided(
+    result: Attempt, failure: Failure, promises: Sequence[Property], translation: Translation
+) -> Attempt:
+    """Return the result of an attempt whose final check failed."""
+    system, wording = translation.system, Wording(translation)
+    if failure.formula in system.goals:
+        number = system.goals.index(failure.formula)
+        what = f"the hint '{promises[number].name}'" if number else "the promise"
+    else:
+        what = f"the lemma `{wording.lemma(failure.formula)}`"
+    result = evolve(
+        result, obstacle="undecided", reason=what, action=failure.action.name if failure.action else ""
+    )
+    if (model := small_model(failure.query)) is None:
+        return result
+    found = step_in(model, failure.action, system, list(translation.families))
+    return _with_step(evolve(result, parameters=tuple(parameters_in(model).items())), found, wording)
 
 
 def _candidates(

@@ -56,8 +56,8 @@ class Wording:
             conclusions = [terms.negate(premises.pop())]
         words = self._formula(terms.disj(*conclusions), names)
         words = f"if {self._formula(terms.conj(*premises), names)}, then {words}" if premises else words
-        nodes = ", ".join(f"{self._noun(one.sort)} {names[one]}" for one in variables if one.sort != INT)
-        return f"for each {nodes}: {words}" if nodes else words
+        declared = ", ".join(f"{self._noun(one.sort)} {names[one]}" for one in variables)
+        return f"for each {declared}: {words}" if declared else words
 
     def _is_pattern(self, formula: Term) -> bool:
         """Return whether the variables of an existential formula can be written as ``_``."""

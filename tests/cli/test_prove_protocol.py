@@ -77,7 +77,7 @@ def test_a_proof_states_its_theorem_and_is_repeated_without_a_search(everyway, m
     assert result.exit_code == 0
     assert max(map(len, result.stdout.splitlines())) <= 80
     for words in (
-        "honest proved for any number of clients, with 1 lemma",
+        "honest proved for every value of clients, with 1 lemma",
         "for clients ≥ 1 under any number of losses, duplicates, crashes, restarts",
         "not for wipes",
         "for each Client c1: if Ping() from c1 to server was sent, then c1.is_done",

@@ -167,7 +167,7 @@ def test_random_programs_give_what_python_gives(seed, count, tmp_path):
     assert results.count("refused") < count // 10
 
 
-ALIASED = "a change in place of xs, which something else may refer to"
+ALIASED = "a change in place of xs, which is not a new list, set or dict with one name"
 REFUSED = {
     "xs = []\nys = xs\nxs.append(a)\nreturn len(ys)": ALIASED,
     "ys = set()\nxs = ys\nxs |= numbers\nreturn len(ys)": ALIASED,

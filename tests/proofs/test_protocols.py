@@ -223,6 +223,21 @@ def test_declarations_that_change_at_large_sizes_are_not_proved(name):
     assert attempt(party(**LARGE_DECLARATIONS[name])).obstacle in ("unreadable", "undecided")
 
 
+@pytest.mark.slow
+def test_a_bug_of_a_large_size_is_shown_at_that_size():
+    protocol = with_host(breaks=LARGE_BUGS["many invited"])
+    found = attempt(protocol)
+    assert (found.obstacle, found.action, found.parameters) == ("undecided", "Host.count", (("guests", 23),))
+    assert ("host.is_broken", "False", "True") in found.step
+    (result,) = prove_protocol(protocol).promises
+    assert (result.outcome, result.violation.system.protocol.guests) == (ProofOutcome.VIOLATED, 23)
+
+
+def test_a_hint_that_is_not_proved_is_named():
+    hint = always(lambda world: len(world.nodes(Guest)) < 30, name="small")
+    assert attempt(Party(), hints=[hint]).reason == "the hint 'small'"
+
+
 def test_a_promise_that_is_listed_only_at_large_sizes_is_not_proved():
     protocol = party(promises=lambda self: [whole, nobody_greets] if self.guests > 12 else [whole])
     with pytest.raises(AssertionError, match="lists 'nobody greets' only for other parameters"):

@@ -57,8 +57,10 @@ def prove_model(
         raise UsageError(
             f"{name} is not a Protocol with nodes and messages, so it cannot be proved. Use `everyway check`."
         )
-    if options.find_invariant or not 0 < options.effort < float("inf"):
-        raise UsageError("a protocol takes no --find-invariant, and --effort must be a number above 0.")
+    if options.find_invariant:
+        raise UsageError("--find-invariant is for theories. A protocol's lemmas are found without it.")
+    if not 0 < options.effort < float("inf"):
+        raise UsageError(f"--effort must be a number above 0, not {options.effort}.")
     protocol = build(kind, words, (), known)
     if options.save_lemmas is not None and options.save_lemmas.exists():
         read_lemmas(options.save_lemmas)  # refuses to overwrite another kind of file
@@ -74,11 +76,16 @@ def prove_model(
         found = find_property(word, named)
         return found.name if found.name in [one.name for one in protocol.promises()] else found
 
+    try:
+        hints = [resolve(one) for one in options.hint]
+    except UsageError:
+        known_hints = ", ".join(one.name for one in named)
+        raise UsageError(f"--hint takes the name of an @always in the model's file: {known_hints}.") from None
     with _progress() as show:
         proof = prove_protocol(
             protocol,
             [resolve(one) for one in options.property],
-            hints=[resolve(one) for one in options.hint],
+            hints=hints,
             without=[one for listed in options.without for one in listed.split(",")],
             saved=read_lemmas(options.lemmas) if options.lemmas else None,
             settings=Settings(

@@ -34,7 +34,6 @@ class Counterexample:
     action: Action | None
     states: States
     """The state before and, if there is an action, the state after."""
-    arguments: Mapping[Term, int]
 
 
 class BoundedChecker:
@@ -252,7 +251,7 @@ class BoundedChecker:
         flags = {one: self._flag(f"l{self._lemmas[one]}") for one in lemmas}
         reply = self._ask(self._flag("start"), self.z3.Not(flags[lemma]))
         if reply.answer is Answer.SAT:
-            return Counterexample(self.instance, None, self._state(reply.model), {})
+            return Counterexample(self.instance, None, self._state(reply.model))
         reply = self._ask(self._flag("step"), self._flag(f"n{self._lemmas[lemma]}"), *flags.values())
         if reply.answer is Answer.UNSAT:
             core = {one.get_id() for one in reply.core}
@@ -261,13 +260,7 @@ class BoundedChecker:
         action = next(
             one for k, one in enumerate(actions) if self.z3.is_true(model.eval(self._flag(f"a{k}")))
         )
-        vectors = {
-            one: self.z3.BitVec(self._variables[one], self._width, self._context) for one in action.variables
-        }
-        arguments = {one: model.eval(vector, True).as_signed_long() for one, vector in vectors.items()}
-        return Counterexample(
-            self.instance, action, np.hstack([self._state(model), self._state(model, "n")]), arguments
-        )
+        return Counterexample(self.instance, action, np.hstack([self._state(model), self._state(model, "n")]))
 
 
 def _junction(op: str, parts: Any) -> Ground:

@@ -132,6 +132,8 @@ class LemmaSearch:
             if a.op == "const" and a.sort == INT
         }
         constants |= {one.name for one in stored if one.op == "const" and one.sort == INT}
+        increments = {abs(one.name[0]) for one in parts if one.op == "sum"}
+        constants |= {k * one for one in increments if one > self._stage.nodes for k in (1, 2)}
         is_tag = {
             a.name for one in parts if one.op == "eq" and one.args[0].name in self._tags for a in one.args[1:]
         }

@@ -332,7 +332,7 @@ class Bags(Comparisons):
         for one in self.opened(as_bag(mapping).generators):
             is_hit = None if isinstance(keys, Unknown) else self.contains(self.generators(keys), one.value[0])
             if is_hit is None:
-                return self.unknown("a map with such keys", keys)
+                return self.unknown("a map whose keys may be equal", keys)
             kept.append(restricted(one, terms.negate(is_hit)))
         return Bag(dict, tuple(one for one in kept if one.guard is not FALSE))
 

@@ -25,6 +25,8 @@ class Failure:
 
     formula: Term
     action: Action | None
+    query: str = ""
+    """The SMT-LIB text of the query, if z3 has satisfied it."""
 
 
 class Induction:
@@ -34,6 +36,7 @@ class Induction:
         self, system: TransitionSystem, solver: Solver, on_query: Callable[[str, str], None]
     ) -> None:
         self._system, self._solver, self._on_query = system, solver, on_query
+        self._satisfied = ""
         self._proved: dict[tuple[Term, Action | None], set[Term]] = {}
         """The formulas from which each obligation has been shown to follow."""
 
@@ -50,7 +53,7 @@ class Induction:
                 options = [list(self._system.initial)] if action is None else [near, list(invariant)]
                 used = self._sufficient(options[: 1 + (len(near) < len(invariant))], formula, action)
                 if used is None:
-                    return Failure(formula, action)
+                    return Failure(formula, action, self._satisfied)
                 self._proved[formula, action] = set(used if action else ())
         return None
 
@@ -65,6 +68,7 @@ class Induction:
         if terms.conj(*focus) is FALSE:
             return []
         title = f"{'preserved by ' + action.name if action else 'holds initially'}"
+        self._satisfied, strongest = "", options[-1]
         for attempt, (effort, is_thorough) in enumerate(_ATTEMPTS):
             for premises in list(options):
                 known = [_instances(one, witnesses) for one in (*self._system.facts, *premises)]
@@ -73,7 +77,9 @@ class Induction:
                 if answer is Answer.UNSAT:
                     self._on_query(title, query.text)
                     return premises
-                if answer is Answer.SAT and (is_thorough or "count1" not in query.text):
+                if answer is Answer.SAT and premises is strongest:
+                    self._satisfied = query.text
+                if answer is Answer.SAT and is_thorough:
                     options.remove(premises)
         return None
 

@@ -189,7 +189,7 @@ class Library(Operators):
         """Return ``dict.fromkeys(keys, value)``."""
         return self.mapping(self.mapped(self.items(keys), lambda key: [(key, value)]))
 
-    def _counter(self, values: Any) -> Any:
+    def _counter(self, values: Any = ()) -> Any:
         if kind_of(values) in (*MAPS, Counter):
             return self.unknown("a Counter of a map")
         found = self.grouped(self.mapped(self.items(values), lambda one: [(one, None)]), self.length)

@@ -17,8 +17,8 @@ from .smt import Query, Solver
 from .terms import FALSE, TRUE, Term
 from .values import Family, Generator, Refusal, Unknown, renamed
 
-MAX_WORK = 1_000_000
-"""The limit on the work of one translation. A unit is the evaluation of one expression."""
+MAX_WORK = 600_000
+"""The limit on the work of one translation. A unit is the evaluation of one expression, about 20 microseconds."""
 _WORK_PER_RUN, _WORK_PER_GENERATOR, _WORK_PER_QUERY = 5, 3, 100
 _EFFORT_PER_BRANCH = 50_000
 

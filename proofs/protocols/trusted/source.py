@@ -128,6 +128,8 @@ def fields_of(cls: Any) -> tuple[str, ...]:
     """Return the fields of a record. Raises ``Refusal`` unless its construction and equality are the plain ones."""
     for name, method in _special_methods(cls):
         is_read = name in ("__attrs_post_init__", "__post_init__") or name in _ORDER
+        if name == "__getattr__" and _is_generated(method):
+            raise _refuse_class(cls, ", which has a cached_property")
         if not is_read and (name in ("__getattr__", "__getattribute__") or not _is_generated(method)):
             raise _refuse_class(cls, f".{name}, which changes how values behave", method)
     is_model = issubclass(cls, Model)
@@ -148,10 +150,12 @@ def fields_of(cls: Any) -> tuple[str, ...]:
     else:
         declared = list(dataclasses.fields(cls))
         odd = [one for one in declared if not one.compare]
-    for one in [*odd, *(one for one in declared if not one.init)]:
+    for one in odd:
         raise _refuse_class(
             cls, f".{one.name}, a field with a converter, a validator, an alias, or its own equality"
         )
+    for one in (one for one in declared if not one.init):
+        raise _refuse_class(cls, f".{one.name}, a field with init=False")
     owners = [next(base for base in cls.__mro__ if name in vars(base)) for name in ("__eq__", "__init__")]
     described = [
         len(attrs.fields(base)) if attrs.has(base) else len(getattr(base, "__dataclass_fields__", ()))

@@ -266,7 +266,7 @@ class Statements(Expressions):
         if not is_rebinding and not (
             is_local and is_unaliased(frame.definition, name, shadowed_builtins(frame.function))
         ):
-            self.refuse(f"a change in place of {name}, which something else may refer to")
+            self.refuse(f"a change in place of {name}, which is not a new list, set or dict with one name")
         if how == "operator":
             is_extension = kind is list and isinstance(node.op, ast.Add)
             new = (

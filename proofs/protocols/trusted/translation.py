@@ -29,7 +29,7 @@ from .smt import Solver
 from .source import fields_of
 from .state import Symbol, Updates
 from .terms import FALSE, INT, TRUE, ZERO, Term
-from .values import Facade, Generator, Move, Record, Shape, Stored, Unknown, kind_of
+from .values import Facade, Generator, Move, Record, Refusal, Shape, Stored, Unknown, kind_of
 
 MAX_PASSES = 60
 _RUNS_PER_STEP = 300
@@ -85,7 +85,7 @@ class Translation(Promises):
             if name in fields_of(type(protocol)) or hasattr(
                 inspect.getattr_static(protocol, name), "__get__"
             ):
-                self.refuse(f"{type(protocol).__name__}.{name}, which is not a constant of the class")
+                raise Refusal(f"{type(protocol).__name__}.{name}, which is not a constant of the class")
         self.require_empty("variables", "shared variables")
         self.require_empty("in_flight", "messages that are in flight at the start")
         self.read_observers()

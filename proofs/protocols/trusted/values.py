@@ -31,7 +31,8 @@ class Refusal(Exception):
         self.what, self.place, self.source = what, place, source
 
     def __str__(self) -> str:
-        return f"{self.what} ({self.place})" if self.place else self.what
+        has_place = re.search(r", line \d+\)$", self.what)  # that of an unknown value
+        return f"{self.what} ({self.place})" if self.place and not has_place else self.what
 
 
 @frozen(eq=False)
