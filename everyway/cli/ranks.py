@@ -8,7 +8,7 @@ import shutil
 import signal
 import subprocess
 import sys
-from importlib.util import find_spec
+from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -55,7 +55,7 @@ def relaunch_under_mpi(on: str) -> None:
         return
     beside = Path(sys.executable).with_name("mpiexec")
     program = str(beside) if beside.exists() else shutil.which("mpiexec")
-    if program is None or find_spec("mpi4py") is None:
+    if program is None or not _can_load_mpi():
         raise UsageError("MPI is not installed: pip install mpi4py mpich.")
     from .child_process import own_command
 
@@ -67,6 +67,16 @@ def relaunch_under_mpi(on: str) -> None:
             if signal.getsignal(number) is not signal.SIG_IGN:
                 signal.signal(number, lambda *_: started.terminate())
     raise typer.Exit(started.returncode if started.returncode in ALL_CODES else USAGE_ERROR)
+
+
+def _can_load_mpi() -> bool:
+    """Return whether mpi4py finds its library. Otherwise every rank would print the same error."""
+    try:
+        import_module("mpi4py").rc(initialize=False)
+        import_module("mpi4py.MPI")
+    except (ImportError, RuntimeError):
+        return False
+    return True
 
 
 def ranks_of_search(again: str) -> Ranks | None:
