@@ -78,7 +78,7 @@ class Condition:
     """E.g. "new == last failed: new = 0, last = 1"."""
     operands: tuple[Operand, ...]
     has_failed: bool = False
-    """Whether it is a comparison that is false."""
+    """Whether it is a comparison that is false, or belongs to an alternative of a false ``or`` that is no premise."""
 
 
 @frozen
@@ -173,6 +173,8 @@ class _Analysis:
             case ast.Name(id=name) if isinstance(value, bool) and name in self.definitions:
                 if scope.evaluate(self.definitions[name]) is value:
                     found = self.conditions(self.definitions[name], scope)
+            case ast.BoolOp(op=ast.Or(), values=values) if not is_true:
+                found = self._alternatives(values, scope)
             case ast.BoolOp(op=op, values=values):
                 found = self._deciding([(one, scope) for one in values], is_true, isinstance(op, ast.Or))
             case ast.Call(
@@ -196,6 +198,15 @@ class _Analysis:
             parts = [next(lasting, deciding[0])]
         found = tuple(one for part in parts for one in self.conditions(*part))
         return tuple(one for one in found if one.operands) or found
+
+    def _alternatives(self, parts: Sequence[ast.expr], scope: Scope) -> tuple[Condition, ...]:
+        """Return the conditions of a false ``or``. In ``not a or b``, ``a`` is a premise and has not failed."""
+        found = [
+            one if isinstance(part, ast.UnaryOp) else evolve(one, has_failed=True)
+            for part in parts
+            for one in self.conditions(part, scope)
+        ]
+        return tuple([one for one in found if one.operands] or found)
 
     def _lasts(self, expression: ast.expr, scope: Scope, is_true: bool) -> bool:
         origin = scope.origin(expression)

@@ -36,6 +36,7 @@ MAX_VALUES = 4
 MAX_QUERIES = 4
 MAX_ROWS = 6
 _SAFETY_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER)
+_ABOUT_FAULTS = re.compile(r"\blen\((\w+\.)?live\(\)\)|\b(is_up|is_partitioned|can_reach|faults_left)\b")
 
 
 @frozen
@@ -163,11 +164,12 @@ def _split(conditions: Sequence[Condition]) -> tuple[str, str]:
     """Return the conditions for the headline, and the others.
 
     Failed comparisons are preferred, and then the last conditions, because an implication ends with its conclusion.
+    Conditions on faults come last: they usually excuse a promise, as in ``done or len(world.live()) < len(world)``.
     """
     texts = list(dict.fromkeys(one.text for one in conditions))
-    chosen = (list(dict.fromkeys(one.text for one in conditions if one.has_failed)) or texts)[
-        -MAX_CONDITIONS:
-    ]
+    main = [one for one in conditions if not _ABOUT_FAULTS.search(one.text)] or conditions
+    failed = [one for one in main if one.has_failed] or main
+    chosen = list(dict.fromkeys(one.text for one in failed))[-MAX_CONDITIONS:]
     while len(chosen) > 1 and len(_join(chosen)) > MAX_HEADLINE_CHARS:
         del chosen[0]
     return _join(chosen), _join([text for text in texts if text not in chosen])

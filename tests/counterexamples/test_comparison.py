@@ -91,6 +91,12 @@ def with_a_limit(limit, world):
         (lambda w: all(is_idle(n) for n in w.nodes(Receiver)), "B.pings == 0 failed: B.pings = 1."),
         (lambda w: not any(w[name].pings for name in "CB"), "B.pings = 1."),
         (lambda w: not w["A"].sent or w["B"].pings < 1, "B.pings < 1 failed: B.pings = 1."),
+        (lambda w: w["B"].pings < 1 or len(w.live()) < len(w), "B.pings < 1 failed: B.pings = 1."),
+        (lambda w: not w["B"].pings or not w.is_up("A"), "B.pings = 1."),
+        (
+            lambda w: bool(w["C"].pings) or w["B"].pings < 1,
+            "C.pings = 0; B.pings < 1 failed: B.pings = 1.",
+        ),
         (lambda w: is_below(w["B"].pings, limit=1), "B.pings = 1."),
         (
             lambda w: w["B"].pings in (None, w["C"].pings),
