@@ -35,7 +35,8 @@ class ClimbOptions(FaultKeywords, total=False):
     """The options that all checks of an automatic search share. None selects the default."""
 
     faults: Faults | None
-    """The fault budgets at which the search starts. Alternatively, pass them one by one: ``cuts=1``."""
+    """The fault budgets at which the search starts; cuts and wipes are only added to the faults that it tries.
+    Alternatively, pass them one by one: ``cuts=1``."""
     timeouts: Timeouts | str | None
     network: Network | str | None
     fairness: Fairness | str | None

@@ -30,6 +30,7 @@ from everyway.explorer.frontier.work import DEFAULT_WORK
 from everyway.explorer.vacuity import cannot_occur
 from everyway.invariants.property import PropertyKind
 from everyway.language import FAULT_KINDS, Model, Network, System
+from everyway.language.faults import FAULTS
 from everyway.support.naming import counted, enumerated
 
 from .wording import fairness_arguments, subject
@@ -72,10 +73,24 @@ def impossible_faults(frontier: Frontier) -> list[str]:
 
 
 def untried_faults(frontier: Frontier) -> Iterator[str]:
-    """Yield which kinds of faults a search without a bug has left out, and the options that include them."""
+    """Yield which faults a search without a bug has left out, and the options that include further kinds."""
+    if (exceeded := _exceeded_assumptions(frontier)) and not frontier.mistakes:
+        limits = ", ".join(f"{kind} ≤ {most}" for kind, most in exceeded.items())
+        yield f"the search started outside the protocol's assumptions ({limits}), so it may have missed a bug"
     if frontier.not_tried and not frontier.mistakes:
         options = " ".join(f"--{kind} 1" for kind in frontier.not_tried)
         yield f"{enumerated([plural(kind) for kind in frontier.not_tried])} were not tried: add --climb {options}"
+
+
+def _exceeded_assumptions(frontier: Frontier) -> dict[str, int]:
+    """Return the assumed limits that are below the fault budgets at which the search started."""
+    system, names = frontier.check.system, {prop.name for prop in frontier.check.properties}
+    if not isinstance(system, System):
+        return {}
+    given = {kind: budget.count for kind, budget in system.faults if not FAULTS[kind].is_on_request}
+    relevant = [one for one in system.protocol.assumes if not one.promises or names & {*one.promises}]
+    limits = sorted((limit for one in relevant for limit in one.at_most), key=lambda limit: -limit[1])
+    return {kind: most for kind, most in limits if most < given.get(kind, 0)}
 
 
 def extent_sections(frontier: Frontier, *, is_beside_table: bool = False) -> dict[str, list[str]]:
@@ -133,7 +148,7 @@ def describe_outcome(frontier: Frontier) -> str:
         others = {one.verdict.property.name for one in frontier.mistakes} - {name}
         also = f"; {counted(len(others), 'other promise')} broken too"
         what = "was never reached" if first.verdict.path is None else f"is broken {needs(first)}"
-        return f"bug found: {name} {what}" + also * bool(others)
+        return f"bug found: “{name}” {what}" + also * bool(others)
     if frontier.fails_on_notices:
         return "no bug found, but --strict makes the check fail because of its notices"
     undecided = [one.property.name for one in frontier.standings if one.outcome is Outcome.UNKNOWN]
@@ -171,11 +186,7 @@ def describe_standing(
         if not is_beside_table or not any(one.size for one in standing.survived):
             yield scope + survived(standing, _occurring(frontier)), LineKind.PLAIN
         elif any(len(together) > 1 for together in standing.budgets.unlimited()):
-            together = standing.budgets.unlimited()[0]
-            most = {
-                kind: standing.budgets.most(kind) for kind in _occurring(frontier) if kind not in together
-            }
-            alone = f"; separately, {enumerated(single, 'or')}" if (single := _each_kind(most)) else ""
+            alone = _survived_alone(standing, _occurring(frontier))
             yield f"{scope}survives {_unlimited(standing, _occurring(frontier))[0]}{alone}", LineKind.PLAIN
     elif not standing.breaks or standing.outcome is Outcome.UNKNOWN:
         yield _why_undecided(frontier, standing), LineKind.UNDECIDED
@@ -186,7 +197,20 @@ def describe_standing(
         if len(listed) >= MAX_LISTED:
             listed[MAX_LISTED - 1 :] = [f"and {len(listed) - MAX_LISTED + 1} more"]
         if listed:
-            yield f"also by {'; '.join(listed)}", LineKind.KNOWN_LIMIT
+            yield f"known limit: also broken by {'; '.join(listed)}", LineKind.KNOWN_LIMIT
+
+
+def _survived_alone(standing: Standing, kinds: Collection[str]) -> str:
+    """Describe what a promise survives of each kind of fault that its largest unlimited combination omits."""
+    budgets = standing.budgets
+    together = set(budgets.unlimited()[0])
+    if budgets.restarts_repair and "restarts" in together:
+        together.discard("crashes")  # a node that stays down is another case
+    most = {kind: budgets.most(kind) for kind in kinds if kind not in together}
+    broken = [one.combination for one in standing.breaks]
+    open_ended = [kind for kind, count in most.items() if Combination(only(kind, count + 1)) not in broken]
+    single = _each_kind(most, open_ended, " without restart" * ("restarts" in together))
+    return f"; separately, {enumerated(single, 'or')}" if single else ""
 
 
 def describe_goal(standing: Standing) -> tuple[str, LineKind]:
@@ -199,14 +223,19 @@ def describe_goal(standing: Standing) -> tuple[str, LineKind]:
     first, tried = standing.breaks[0], _each_kind(standing.unreached)
     start = f"with {first.combination.describe()}" if first.combination.faults else "without faults"
     text = f"not reached {start}, nor with {enumerated(tried, 'or')}" if tried else f"not reached {start}"
+    text += ", one kind at a time" * (len(standing.unreached) > 1)
     return (text, LineKind.BUG) if first.is_mistake else (f"known limit: {text}", LineKind.KNOWN_LIMIT)
 
 
-def _each_kind(most: Counts) -> list[str]:
-    """Describe the largest budget of each kind of fault alone."""
-    names = {kind: "crashes with restart" if kind == "restarts" else plural(kind) for kind in most}
-    unlimited = [names[kind] for kind, count in most.items() if count == ANY]
-    numbered = [Combination(only(kind, count)).describe() for kind, count in most.items() if 0 < count < ANY]
+def _each_kind(most: Counts, open_ended: Collection[str] = (), staying_down: str = "") -> list[str]:
+    """Describe the largest budget of each kind of fault alone; as a lower bound for the ``open_ended`` kinds."""
+    names = {"crashes": f"crashes{staying_down}", "restarts": "crashes with restart"}
+    unlimited = [names.get(kind, plural(kind)) for kind, count in most.items() if count == ANY]
+    numbered = [
+        "at least " * (kind in open_ended) + Combination(only(kind, count)).describe(staying_down)
+        for kind, count in most.items()
+        if 0 < count < ANY
+    ]
     return [*numbered, *([f"any number of {enumerated(unlimited, 'or')}"] if unlimited else [])]
 
 
@@ -348,10 +377,12 @@ def strength_lines(found: Strength | None) -> Iterator[str]:
 def deciding_commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]:
     """Yield the command that is most likely to decide the promises that are undecided, if there are any.
 
-    A single check gives all its time to one configuration, and also uses symmetry.
+    A single check gives all its time to one configuration, and also uses symmetry. A search that started outside the
+    assumptions is repeated within them instead.
     """
     undecided = [one.property for one in frontier.standings if one.outcome is Outcome.UNKNOWN]
-    if not undecided or frontier.stuck_call or frontier.mistakes:
+    exceeded = _exceeded_assumptions(frontier)
+    if not (undecided or exceeded) or frontier.stuck_call or frontier.mistakes:
         return
     system = frontier.check.system
     network, timeouts = _environment_arguments(system)
@@ -359,17 +390,24 @@ def deciding_commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]
     model = system.protocol if isinstance(system, System) else system
     values = {one.name: (getattr(model, one.name), one.default) for one in attrs.fields(type(model))}
     changed = {name: now for name, (now, usual) in values.items() if isinstance(now, int) and now != usual}
-    faults = {kind: budget for kind, budget in getattr(system, "faults", ()) if budget or kind == "heals"}
+    is_goal = all(prop.kind is PropertyKind.POSSIBLE for prop in undecided)
     options += _parameter_arguments(changed)
-    for kind, budget in faults.items():
-        options += [f"--{kind}", f"{budget.limit}:{','.join(budget.only)}".removesuffix(":")]
-    if all(prop.kind is PropertyKind.POSSIBLE for prop in undecided):
+    for kind, budget in getattr(system, "faults", ()):
+        count = exceeded.get(kind, budget.count)
+        if kind == "restarts":
+            count = min(count, exceeded.get("crashes", count))
+        is_kept = bool(exceeded) or is_goal or not FAULTS[kind].is_on_request
+        if (count and is_kept) or kind == "heals":
+            options += [f"--{kind}", f"{count}:{','.join(budget.only)}".removesuffix(":")]
+    if exceeded:
+        options += ["--climb"]
+    elif is_goal:
         options += ["--max-work", _larger_budget(frontier)]  # it may need a fault
     elif frontier.ended_by is Ending.AUDIT:
         options += ["--engine", "reference"]
     else:
         options += [*["--reduce"] * frontier.is_reducible, "--max-states", str(10 * DEFAULT_MAX_STATES)]
-    if len(undecided) < len(frontier.standings):
+    if len(undecided) < len(frontier.standings) and not exceeded:
         options += [word for prop in undecided for word in ("-p", prop.name.replace(" ", "-"))]
     yield shlex.join(["everyway", "check", *words, *options])
 

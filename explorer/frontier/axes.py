@@ -58,7 +58,7 @@ class Axis:
 
 
 def axes_of(system: Any) -> tuple[Axis, ...]:
-    """Return the axes of a system. Its own parameters and faults are the default levels."""
+    """Return the axes of a system. Its own parameters and faults are the default levels, except faults on request."""
     if isinstance(system, System):
         _require_numbers(system.faults)
         parameters, faults = tuple(_parameter_axes(system.protocol)), tuple(_applicable_fault_axes(system))
@@ -140,10 +140,9 @@ def _applicable_fault_axes(system: System) -> Iterator[Axis]:
     for kind in FAULTS:
         budget: Budget = getattr(system.faults, kind)
         if applies.get(kind, not FAULTS[kind].is_on_request or budget or kind in assumed):
-            levels = range(budget.count + MAX_INCREASE + 1)
-            yield Axis(
-                kind, tuple(evolve(budget, count=count) for count in levels), budget.count, budget.count
-            )
+            first = 0 if FAULTS[kind].is_on_request else budget.count
+            levels = range(first + MAX_INCREASE + 1)
+            yield Axis(kind, tuple(evolve(budget, count=count) for count in levels), first, first)
 
 
 def fault_axes(system: Any, max_faults: Faults) -> tuple[Axis, ...]:

@@ -32,7 +32,7 @@ from .journal import Journal
 from .novelty_tasks import NoveltyTasks
 from .plan import Plan, Planned
 from .samples import FIRST_WIDTH, WIDTH_FACTOR
-from .shrunk_violations import add_with_numbers, shrink_violations
+from .shrunk_violations import add_with_numbers, lower_given_faults, shrink_violations
 from .tasks import ABORT_AFTER_SECONDS, CheckTemplate, Task, TaskFailure, relaxed, run
 from .work import WORK_AFTER_BUG, SafetyLimits, WorkBudget
 
@@ -156,6 +156,7 @@ class Climb(Evidence):
                     self._take_result()
                 elif (config := self._novelty.take_result(self._deadline, self.journal)) is not None:
                     self.plan.samples.minimise(config)
+                lower_given_faults(self, self._deadline)
                 is_due = self._stop_at_bug and not self._is_finishing and self.has_found_bug
                 if is_due and self.has_confirmed_bug(are_faults_tried=not self.plan.has_fault_targets):
                     self._finish_soon()
@@ -166,6 +167,7 @@ class Climb(Evidence):
             audit_final_claims(self, self.budget.used, self._deadline)
             self.ended_by = Ending.AUDIT if self.difference else self.ended_by
             shrink_violations(self, self._deadline)
+            lower_given_faults(self, self._deadline)
         except KeyboardInterrupt:
             self.ended_by = Ending.INTERRUPT
         finally:

@@ -9,6 +9,7 @@ from typing import Any
 from attrs import evolve, frozen
 
 from everyway.language import Faults, Model, Protocol
+from everyway.language.faults import FAULTS
 
 from .axes import ANY, MAX_INCREASE, Axis
 
@@ -24,7 +25,7 @@ class ConfigurationSpace:
     """The model with its default parameters."""
     axes: tuple[Axis, ...]
     faults: Faults | None
-    """The fault budgets of the default configuration; None for a model without nodes."""
+    """The fault budgets that were given; None for a model without nodes."""
 
     @cached_property
     def default(self) -> Configuration:
@@ -153,9 +154,10 @@ class ConfigurationSpace:
         )
 
     def assumed(self) -> Iterator[Configuration]:
-        """Yield the largest budgets that each assumption names: alone, together, and with restarts."""
-        for assumption in self.model.assumes if isinstance(self.model, Protocol) else ():
-            limits = dict(assumption.at_most)
+        """Yield the largest budgets that each assumption names, and the given ones: alone, together, with restarts."""
+        assumptions = self.model.assumes if isinstance(self.model, Protocol) else ()
+        given = {kind: one.count for kind, one in self.faults or () if FAULTS[kind].is_on_request and one}
+        for limits in filter(None, [*(dict(one.at_most) for one in assumptions), given]):
             named = [axis for axis in self.axes if axis.is_fault and axis.name in limits]
             yield from (self.alone(axis, limits[axis.name]) for axis in named if axis.name != "restarts")
             for restarts in (0, limits.get("restarts", ANY)):

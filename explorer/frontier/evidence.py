@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from typing import NamedTuple
 
 from attrs import evolve
 
@@ -25,6 +26,14 @@ from .inference import (
     seems_node_invariant,
 )
 from .tasks import CheckTemplate, TaskFailure
+
+
+class LoweredViolation(NamedTuple):
+    """A violation under the fault budgets that its run needs, which may be below those at which the search starts."""
+
+    config: Configuration
+    violation: Violation
+    original: Violation
 
 
 class Evidence:
@@ -62,6 +71,8 @@ class Evidence:
         """The errors that the model raised with a lowered parameter or unlimited faults."""
         self.violations: dict[str, dict[Configuration, Violation]] = {}
         """For each promise, the configurations in which it is violated."""
+        self.lowered: dict[tuple[str, Configuration], LoweredViolation] = {}
+        """For a promise and a configuration in which it is violated: the run without the faults it does not need."""
         self.remarks: dict[tuple[str, Configuration], str] = {}
         """For a promise and a configuration with a shrunk violation: the sizes below the defaults that allow it too."""
         self.held: dict[str, set[Configuration]] = {}
@@ -200,9 +211,20 @@ class Evidence:
 
     # Bugs.
 
+    def needed(self, name: str, config: Configuration) -> tuple[Configuration, Violation]:
+        """For a violation in a configuration, return the configuration that its run needs, and the run there."""
+        lowered = self.lowered.get((name, config))
+        return (config, self.violations[name][config]) if lowered is None else lowered[:2]
+
+    def is_bug(self, name: str, config: Configuration) -> bool:
+        """Return whether the violation of a promise in a configuration needs no faults beyond the assumptions."""
+        if self.properties[name].kind is PropertyKind.POSSIBLE and name not in self._reading_budgets:
+            return True  # fewer faults do not reach the goal either
+        return self.space.is_within_assumptions(name, self.needed(name, config)[0])
+
     def _bugs(self) -> Iterator[tuple[str, Configuration]]:
         for name, violations in self.violations.items():
-            yield from ((name, one) for one in violations if self.space.is_within_assumptions(name, one))
+            yield from ((name, one) for one in violations if self.is_bug(name, one))
 
     @property
     def has_found_bug(self) -> bool:

@@ -22,8 +22,8 @@ from everyway.language.finding import Finding
 from everyway.support.naming import counted, enumerated
 
 from .axes import ANY
-from .budgets import Counts, Survival
-from .cached_checker import Violation, normalize_path
+from .budgets import Counts, Survival, only
+from .cached_checker import normalize_path
 from .climb import Climb, Ending
 from .configurations import Configuration, is_below
 from .coverage import UNUSED_BUDGET
@@ -154,7 +154,7 @@ class Frontier:
     """The result of an automatic search."""
 
     check: Check
-    """The first check, with the default parameters."""
+    """The check with the default parameters and the given fault budgets."""
     standings: tuple[Standing, ...]
     """One for each promise."""
     checks: int
@@ -310,10 +310,10 @@ def preview_of(climb: Climb) -> Frontier:
     for name, prop in climb.properties.items():
         breaks = [
             Break(
-                combination(climb, config),
+                combination(climb, climb.needed(name, config)[0]),
                 climb.check,
                 Verdict(prop, Outcome.VIOLATED, climb.violations[name][config].path),
-                climb.space.is_within_assumptions(name, config),
+                climb.is_bug(name, config),
             )
             for config in _minimal_violations(climb, prop)
         ]
@@ -355,11 +355,7 @@ def _restrictions(climb: Climb) -> Iterator[Finding]:
 
 
 def _breaks(climb: Climb, prop: Property) -> tuple[Break, ...]:
-    breaks = [
-        _break(climb, prop, config, climb.violations[prop.name][config])
-        for config in _minimal_violations(climb, prop)
-    ]
-    return _in_order(breaks)
+    return _in_order(_break(climb, prop, config) for config in _minimal_violations(climb, prop))
 
 
 def _in_order(breaks: Iterable[Break]) -> tuple[Break, ...]:
@@ -388,10 +384,10 @@ def _standing(climb: Climb, extent: Extent, prop: Property, breaks: tuple[Break,
 
 
 def _despite_restarts(climb: Climb, name: str) -> tuple[int, bool] | None:
-    for axis in (axis for axis in climb.axes if axis.is_fault and axis.name == "restarts"):
-        for config in sorted(climb.violations[name]):
-            if (count := climb.space.level("restarts", config)) and config == climb.space.alone(axis, count):
-                return count, climb.space.is_within_assumptions(name, config)
+    for config in sorted(climb.needed(name, one)[0] for one in climb.violations[name]):
+        count = climb.space.level("restarts", config)
+        if combination(climb, config) == Combination(only("restarts", count)):
+            return count, climb.space.is_within_assumptions(name, config)
     return None
 
 
@@ -408,12 +404,11 @@ def _minimal_violations(climb: Climb, prop: Property) -> Iterator[Configuration]
         return
     best: dict[Configuration, Configuration] = {}
     for config in climb.violations[prop.name]:
-        usual = climb.space.restored(config)
-        if usual in climb.held[prop.name]:
+        if climb.space.restored(config) in climb.held[prop.name]:
             continue
         more = tuple(
-            0 if axis.kind == "narrows" else level - axis.usual
-            for level, axis in zip(usual, climb.axes, strict=True)
+            0 if axis.kind == "narrows" else level if axis.is_fault else max(level, axis.usual)
+            for level, axis in zip(climb.needed(prop.name, config)[0], climb.axes, strict=True)
         )
         if more not in best or _distance(climb, config) < _distance(climb, best[more]):
             best[more] = config
@@ -426,8 +421,9 @@ def _distance(climb: Climb, config: Configuration) -> int:
     return sum(abs(level - axis.usual) for level, axis in zip(config, climb.axes, strict=True))
 
 
-def _break(climb: Climb, prop: Property, config: Configuration, violation: Violation) -> Break:
-    check = climb.check_at(config)
+def _break(climb: Climb, prop: Property, config: Configuration) -> Break:
+    needed, violation = climb.needed(prop.name, config)
+    check = climb.check_at(needed)
     check = evolve(check, properties=[one for one in check.properties if one.name == prop.name])
     path = None if violation.path is None else normalize_path(check.system, violation.path)
     asked = check.properties[0]
@@ -436,9 +432,7 @@ def _break(climb: Climb, prop: Property, config: Configuration, violation: Viola
     verdict = Verdict(
         asked, Outcome.VIOLATED, path, broken, violation.is_shortest, loop=violation.loop, why=why
     )
-    return Break(
-        combination(climb, config), check, verdict, climb.space.is_within_assumptions(prop.name, config)
-    )
+    return Break(combination(climb, needed), check, verdict, climb.is_bug(prop.name, config))
 
 
 def _reason(prop: Property, path: Any) -> Any:

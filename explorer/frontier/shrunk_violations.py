@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
+from functools import partial
 from itertools import accumulate, pairwise
 from typing import Any
 
 from attrs import evolve
 
+from everyway.explorer.check import Check
 from everyway.explorer.control.deadline import try_until
 from everyway.explorer.novelty.search import Sample
 from everyway.explorer.shrinking.bounds import (
@@ -20,14 +22,14 @@ from everyway.explorer.shrinking.bounds import (
 )
 from everyway.explorer.shrinking.steps import shrink_path
 from everyway.explorer.shrinking.violations import ViolationTest
-from everyway.explorer.verdict import Visit
+from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.property import PropertyKind
-from everyway.language.faults import FAULT_KINDS, FAULTS
+from everyway.language.faults import FAULT_KINDS, FAULTS, Faults
 
 from .axes import ANY
 from .cached_checker import Violation, normalize_path
 from .configurations import Configuration, is_below
-from .evidence import Evidence
+from .evidence import Evidence, LoweredViolation
 
 OVERTIME_SECONDS = 0.3
 """Shrinking may exceed the time limit of the search by this much. It is aborted after twice as much."""
@@ -70,13 +72,11 @@ def add_with_numbers(
             levels[axis.name] = max(axis.usual, levels["crashes"] if axis.name == "restarts" else sum(spends))
             for row, used in zip(left, accumulate(spends, initial=0), strict=True):
                 row[FAULT_KINDS.index(axis.name)] = levels[axis.name] - used
-    check = evidence.check_at(tuple(levels.values()))
     path = tuple(
         Visit(visit.action, evolve(world, left=tuple(row)))
         for visit, world, row in zip(violation.path, worlds, left, strict=True)
     )
-    prop = next(one for one in check.properties if one.name == name)
-    found = Counterexample(check.system, prop, normalize_path(check.system, path))
+    found = _counterexample(evidence, name, tuple(levels.values()), path)
     return _add_shrunk(evidence, found, deadline, violation.loop)
 
 
@@ -89,10 +89,61 @@ def shrink_violations(evidence: Evidence, deadline: float) -> None:
                 for other in violations
             )
             if is_minimal and violation.path and not (violation.is_shortest or violation.is_shrunk):
-                check = evidence.check_at(config)
-                prop = next(one for one in check.properties if one.name == name)
-                found = Counterexample(check.system, prop, normalize_path(check.system, violation.path))
+                found = _counterexample(evidence, name, config, violation.path)
                 _add_shrunk(evidence, found, deadline, violation.loop)
+
+
+def lower_given_faults(evidence: Evidence, deadline: float) -> None:
+    """If the search starts with faults, find for each new violation the budgets that its run needs.
+
+    The run is replayed under the lower budgets, because a promise may read how many faults are left.
+    """
+    if not any(axis.is_fault and axis.usual for axis in evidence.axes):
+        return
+    for name, violations in evidence.violations.items():
+        for config, violation in violations.items():
+            known = evidence.lowered.get((name, config))
+            if known is None or known.original is not violation:
+                lower = partial(_lower_faults, evidence, name, config)
+                new = try_until(max(deadline, time.monotonic()) + 2 * OVERTIME_SECONDS, lower)
+                needed, run = new or (config, violation)
+                if (
+                    known
+                    and evidence.is_bug(name, config)
+                    and not evidence.space.is_within_assumptions(name, needed)
+                ):
+                    needed, run = known[:2]  # a shorter run does not withdraw a bug
+                evidence.lowered[name, config] = LoweredViolation(needed, run, violation)
+
+
+def _lower_faults(
+    evidence: Evidence, name: str, config: Configuration
+) -> tuple[Configuration, Violation] | None:
+    def check_of(model: Any, faults: Faults | None) -> Check:
+        assert faults is not None
+        restarts = evolve(faults.restarts, count=min(faults.restarts.count, faults.crashes.count))
+        return evidence.template.check(model, evolve(faults, restarts=restarts))
+
+    violation = evidence.violations[name][config]
+    if violation.path is None:
+        return None
+    found = _counterexample(evidence, name, config, violation.path)
+    # ``lower_bounds`` would also lower a parameter that has the name of a fault.
+    parameters = {one.name for one in type(evidence.model).parameters()}
+    kinds = [axis.name for axis in evidence.axes if axis.is_fault and axis.name not in parameters]
+    lower = lower_bounds(found, check_of, dict.fromkeys(kinds, 0))
+    if lower is found:
+        return None
+    is_temporal = lower.property.kind is PropertyKind.TEMPORAL
+    loop = ViolationTest(lower.system, lower.property).find_loop(lower.path) if is_temporal else None
+    is_shortest = violation.is_shortest and len(lower.path) == len(found.path)
+    return _configuration_of(evidence, lower), Violation(lower.path, loop, is_shortest, is_shrunk=True)
+
+
+def _counterexample(evidence: Evidence, name: str, config: Configuration, path: Path) -> Counterexample:
+    check = evidence.check_at(config)
+    prop = next(one for one in check.properties if one.name == name)
+    return Counterexample(check.system, prop, normalize_path(check.system, path))
 
 
 def _add_shrunk(

@@ -135,7 +135,7 @@ def test_json_also_has_the_base_check(everyway, transfer):
 
 def test_the_verdict_and_the_table_come_last(everyway, transfer):
     lines = everyway("check", transfer, "--on", 1).stdout.splitlines()
-    assert lines[-1] == "verdict   bug found: no money from nowhere is broken by 1 duplicate"
+    assert lines[-1] == "verdict   bug found: “no money from nowhere” is broken by 1 duplicate"
     assert " ✗ no money from nowhere" in lines[-8:]
 
 

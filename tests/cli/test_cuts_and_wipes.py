@@ -74,7 +74,7 @@ def test_the_automatic_search_raises_them_only_on_request(kind):
 
     systems = System(TwoPhaseCommit()), System(TwoPhaseCommit(), Faults(**{kind: 1})), System(Asking())
     found = [[axis.usual for axis in axes_of(system) if axis.name == kind] for system in systems]
-    assert found == [[], [1], [0]]
+    assert found == [[], [0], [0]]
 
 
 @pytest.mark.slow

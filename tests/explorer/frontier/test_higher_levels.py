@@ -94,7 +94,7 @@ def test_an_unreached_goal_names_the_budgets_that_were_searched():
     assert 6 <= most < 899
     assert lines(found) == [
         f"not reached without faults, nor with {most} duplicates or any number of losses, crashes, crashes with "
-        "restart or partitions"
+        "restart or partitions, one kind at a time"
     ]
     assert found.work < 1.5
 
