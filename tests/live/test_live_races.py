@@ -10,7 +10,7 @@ import live_support  # noqa: F401  # skips the module without the servers
 import pytest
 
 from everyway import UsageError
-from everyway.live.races.accepted import SCHEMA, append_accepted, read_accepted
+from everyway.live.races.accepted import SCHEMA, Acceptance, append_accepted, read_accepted
 from everyway.live.races.anomalies import Anomaly, SerialOutcomes
 from everyway.live.races.environment import find_database_url
 from everyway.live.races.findings import Harm, RaceFinding
@@ -24,45 +24,90 @@ from everyway.live.serial.observer import Observation
 from everyway.live.serial.oracle import Oracle
 from everyway.live.shim import EPOCH
 
+ENTRY = f'schema = "{SCHEMA}"\n[[accepted]]\nkind = "duplicate"\ntable = "t"\ncode = []\n'
 
-def finding(harm=Harm.LOST_UPDATE, table="post", code=("a.py: f: save()",)):
-    return RaceFinding(harm, table, ("a.py:1",), code, "", None, ())
+
+def finding(harm=Harm.LOST_UPDATE, table="post", code=("a.py: f: save()",), damage=("wrong post.likes",)):
+    return RaceFinding(harm, table, ("a.py:1",), code, damage, "", None, ())
 
 
 def record(name, *findings, **more):
     return RaceRecord(name, "test.py::test", (name,), findings=findings, **more)
 
 
-def report(records=(), accepted=(), databases=(), **counts):
-    return RaceReport(records, [RequestTally(Counter(counts), set(databases))], accepted, ["pytest"])
+def report(records=(), accepted=(), databases=(), failed=False, **counts):
+    tally = RequestTally(Counter(counts), set(databases), {"POST /a"})
+    return RaceReport(records, [tally], accepted, ["pytest"], failed)
 
 
 def test_findings_are_grouped_by_cause_and_lasting_damage_comes_first():
     error, duplicate = finding(Harm.SERVER_ERROR, "tag"), finding(Harm.DUPLICATE, "user")
     records = [record("POST /a", error, finding()), record("POST /b", finding(), duplicate)]
     assert [(one.finding.table, one.race.name, one.other_races) for one in report(records).causes] == [
-        ("user", "POST /b", ()),
-        ("post", "POST /a", ("POST /b",)),
-        ("tag", "POST /a", ()),
+        ("user", "POST /b", []),
+        ("post", "POST /a", ["POST /b"]),
+        ("tag", "POST /a", []),
     ]
 
 
-def test_a_finding_with_a_further_line_has_the_same_cause():
-    records = [
-        record("POST /a", finding(code=("get", "read", "save"))),
-        record("POST /b", finding(code=("get", "save"))),
-    ]
-    assert [one.finding.code for one in report(records).causes] == [("get", "save")]
+@pytest.mark.parametrize(("damage", "count"), [("wrong post.likes", 1), ("wrong post.status", 2)])
+def test_a_finding_with_a_further_line_has_the_same_cause_only_with_the_same_damage(damage, count):
+    wider = finding(code=("get", "save"), damage=(damage,))
+    assert len(report([record("POST /a", wider), record("POST /b", finding(code=("get",)))]).causes) == count
 
 
-def test_an_acceptance_covers_its_cause_unless_the_harm_is_worse(tmp_path):
-    path, code = tmp_path / "accepted.toml", ('a.py: f: get("é")', "a.py: f: put('\\n', \"x\")")
-    append_accepted(path, [finding(code=code)], "Known.")
-    append_accepted(path, [finding(table="gone")], "Old.")
+def test_a_group_names_the_damage_that_its_example_lacks():
+    [cause] = report(
+        [record("POST /a", finding()), record("POST /b", finding(damage=("more mails",)))]
+    ).causes
+    assert cause.further_damage == ["more mails, in POST /b"]
+
+
+CODE = ('a.py: f: get("é", 1)', "a.py: f: put('\\n', \"x\")")
+
+
+@pytest.mark.parametrize(
+    ("route", "found", "reason"),
+    [
+        ("POST /a", finding(code=CODE), "Known."),
+        ("POST /a", finding(code=("a.py: f: get('é',1)", CODE[1])), "Known."),
+        ("POST /a", finding(Harm.WRONG_DATA, code=CODE), "Known."),
+        ("POST /a", finding(Harm.DUPLICATE, code=CODE), None),
+        ("POST /a", finding(code=(*CODE, "a.py: g: save()")), None),
+        ("POST /a", finding(code=CODE, damage=("wrong post.likes", "more calls of charge")), None),
+        ("POST /b", finding(code=CODE), None),
+    ],
+)
+def test_an_acceptance_covers_no_other_line_route_or_damage(tmp_path, route, found, reason):
+    path = tmp_path / "accepted.toml"
+    append_accepted(path, [(finding(code=CODE), record("POST /a"))], "Known.")
+    append_accepted(path, [(finding(table="gone"), record("POST /a"))], "Old.")
     accepted = read_accepted(path)
-    for harm, reason in ((Harm.SERVER_ERROR, "Known."), (Harm.LOST_UPDATE, "Known."), (Harm.DUPLICATE, None)):
-        result = report([record("POST /a", finding(harm, code=code))], accepted)
-        assert ([one.accepted for one in result.causes], result.unused) == ([reason], accepted[1:])
+    result = report([record(route, found)], accepted)
+    assert ([one.accepted for one in result.causes], result.unused) == ([reason], accepted[bool(reason) :])
+
+
+def test_an_entry_may_cover_any_route_and_is_mentioned_if_it_matches_nothing():
+    entry = Acceptance(Harm.LOST_UPDATE, "post", finding().code, finding().damage, ("*",), "Known.")
+    assert report([record("POST /b", finding())], [entry]).new == []
+    assert next(report([record("POST /b")], [entry]).lines()) == (
+        "The accepted lost-update on post (Known.) matches no finding of this run."
+    )
+
+
+def test_a_dropped_pair_is_counted_with_its_reason():
+    names = (
+        "POST /accounts/wishlists/<key>/lines/<pk>/add/",
+        "POST /accounts/wishlists/<key>/lines/<pk>/delete/",
+    )
+    result = report([record("POST /a"), RaceRecord("key", "test.py::test", names, reason="it is odd")])
+    assert [*result.lines()][:4] == [
+        "Not raced:",
+        "  It is odd:",
+        f"    {names[0]} +",
+        f"      {names[1]}  (test)",
+    ]
+    assert "1 not raced, among them 1 pair." in result.totals
 
 
 @pytest.mark.parametrize(
@@ -76,7 +121,8 @@ def test_an_acceptance_covers_its_cause_unless_the_harm_is_worse(tmp_path):
             f'schema = "{SCHEMA}"\n[[accepted]]\nkind = "duplicate"\ntable = "t"\ncode = "x"',
             "a list named code",
         ),
-        (f'schema = "{SCHEMA}"\n[[accepted]]\nkind = "duplicate"\ntable = "t"\ncode = []', "needs a reason"),
+        (f"{ENTRY}damage = []", "a list named routes"),
+        (f"{ENTRY}damage = []\nroutes = []", "needs a reason"),
     ],
 )
 def test_a_malformed_file_of_acceptances_is_an_error(tmp_path, text, message):
@@ -90,8 +136,8 @@ def test_a_malformed_file_of_acceptances_is_an_error(tmp_path, text, message):
     [
         (report(), "sent no request"),
         (report(databases=["SQLite"], requests=3), "run on SQLite. It starts a private server"),
-        (report(databases=["SQLite"], requests=3, using=3), "--races-setup"),
-        (report(requests=3, using=3, writing=1), "--races-only"),
+        (report(databases=["SQLite"], failed=True, requests=3, using=3), "--races-setup"),
+        (report(requests=3, using=3, writing=1), "--races-only gives. These tests have: POST /a."),
         (report([record("POST /a", reason="it is odd")], requests=1), "listed above"),
     ],
 )
@@ -199,6 +245,24 @@ def serial(second_status, count, **calls):
 )
 def test_what_counts_as_harm(orders, concurrent, anomaly):
     assert orders.find_anomaly(concurrent, {"a", "b"}) == anomaly
+
+
+def test_an_error_does_not_hide_a_repeated_call():
+    orders, concurrent = serial(400, 1, a_mails=1), outcome(200, 500, 1, a_mails=1, b_mails=1)
+    assert orders.find_anomaly(concurrent, {"a", "b"}) == Anomaly(failed=("b",), calls=("mail",))
+
+
+def test_a_missing_row_does_not_hide_a_wrong_value():
+    before = (("id", "1"), ("status", "Open"))
+    changes = (
+        RowChange("basket", "update", "id = 1", (("status", "Submitted"),), before),
+        RowChange("basket", "insert", "", before),
+    )
+    arguments = ("basket", Observation({}, {}, ()), [Observation({}, {}, changes)])
+    assert Oracle(EPOCH).name_damage(*arguments) == {"wrong basket.status", "fewer rows in basket"}
+    assert Oracle(EPOCH).describe_table(*arguments) == (
+        "in basket (id = 1), status is Open instead of Submitted; basket gains 0 rows instead of 1"
+    )
 
 
 def test_an_option_without_the_flag_is_an_error():

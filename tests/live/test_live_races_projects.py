@@ -73,6 +73,7 @@ def flask(tmp_path_factory):
 
 def test_django_races_are_ranked_and_no_twin_is_blamed(django):
     assert findings(django) == [
+        ("duplicate", "POST /racy/refund", "store_entry", "check then insert"),
         ("duplicate", "POST /racy/subscribe", "store_subscriber", "check then insert"),
         (
             "lost-update",
@@ -80,10 +81,14 @@ def test_django_races_are_ranked_and_no_twin_is_blamed(django):
             "store_preferences",
             "lost update",
         ),
+        ("wrong-data", "POST /racy/spend", "store_entry", "check then insert"),
         ("repeated-call", "POST /racy/pay/<int:pk>", "store_order", "check then update"),
+        ("double-success", "POST /safe/confirm + POST /racy/cancel", "store_order", "lost update"),
         ("server-error", "POST /racy/tag", "store_tag", "check then insert"),
     ]
     assert sorted({one for one in raced(django) if "/safe/" in one}) == [
+        "POST /safe/confirm",
+        "POST /safe/confirm + POST /racy/cancel",
         "POST /safe/pay/<int:pk>",
         "POST /safe/prefer/<name>",
         "POST /safe/prefer/<name> + POST /safe/prefer/<name>",
@@ -95,17 +100,35 @@ def test_django_races_are_ranked_and_no_twin_is_blamed(django):
 
 
 def test_the_tests_pass_and_a_finding_fails_the_run(django, starlette, flask):
-    for run, count in ((django, 9), (starlette, 6), (flask, 7)):
+    for run, count in ((django, 12), (starlette, 6), (flask, 7)):
         assert (run.code, run.output.splitlines()[-1].split(" in ")[0]) == (1, f"{count} passed"), run.output
 
 
 def test_a_mock_that_the_test_has_used_up_and_a_mail_on_commit_are_counted(django):
-    outcome = django.report["findings"][2]["outcome"]
+    outcome = django.report["findings"][4]["outcome"]
     assert outcome == "charge is called 2 times instead of 1; 2 mails are sent instead of 1"
+
+
+def test_a_shared_helper_does_not_merge_two_checks(django):
+    refund = django.report["findings"][0]
+    assert (refund["code"], refund["damage"]) == (
+        [
+            "store/views.py: record: Entry.objects.create(kind=kind, cents=cents)",
+            'store/views.py: refund: if not Entry.objects.filter(kind="refund").exists():',
+        ],
+        ["more rows in store_entry"],
+    )
+
+
+def test_the_remedy_after_a_sum_is_a_lock_and_no_constraint(django):
+    refund, spend = (django.report["findings"][index]["remedy"] for index in (0, 3))
+    assert refund == "Add a unique constraint on store_entry (kind) and handle its error."
+    assert ("lock the parent" in spend, "unique" in spend) == (True, False)
 
 
 def test_the_masked_columns_are_reported(django):
     assert django.report["masked"] == [
+        "store_entry.id",
         "store_subscriber.created",
         "store_subscriber.id",
         "store_subscriber.token",
@@ -120,7 +143,7 @@ def test_files_of_the_actors_are_removed(django):
 
 
 def test_a_finding_has_its_route_conflict_remedy_and_command(django):
-    text = " ".join(django.output.partition("4. Error 500")[2].partition("Masked as")[0].split())
+    text = " ".join(django.output.partition("7. Error 500")[2].partition("Masked as")[0].split())
     assert text.startswith(": POST /racy/tag, sent twice")
     assert "Check then insert on store_tag: a finds no row in store_tag (name = 'tea') in step 1" in text
     assert "Remedy: The unique constraint holds, but its error is not handled." in text
@@ -130,7 +153,7 @@ def test_a_finding_has_its_route_conflict_remedy_and_command(django):
 
 def test_the_page_has_every_finding_with_its_diagram(django):
     page = (django.folder / ".pytest_cache/d/everyway/races.html").read_text()
-    assert (page.count('<section id="finding-'), page.count("<figure><svg")) == (4, 4)
+    assert (page.count('<section id="finding-'), page.count("<figure><svg")) == (7, 7)
 
 
 def test_starlette_with_sync_and_async_sessions_under_xdist(starlette):
@@ -165,7 +188,7 @@ def test_flask_with_a_session_that_is_bound_to_one_connection(flask):
 
 def test_jobs_in_redis_and_calls_to_a_hand_written_fake_are_outcomes(flask):
     assert flask.report["findings"][1]["outcome"] == (
-        "in a new row of Redis (key = jobs), value is a list of 2 instead of a list of 1; "
+        "in a row of Redis (key = jobs), value is a list of 2 instead of a list of 1; "
         "FakeNotifier.notify is called 2 times instead of 1"
     )
 
@@ -194,7 +217,7 @@ def test_the_command_repeats_one_race_and_can_accept_it(flask, tmp_path):
             '[[accepted]]\nkind = "lost-update"\ntable = "post"\ncode = [\n'
             '  "forum.py: like: db.session.commit()",\n'
             '  "forum.py: like: post = db.session.query(Post).one()",\n'
-            ']\nreason = "Likes are approximate."\n'
+            ']\ndamage = ["wrong post.likes"]\nroutes = ["POST /racy/like"]\nreason = "Likes are approximate."\n'
         )
     )
 

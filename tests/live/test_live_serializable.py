@@ -61,5 +61,9 @@ def test_calls_to_fakes_and_mocks_are_outcomes(live):
 def test_faults_and_a_serial_failure_are_errors(live):
     with pytest.raises(UsageError, match="takes no faults"):
         live.verify_serializable({"a": deposit, "b": deposit}, crashes=1)
+    with pytest.raises(UsageError, match=r"ignore_columns has 'a\.nope'"):
+        live.verify_serializable(
+            dict.fromkeys("ab", lambda: sql("SELECT 1")), ignore_columns=["a.nope"], on=1
+        )
     with pytest.raises(UsageError, match="even in the serial order a, then b, a fails"):
         live.verify_serializable({"a": lambda: 1 / 0, "b": deposit})

@@ -180,8 +180,14 @@ def _lost_update(read: Operation, other: Operation, own: Operation) -> Iterator[
             and (equal(value, row[name]) is False or not is_literal(value))
             and equal(own.before.get(name, row[name]), row[name]) is not False
         ]
-        # First the columns that are put back, then numbers, and last such as a time of modification.
-        columns.sort(key=lambda name: (name in own.changes, not is_number(own.values[name])))
+        # First the columns that are put back, then numbers, then such as a status, and last those that are cleared.
+        columns.sort(
+            key=lambda name: (
+                name in own.changes,
+                not is_number(own.values[name]),
+                own.values[name] == "NULL",
+            )
+        )
         if not columns:
             continue
         column = columns[0]
@@ -228,11 +234,14 @@ def _check_then_insert(
     ending = " and fails on the constraint" if is_duplicate else ""
     row = "a matching row" if affects(other, read) else "a row"
     what = f"inserts {row}" if read.server == POSTGRES else "sets it"
-    description = (
-        f"{read.actor} {_finds(read, other)} in step {read.step}, and misses that {other.actor} {what} "
-        f"({_when(other)}). In step {own.step}, {own.actor} {'inserts one' if read.server == POSTGRES else 'sets it'} "
-        f"too{ending}."
+    again = "inserts one" if read.server == POSTGRES else "sets it"
+    start, missed = (
+        f"{read.actor} {_finds(read, other)} in step {read.step}",
+        f"{other.actor} {what} ({_when(other)})",
     )
+    description = f"{start}, and misses that {missed}. In step {own.step}, {own.actor} {again} too{ending}."
+    if own.step < other.step and not ending:
+        description = f"{start}, and {again} in step {own.step}. It misses that {missed}."
     columns = [name for name in own.values if name in read.tested]
     yield Conflict.on(
         read,

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import json
+import re
 import tomllib
-from collections.abc import Iterable
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +15,9 @@ from attrs import frozen
 from everyway.language import UsageError
 
 from .findings import Harm, RaceFinding
+from .ledger import RaceRecord
 
+ANY_ROUTE = "*"
 SCHEMA = "everyway-accepted-races/1"
 _HEADER = f'# Findings of pytest --races that do not fail the run.\nschema = "{SCHEMA}"\n'
 
@@ -25,11 +29,26 @@ class Acceptance:
     harm: Harm
     table: str
     code: tuple[str, ...]
+    damage: tuple[str, ...]
+    routes: tuple[str, ...]
     reason: str
 
-    def covers(self, finding: RaceFinding) -> bool:
-        """Return whether a finding has the same cause, and does no worse harm."""
-        return finding.has_cause(self.table, self.code) and finding.harm.rank >= self.harm.rank
+    def covers(self, finding: RaceFinding, race: RaceRecord) -> bool:
+        """Return whether a finding has the same lines, and neither a further route nor further damage."""
+        return (
+            (self.table, _without_layout(self.code)) == (finding.table, _without_layout(finding.code))
+            and finding.harm.rank >= self.harm.rank
+            and {*finding.damage} <= {*self.damage}
+            and self.includes_routes(race)
+        )
+
+    def includes_routes(self, race: RaceRecord) -> bool:
+        """Return whether it lists the requests of a race."""
+        return ANY_ROUTE in self.routes or {*race.requests} <= {*self.routes}
+
+
+def _without_layout(code: Iterable[str]) -> set[str]:
+    return {re.sub(r"\s", "", line).replace("'", '"') for line in code}
 
 
 def read_accepted(path: Path) -> list[Acceptance]:
@@ -52,31 +71,45 @@ def read_accepted(path: Path) -> list[Acceptance]:
 
 def _parse(entry: Any, place: str) -> Acceptance:
     entry = entry if isinstance(entry, dict) else {}
-    kind, table, code, reason = map(entry.get, ("kind", "table", "code", "reason"))
+    kind, table, reason = map(entry.get, ("kind", "table", "reason"))
     if kind not in list(Harm):
         raise UsageError(f"{place} needs a kind, which is one of {', '.join(Harm)}.")
-    if (
-        not isinstance(table, str)
-        or not isinstance(code, list)
-        or not all(isinstance(one, str) for one in code)
-    ):
-        raise UsageError(f"{place} needs a table and a list named code, as --races-accept writes them.")
+    for key in ("code", "damage", "routes"):
+        values = entry.get(key)
+        if (
+            not isinstance(table, str)
+            or not isinstance(values, list)
+            or not all(isinstance(one, str) for one in values)
+        ):
+            raise UsageError(f"{place} needs a table and a list named {key}, as --races-accept writes them.")
     if not isinstance(reason, str) or not reason.strip():
         raise UsageError(f"{place} needs a reason. Say why the race on {table} is acceptable.")
-    return Acceptance(Harm(str(kind)), table, tuple(sorted(set(code))), reason)
+    code, damage, routes = (tuple(entry[key]) for key in ("code", "damage", "routes"))
+    return Acceptance(Harm(str(kind)), str(table), code, damage, routes, reason)
 
 
-def append_accepted(path: Path, findings: Iterable[RaceFinding], reason: str) -> None:
+def append_accepted(path: Path, found: Iterable[tuple[RaceFinding, RaceRecord]], reason: str) -> None:
     """Add entries to a file, and leave what it contains as it is."""
+    routes: dict[tuple[Harm, str, tuple[str, ...], tuple[str, ...]], set[str]] = defaultdict(set)
+    for one, race in found:
+        routes[one.harm, one.table, one.code, one.damage].update(race.requests)
     entries = [
-        f"\n[[accepted]]\nkind = {_quote(one.harm)}\ntable = {_quote(one.table)}\ncode = [\n"
-        + "".join(f"  {_quote(line)},\n" for line in one.code)
-        + f"]\nreason = {_quote(reason)}\n"
-        for one in findings
+        f"\n[[accepted]]\nkind = {_quote(harm)}\ntable = {_quote(table)}\n{_format_list('code', code)}"
+        f"{_format_list('damage', damage)}{_format_list('routes', sorted(names))}reason = {_quote(reason)}\n"
+        for (harm, table, code, damage), names in routes.items()
     ]
     header = "" if path.exists() else _HEADER
     with path.open("a", encoding="utf-8") as file:
         file.write(header + "".join(entries))
+
+
+def _format_list(key: str, values: Sequence[str]) -> str:
+    items = (
+        "\n" + "".join(f"  {_quote(one)},\n" for one in values)
+        if len(values) > 1
+        else "".join(map(_quote, values))
+    )
+    return f"{key} = [{items}]\n"
 
 
 def _quote(text: str) -> str:

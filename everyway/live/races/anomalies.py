@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Sequence
 
 from attrs import frozen
 
+from ..serial.calls import MAIL
 from ..serial.observer import Observation
 from ..serial.oracle import Oracle
 from .frameworks.request import FIRST_REFUSAL, SERVER_ERROR
 
 ACTORS = ("a", "b")
+DOUBLE_SUCCESS = "double success"
 
 
 @frozen
@@ -24,12 +27,6 @@ class Anomaly:
     """The mails, mocks and fakes that were used too often."""
     both_succeed: bool = False
     """Whether both requests were answered like a first one, although the second is refused in each serial order."""
-
-    @property
-    def parts(self) -> set[str]:
-        """A name for each symptom; empty if there is none."""
-        flags = ["(error)"] * bool(self.failed) + ["(success)"] * self.both_succeed
-        return {*self.tables, *(f"({one})" for one in self.calls), *flags}
 
 
 @frozen
@@ -68,12 +65,19 @@ class SerialOutcomes:
             allowed = list(map(self.oracle.tables, [*self.orders, *others, *nothing]))
             tables = [name for name in tables if all(one.get(name) != found.get(name) for one in allowed)]
         failed = [name for name in ACTORS if status[name] == SERVER_ERROR not in self.statuses(name)]
-        if failed:  # the handler of the error may send a mail
-            return Anomaly(tuple(tables), tuple(failed))
         both_succeed = status == first and all(
             any(_is_refusal(one.results[name].status, first[name]) for name in ACTORS) for one in self.orders
         )
-        return Anomaly(tuple(tables), (), self._repeated_calls(outcome), both_succeed)
+        return Anomaly(tuple(tables), tuple(failed), self._repeated_calls(outcome), both_succeed)
+
+    def name_damage(self, outcome: Observation, anomaly: Anomaly) -> set[str]:
+        """Return a name for each symptom of an anomaly. What follows an error differs from the same without one."""
+        names = {
+            name for table in anomaly.tables for name in self.oracle.name_damage(table, outcome, self.orders)
+        }
+        names.update(map(name_calls, anomaly.calls), [DOUBLE_SUCCESS] * anomaly.both_succeed)
+        errors = {name_error(outcome.results[actor].error) for actor in anomaly.failed}
+        return errors | {f"{name} after an error" for name in names} if errors else names
 
     def most_calls(self, name: str) -> int:
         """Return how often something is called in a serial order, at most."""
@@ -90,6 +94,16 @@ class SerialOutcomes:
                 for actor in ACTORS
             )
         )
+
+
+def name_calls(name: str) -> str:
+    """Return the name of the damage that something is called too often."""
+    return "more mails" if name == MAIL else f"more calls of {name}"
+
+
+def name_error(error: str) -> str:
+    """Return the name of the damage of an error 500, given the ``error`` of its ``Answer``."""
+    return "error 500" + f" ({re.split('[ :]', error)[0]})" * bool(error)
 
 
 def _is_refusal(status: int, success: int) -> bool:

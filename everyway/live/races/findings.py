@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import linecache
 import os
+import re
 import sys
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
@@ -19,10 +20,11 @@ from ..explanation.operations import POSTGRES, REDIS
 from ..serial.calls import is_test_file
 from ..serial.observer import Observation
 from ..serial.oracle import describe_calls
-from .anomalies import ACTORS, Anomaly, SerialOutcomes
+from .anomalies import ACTORS, DOUBLE_SUCCESS, Anomaly, SerialOutcomes, name_calls, name_error
 from .capture import SESSION_TABLES
 
-MAX_SYMPTOMS = 3
+_AGGREGATE = re.compile(r'(?i)\b(sum|avg|count|max)\((?:[\w"]+\.)*"?(\w*)')
+_STRING_OR_COMMENT = re.compile(r"""("(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*')|#.*""")
 _LOCK = "lock the row when it is read (SELECT ... FOR UPDATE)"
 
 
@@ -49,6 +51,13 @@ class Harm(StrEnum):
 
 
 @frozen
+class _Symptom:
+    harm: Harm
+    text: str
+    damage: Collection[str]
+
+
+@frozen
 class RaceFinding:
     """A conflict of a replayed schedule, and the harm that it does."""
 
@@ -58,18 +67,18 @@ class RaceFinding:
     """The source lines of the conflicting statements, as ``shop/views.py:12``."""
     code: tuple[str, ...]
     """The same without line numbers: file, function and text. Unrelated edits do not change it."""
+    damage: tuple[str, ...]
+    """A name for each difference from the serial orders, without values, as ``wrong account.cents``."""
     outcome: str
     conflict: Conflict
     steps: tuple[LiveEvent, ...]
+    follow_up: tuple[str, ...] = ()
+    """If a repeated change of a column inserts a row twice: the column and the code that inserts."""
 
     @property
-    def cause(self) -> tuple[str, tuple[str, ...]]:
-        """What the findings of one cause have in common."""
-        return self.table, self.code
-
-    def has_cause(self, table: str, code: Collection[str]) -> bool:
-        """Return whether it includes a cause. One schedule may show a further read that another does not."""
-        return self.table == table and {*code} <= {*self.code} and bool(code) == bool(self.code)
+    def cause(self) -> tuple[str, ...]:
+        """The code by which it is grouped. Every route that changes a status may write its history on one line."""
+        return self.follow_up or self.code
 
     @property
     def remedy(self) -> str:
@@ -88,10 +97,18 @@ class RaceFinding:
                 "INSERT ... ON CONFLICT."
             )
         if conflict.pattern is Pattern.CHECK_THEN_INSERT:
-            columns = f" ({', '.join(conflict.columns)})" * bool(conflict.columns)
+            function, argument = _find_aggregate(conflict, self.steps)
+            columns = ", ".join(
+                dict.fromkeys([*conflict.columns, *[argument] * (function == "max" and bool(argument))])
+            )
+            unique = f"a unique constraint on {self.table} ({columns}) and handle its error."
+            if columns and function in ("", "max"):
+                return f"Add {unique}"
             return (
-                f"Add a unique constraint on {self.table}{columns} and handle its error. For a limit on the number "
-                f"of rows, lock their parent row before counting."
+                "In one transaction, lock the parent of these rows (SELECT ... FOR UPDATE) or take an advisory lock "
+                "before the check."
+                + f" If only one row may match, add {unique}"
+                * (bool(columns) and function == "count")
             )
         if conflict.pattern is Pattern.LOST_UPDATE and conflict.read == conflict.written[-1]:
             return f"Write only the columns that the request changes (update_fields in Django), or {_LOCK}."
@@ -128,7 +145,7 @@ class Diagnosis:
         ]
         self._conflicts = list(find_conflicts(others, failure))
         self._repeated_inserts: dict[Conflict, LiveEvent] = {}
-        self._symptoms: dict[Conflict, list[tuple[Harm, str]]] = defaultdict(list)
+        self._symptoms: dict[Conflict, list[_Symptom]] = defaultdict(list)
 
     def findings(self) -> Iterator[RaceFinding]:
         """Yield a finding for each conflict that explains a symptom."""
@@ -145,17 +162,19 @@ class Diagnosis:
             del causes[table]
         for table, cause in causes.items():
             self._blame_for_table(cause, table)
-        # After an error, the other tables differ by its log, or by a half-done request.
-        effects = [] if anomaly.failed else [table for table in anomaly.tables if table not in causes]
-        for table in effects:
-            self._blame_for_table(self._find_cause(table), table)
+        # After an error, the other differences come from its handler, or from a half-done request.
+        error_cause = None
+        for actor in anomaly.failed:
+            error, error_cause = outcome.results[actor].error, error_cause or self._find_cause_of_error(actor)
+            text = f"{actor} gets an error 500" + f" ({error})" * bool(error)
+            self._symptoms[error_cause].append(_Symptom(Harm.SERVER_ERROR, text, [name_error(error)]))
+        for table in anomaly.tables:
+            if table not in causes:
+                self._blame_for_table(error_cause or self._find_cause(table), table)
         for name in anomaly.calls:
             text = describe_calls(name, outcome.total_calls[name], serial.most_calls(name))
-            self._symptoms[self._find_cause("")].append((Harm.REPEATED_CALL, text))
-        for actor in anomaly.failed[:1]:
-            error = outcome.results[actor].error
-            text = f"{actor} gets an error 500" + f" ({error})" * bool(error)
-            self._symptoms[self._find_cause_of_error(actor)].append((Harm.SERVER_ERROR, text))
+            symptom = _Symptom(Harm.REPEATED_CALL, text, [name_calls(name)])
+            self._symptoms[error_cause or self._find_cause("")].append(symptom)
         if anomaly.both_succeed and not self._symptoms:
             self._blame_for_double_success()
         found = (self._make_finding(conflict, symptoms) for conflict, symptoms in self._symptoms.items())
@@ -169,7 +188,8 @@ class Diagnosis:
     def _blame_for_table(self, cause: Conflict, table: str) -> None:
         oracle, orders = self._serial.oracle, self._serial.orders
         harm = Harm.LOST_UPDATE if cause.pattern is Pattern.LOST_UPDATE else Harm.WRONG_DATA
-        if oracle.count_surplus_rows(table, self._outcome, orders):
+        is_overdrawn = _find_aggregate(cause, self._steps)[0] in ("sum", "avg")
+        if oracle.count_surplus_rows(table, self._outcome, orders) and not is_overdrawn:
             harm = Harm.DUPLICATE
             inserts = (
                 one for one in self._operations if one.verb == "INSERT" and _same_table(one.target, table)
@@ -177,7 +197,8 @@ class Diagnosis:
             step = next((self._steps[one.step - 1] for one in inserts), None)
             if step is not None and step.source and is_user_code(_path_of(step.source)):
                 self._repeated_inserts.setdefault(cause, step)
-        self._symptoms[cause].append((harm, oracle.describe_table(table, self._outcome, orders)))
+        text = oracle.describe_table(table, self._outcome, orders)
+        self._symptoms[cause].append(_Symptom(harm, text, oracle.name_damage(table, self._outcome, orders)))
 
     def _blame_for_double_success(self) -> None:
         """Blame a row that both have updated. Two deletions, or an insert that did nothing, are harmless."""
@@ -190,7 +211,7 @@ class Diagnosis:
                 cause = conflict if is_claim else self._find_session_conflict() or conflict
                 first = self._serial.orders[0].results
                 text = f"both requests succeed, instead of getting {first['a']!r} and {first['b']!r}"
-                self._symptoms[cause].append((Harm.DOUBLE_SUCCESS, text))
+                self._symptoms[cause].append(_Symptom(Harm.DOUBLE_SUCCESS, text, [DOUBLE_SUCCESS]))
                 return
 
     def _has_failed_step(self, conflict: Conflict) -> bool:
@@ -199,15 +220,16 @@ class Diagnosis:
     def _find_cause(self, table: str) -> Conflict:
         """Return the conflict that most likely let a request do something twice, here or outside the servers.
 
-        A lost update that shows in its own table, as in a rate limiter, comes last: it would hide the real cause. If
-        no conflict is convincing and both requests changed the user's session, the cause is a flag in there.
+        A lost update of a counter, as in a rate limiter, comes last: it would hide the real cause. If no
+        conflict is convincing and both requests changed the user's session, the cause is a flag in there.
         """
 
         def likelihood(conflict: Conflict) -> tuple[bool, ...]:
-            harms = {harm for harm, _ in self._symptoms.get(conflict, ())}
-            is_named = conflict.pattern is not None
+            harms = {one.harm for one in self._symptoms.get(conflict, ())}
+            is_check = conflict.pattern not in (None, Pattern.READ_SKEW) and not harms
+            is_status = conflict.pattern is Pattern.LOST_UPDATE and not is_number(conflict.read or "")
             return (
-                not self._has_failed_step(conflict) and (Harm.DUPLICATE in harms or (is_named and not harms)),
+                not self._has_failed_step(conflict) and (Harm.DUPLICATE in harms or is_check or is_status),
                 not self._has_failed_step(conflict),
                 Harm.DUPLICATE in harms,
                 _is_on(conflict, table),
@@ -245,7 +267,9 @@ class Diagnosis:
         if failed and not any(failed[-1].step in one.steps for one in self._conflicts):
             same = [one for one in self._conflicts if one.target == failed[-1].target]
             if same or not self._conflicts:
-                return same[0] if same else self._describe_writes(failed[-1].target)
+                return next((one for one in same if one.pattern), None) or self._describe_writes(
+                    failed[-1].target
+                )
         return max(self._conflicts, key=likelihood, default=None) or self._describe_writes("")
 
     def _describe_writes(self, table: str) -> Conflict:
@@ -261,7 +285,7 @@ class Diagnosis:
             None, POSTGRES, table or (writes[0].target if writes else ""), "", (), description, (*steps,)
         )
 
-    def _make_finding(self, conflict: Conflict, symptoms: list[tuple[Harm, str]]) -> RaceFinding:
+    def _make_finding(self, conflict: Conflict, symptoms: list[_Symptom]) -> RaceFinding:
         steps = [self._steps[number - 1] for number in conflict.steps]
         if conflict.pattern in (Pattern.LOST_UPDATE, Pattern.CHECK_THEN_UPDATE) and conflict.culprit:
             # Whose write gets overwritten is no part of the cause.
@@ -270,19 +294,31 @@ class Diagnosis:
             ]
         if conflict.target in SESSION_TABLES:  # the framework writes it, after the view has returned
             steps = []
-        elif conflict.pattern is Pattern.CHECK_THEN_INSERT:  # one constraint corrects every check
-            steps = [one for one in steps if not one.summary.startswith("SELECT")]
         sites = {one.source: _describe_code(one.call_site) for one in steps if one.source}
-        texts = [text for _, text in symptoms]
-        if len(texts) > MAX_SYMPTOMS:
-            texts[MAX_SYMPTOMS - 1 :] = [f"there are {len(texts) - MAX_SYMPTOMS + 1} more differences"]
-        outcome = "; ".join(texts)
-        lines, code = tuple(sites), tuple(sorted(set(sites.values())))
+        follow_up: tuple[str, ...] = ()
         if conflict.pattern is Pattern.CHECK_THEN_UPDATE and (insert := self._repeated_inserts.get(conflict)):
-            # Every route that changes this column writes its history, or its follow-up, through that line.
-            code = tuple(sorted([_describe_code(insert.call_site), f"a change of {conflict.columns[0]}"]))
-        table = REDIS if conflict.server == REDIS else conflict.target  # keys contain ids
-        return RaceFinding(symptoms[0][0], table, lines, code, outcome, conflict, self._steps)
+            follow_up = (conflict.columns[0], _describe_code(insert.call_site))
+        return RaceFinding(
+            harm=symptoms[0].harm,
+            table=REDIS if conflict.server == REDIS else conflict.target,  # keys contain ids
+            lines=tuple(sites),
+            code=tuple(sorted(set(sites.values()))),
+            damage=tuple(sorted({name for one in symptoms for name in one.damage})),
+            outcome="; ".join(one.text for one in symptoms),
+            conflict=conflict,
+            steps=self._steps,
+            follow_up=follow_up,
+        )
+
+
+def _find_aggregate(conflict: Conflict, steps: Sequence[LiveEvent]) -> tuple[str, str]:
+    """Return the aggregate function that the check before an insert uses, and its column; or two empty strings."""
+    for number in conflict.steps if conflict.pattern is Pattern.CHECK_THEN_INSERT else ():
+        if steps[number - 1].summary.startswith("SELECT") and (
+            found := _AGGREGATE.search(steps[number - 1].request)
+        ):
+            return found[1].lower(), found[2]
+    return "", ""
 
 
 def _path_of(line: str) -> str:
@@ -308,5 +344,5 @@ def _describe_code(site: CallSite) -> str:
     function = next(
         (one.partition(" in ")[2] for one in site.stack if one.startswith(f"{site.line} in ")), ""
     )
-    text = linecache.getline(_path_of(site.line), int(number))
+    text = _STRING_OR_COMMENT.sub(r"\1", linecache.getline(_path_of(site.line), int(number)))
     return ": ".join(filter(None, (path, function, " ".join(text.split()))))

@@ -33,7 +33,7 @@ from .frameworks.django_cache import share_cache
 from .frameworks.request import Exchange, RecordedRequest
 from .isolation import FileJournal, Patches, apply_patches, replace_descriptors
 from .ledger import RaceRecord
-from .race import DependentError, Race
+from .race import Race
 from .twin import SchemaChangedError, Twin, TwinRunner
 
 GRACE_SECONDS = 15
@@ -174,7 +174,7 @@ class Hunter:
             reason = str(error).removesuffix(".")
             if "uses a connection of the test" in reason:
                 reason = "it uses a connection on which the test has begun a transaction"
-            record = evolve(record, reason=reason, is_impossible=isinstance(error, DependentError))
+            record = evolve(record, reason=reason)
         if race is not None:
             masked = tuple(one for one in race.oracle.masked if one not in SESSION_TABLES)
             record = evolve(

@@ -28,8 +28,6 @@ class RaceRecord:
     attempt: int = 0
     reason: str = ""
     """Why it was not raced to the end."""
-    is_impossible: bool = False
-    """Whether it is a pair whose second request needs the result of the first."""
     schedules: int = 0
     seconds: float = 0.0
     masked: tuple[str, ...] = ()
@@ -49,6 +47,8 @@ class RequestTally:
     """The numbers of ``requests``, of those ``using`` PostgreSQL, and of those ``writing`` to it."""
     other_databases: set[str] = field(factory=set)
     """The names of other database systems whose drivers are loaded."""
+    races: set[str] = field(factory=set)
+    """The names of the races that it could have run."""
 
 
 class Ledger:
@@ -71,8 +71,9 @@ class Ledger:
     def add(self, entry: RaceRecord | RequestTally) -> None:
         """Publish an entry."""
         name = f"{entry.key}-{entry.attempt}" if isinstance(entry, RaceRecord) else f"tally-{os.getpid()}"
-        (self.folder / name).write_bytes(pickle.dumps(entry))
-        (self.folder / name).rename(self.folder / f"{name}.entry")
+        draft = self.folder / f"draft-{os.getpid()}"
+        draft.write_bytes(pickle.dumps(entry))
+        draft.rename(self.folder / f"{name}.entry")
         if isinstance(entry, RaceRecord) and entry.reason:
             (self.folder / f"{name}.failed").touch()
 

@@ -87,6 +87,7 @@ def _section(number: int, cause: Cause) -> str:
         log.conflict: log.description,
         "Remedy": finding.remedy,
         "Also in": ", ".join(cause.other_races),
+        "Further damage": "; ".join(cause.further_damage),
     }
     statements = "\n".join(
         f"{one.number}  {one.actor}  {one.source}\n    {one.full_request}" for one in log.steps

@@ -150,13 +150,14 @@ class RacesPlugin:
         option = self._config.option
         if self._is_worker or option.collectonly or not session.testscollected:
             return
-        report = self._make_report()
+        report = self._make_report(session)
         try:
             if option.races_accept and report.new:
-                append_accepted(self._accepted_path, (one.finding for one in report.new), option.races_accept)
+                found = (member for one in report.new for member in one.members)
+                append_accepted(self._accepted_path, found, option.races_accept)
                 self._notes.append(f"Added {counted(len(report.new), 'finding')} to {self._accepted_path}.")
                 self._accepted = read_accepted(self._accepted_path)
-                report = self._make_report()
+                report = self._make_report(session)
             self._save("Page", option.races_page, "races.html", races_page(report))
             self._save("JSON", option.races_json, "races.json", json.dumps(report.as_json(), indent=2) + "\n")
             is_saved = True
@@ -172,13 +173,13 @@ class RacesPlugin:
             elif report.error or not is_saved:
                 session.exitstatus = pytest.ExitCode.USAGE_ERROR
 
-    def _make_report(self) -> RaceReport:
+    def _make_report(self, session: pytest.Session) -> RaceReport:
         is_module = (
             os.path.basename(sys.argv[0]) == "__main__.py"
         )  # that puts the working directory on the path
         command = ["python", "-m"] * is_module + ["pytest"]
         command += repeatable_arguments(self._config.invocation_params.args, self._config.args)
-        return RaceReport(*self._ledger.read(), self._accepted, command)
+        return RaceReport(*self._ledger.read(), self._accepted, command, bool(session.testsfailed))
 
     def _save(self, label: str, chosen: str | None, name: str, text: str) -> None:
         cache = getattr(self._config, "cache", None)

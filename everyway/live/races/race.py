@@ -17,14 +17,11 @@ from ..serial.oracle import Oracle
 from .anomalies import ACTORS, Anomaly, SerialOutcomes
 from .capture import SESSION_TABLES
 from .findings import Diagnosis, RaceFinding
+from .frameworks.request import FIRST_REFUSAL
 
 MAX_SPLITS = 8
 """For each request, at how many places the other one overtakes it."""
 _WRITE = re.compile(r"(?i)(INSERT|UPDATE|DELETE|MERGE|WITH)\b")
-
-
-class DependentError(UnsupportedError):
-    """Two requests of a test cannot overlap, because the second needs the result of the first."""
 
 
 class _Overtake:
@@ -94,7 +91,7 @@ class Race:
             run = self._finish(self.observer.run(policy, self._give_up))
             if _find_anomaly(run, serial).tables:
                 self._find_generated_values()
-            if not _find_anomaly(run, serial).parts <= explained:
+            if not _name_damage(run, serial) <= explained:
                 explained |= self._confirm(policy, run, serial)
 
     def _find_generated_values(self) -> None:
@@ -112,19 +109,25 @@ class Race:
         return run
 
     def _run_first(self, actor: str, variation: int = 0) -> ObservedRun:
-        """Run the serial order that begins with an actor, which must get what the test got."""
+        """Run the serial order that begins with an actor, which must get what the test got, or b no refusal."""
         order = sorted(ACTORS, key=lambda one: one != actor)
         run = self._finish(self.observer.run_in_turn(order, self._give_up, variation))
         alone = _first_outcome_of(run)
         answer, expected = alone.results[actor], self._statuses[actor]
-        error = UnsupportedError if len(self._statuses) == 1 else DependentError
-        if answer.status != expected:
+        when = "when it is sent again, it"
+        if len(self._statuses) > 1:
+            when = (
+                "without the first request, the second"
+                if actor == "b"
+                else "when it is sent again, the first"
+            )
+        if answer.status != expected and not (actor == "b" and answer.status < FIRST_REFUSAL <= expected):
             cause = f" ({answer.error})" * bool(answer.error)
-            raise error(f"when it is sent again, it gets {answer.status} instead of {expected}{cause}")
+            raise UnsupportedError(f"{when} gets {answer.status} instead of {expected}{cause}")
         if not any(one.table not in SESSION_TABLES for one in alone.changes) and actor == "b":
-            raise error("it changes no row")
+            raise UnsupportedError(f"{when} changes no row")
         if not any(Mode.COMMIT in (access.mode for access in one.footprint) for one in run.result.steps):
-            raise error("when it is sent again, it commits nothing")
+            raise UnsupportedError(f"{when} commits nothing")
         return run
 
     def _policies(self, serial_steps: dict[str, list[Taken]]) -> Iterator[Policy]:
@@ -150,15 +153,15 @@ class Race:
             yield _Lockstep()
 
     def _confirm(self, policy: Policy, run: ObservedRun, serial: SerialOutcomes) -> set[str]:
-        """Replay a schedule with other generated values, report what happens again, and return its parts."""
+        """Replay a schedule with other generated values, report what happens again, and return its damage."""
         replay = self._finish(self.observer.run(policy, self._give_up, variation=2, is_recording=True))
         self.oracle.learn(_outcome_of(run), _outcome_of(replay))  # a column that only this schedule writes
-        anomaly = _find_anomaly(replay, serial)
-        if not anomaly.parts or not anomaly.parts <= _find_anomaly(run, serial).parts:
+        anomaly, damage = _find_anomaly(replay, serial), _name_damage(replay, serial)
+        if not damage or not damage <= _name_damage(run, serial):
             return set()
         steps = [one for one in replay.result.events if one.summary != "record"]
         self.findings += Diagnosis(steps, _outcome_of(replay), anomaly, serial).findings()
-        return anomaly.parts
+        return damage
 
 
 def _outcome_of(run: ObservedRun) -> Observation:
@@ -175,6 +178,10 @@ def _find_anomaly(run: ObservedRun, serial: SerialOutcomes) -> Anomaly:
     choices = [one.choice for one in run.result.steps]
     writers = {one.actor for one in choices if _WRITE.match(one.label) and not _is_about_session(one)}
     return serial.find_anomaly(_outcome_of(run), writers)
+
+
+def _name_damage(run: ObservedRun, serial: SerialOutcomes) -> set[str]:
+    return serial.name_damage(_outcome_of(run), _find_anomaly(run, serial))
 
 
 def _is_about_session(choice: Option) -> bool:

@@ -17,16 +17,18 @@ from ..environment.session import Session
 from ..postgres import sql
 from ..shim import Guard
 from .capture import SESSION_TABLES, read_schema_version, take_capture
-from .frameworks.request import FIRST_REFUSAL, SERVER_ERROR, Exchange, RecordedRequest
+from .frameworks.request import FIRST_REFUSAL, SERVER_ERROR, RecordedRequest
 from .hunter import OUT_OF_TIME, Assignment, Hunter, Written, describe_error
 from .isolation import Patches, without_mocks
-from .ledger import Ledger, RaceRecord, RequestTally
+from .ledger import MAX_ATTEMPTS, Ledger, RaceRecord, RequestTally
 from .twin import Twin
 
 MAX_RACE_SECONDS = 120
 MAX_PARTNERS = 4
 """With how many of the test's latest writing requests a request is paired."""
 MAX_WAITING_HUNTERS = 20
+PAIRS_SHARE = 1 / 3
+"""The part of the time limit that pairs may use, so that the routes of later tests are still raced."""
 _TABLE = r'(?:ONLY )?(?:(?:"[^"]+"|\w+)\.)?"?(\w+)'
 _WRITTEN = re.compile(
     rf"(?i)\b(?:INSERT INTO|(?<!FOR )(?<!DO )(?<!KEY )UPDATE|DELETE FROM|MERGE INTO) {_TABLE}"
@@ -52,10 +54,11 @@ class Recorder:
     def __init__(self, session: Session, ledger: Ledger, only: str, seconds: float) -> None:
         self._session, self._ledger, self._only, self._seconds_left = session, ledger, only, seconds
         self._twin, self._tally = Twin(session), RequestTally()
+        self._pair_seconds_left = seconds * PAIRS_SHARE
         self._test: str | None = None
         self._earlier: list[Written] = []
         self._waiting: list[tuple[Hunter, list[Assignment]]] = []
-        self._failures: list[RaceRecord] = []
+        self._failures: dict[str, RaceRecord] = {}
         self._lock = threading.Lock()
         self.on_race: Callable[[], None] = lambda: None
 
@@ -128,8 +131,8 @@ class Recorder:
                     )
                 except Exception as error:  # the test must not notice
                     name = request.exchange.name
-                    self._failures.append(
-                        RaceRecord(_hash(name), self._test or "", (name,), reason=describe_error(error))
+                    self._failures[name] = RaceRecord(
+                        _hash(name), self._test or "", (name,), MAX_ATTEMPTS, describe_error(error)
                     )
                 log.statements = None
                 if isinstance(hunter, Hunter) and all(one is not hunter for one, _ in self._waiting):
@@ -161,19 +164,13 @@ class Recorder:
         if exchange.status == SERVER_ERROR or isinstance(hunter, str):
             problem = hunter if isinstance(hunter, str) else f"it gets {SERVER_ERROR} in the test"
         else:
+            written = frozenset[str]().union(*writes.values())
+            latest = Written(
+                request, hunter.capture, key, written, written.union(*map(_READ.findall, masked))
+            )
+            races += self._pair(latest)
             if writes:
-                written = frozenset().union(*writes.values())
-                latest = Written(
-                    request, hunter.capture, key, written, written.union(*map(_READ.findall, masked))
-                )
-                races += self._pair(latest)
                 self._earlier.append(latest)
-            elif masked and (index := self._find_rival(exchange)) is not None:
-                rival = self._earlier[index]
-                exchange = evolve(exchange, status=rival.request.exchange.status)
-                races += [
-                    (one, index) for one in self._claim(_hash(rival.key, key), exchange.name, exchange.name)
-                ]
             problem = self._prepare_twin() if races else ""
             if races and not problem:
                 assignments = [Assignment(record, exchange, imported, partner) for record, partner in races]
@@ -182,32 +179,27 @@ class Recorder:
         for record, _ in races:
             self._ledger.add(evolve(record, reason=problem))
 
-    def _find_rival(self, refused: Exchange) -> int | None:
-        """Return the index of the request that may have caused a refusal, as when a test books the last seat twice."""
-        if refused.status >= FIRST_REFUSAL and self._earlier:
-            previous = self._earlier[-1].request.exchange
-            if (
-                previous.name == refused.name
-                and previous.status < FIRST_REFUSAL
-                and not _is_same(previous, refused)
-            ):
-                return len(self._earlier) - 1
-        return None
-
     def _pair(self, latest: Written) -> Iterator[tuple[RaceRecord, int]]:
-        """Yield the races with earlier requests of the test, if each writes a table that the other uses."""
-        for index, other in list(enumerate(self._earlier))[-MAX_PARTNERS:]:
-            first, second = other.request.exchange, latest.request.exchange
-            # The page after a redirect cannot overlap it, and two pages only write such things as the last visit.
-            is_redirect = other is self._earlier[-1] and first.status // 100 == 3
-            is_pointless = second.method == "GET" and (is_redirect or first.method == "GET")
-            shares_tables = other.written & latest.used and latest.written & other.used
-            if shares_tables and not is_pointless and not _is_same(first, second):
-                for record in self._claim(_hash(other.key, latest.key), first.name, second.name):
-                    yield record, index
+        """Yield the races with earlier requests of the test."""
+        for index, other in reversed(list(enumerate(self._earlier))):
+            distance = len(self._earlier) - index
+            if not _may_conflict(other, latest, is_next=distance == 1):
+                continue
+            key, names = (
+                _hash(other.key, latest.key),
+                (other.request.exchange.name, latest.request.exchange.name),
+            )
+            if distance <= MAX_PARTNERS:
+                yield from ((record, index) for record in self._claim(key, *names))
+            elif not self._only:  # it uses up no attempt
+                reason = f"the test sends {MAX_PARTNERS} or more writing requests between them"
+                self._failures[key] = RaceRecord(key, self._test or "", names, MAX_ATTEMPTS, reason)
+            if not latest.written:
+                return
 
     def _claim(self, key: str, *requests: str) -> list[RaceRecord]:
         record = RaceRecord(key, self._test or "", requests)
+        self._tally.races.add(record.name)
         if self._only not in ("", record.name) or (attempt := self._ledger.claim(key)) is None:
             return []
         return [evolve(record, attempt=attempt)]
@@ -231,13 +223,17 @@ class Recorder:
             for one in assignments:
                 began = os.times().elapsed
                 self._ledger.add(self._run_race(hunter, one))
-                self._seconds_left -= os.times().elapsed - began
+                seconds = os.times().elapsed - began
+                self._seconds_left -= seconds
+                self._pair_seconds_left -= seconds * (one.partner is not None)
                 self.on_race()
             self._waiting.pop(0)[0].dismiss()
 
     def _run_race(self, hunter: Hunter, assignment: Assignment) -> RaceRecord:
         if self._seconds_left <= 0:
             return evolve(assignment.record, reason=OUT_OF_TIME)
+        if assignment.partner is not None and self._pair_seconds_left <= 0:
+            return evolve(assignment.record, reason="pairs have used their share of the time limit")
         if self._twin.server is None:
             return evolve(assignment.record, reason="an earlier race of the same test broke off")
         try:
@@ -252,7 +248,7 @@ class Recorder:
         """Publish the counts, and stop the twin."""
         loaded = [name for name, modules in _DRIVERS.items() if sys.modules.keys() & modules]
         self._tally.other_databases.update(loaded or ["SQLite"] * ("sqlite3" in sys.modules))
-        for record in self._failures:
+        for record in self._failures.values():
             self._ledger.add(record)
         self._ledger.add(self._tally)
         self._twin.discard()
@@ -268,5 +264,15 @@ def _shape(statement: str) -> str:
     return " ".join(dict.fromkeys(one for one in names if one.upper() not in ("NULL", "TRUE", "FALSE")))
 
 
-def _is_same(first: Exchange, second: Exchange) -> bool:
-    return astuple(first)[:5] == astuple(second)[:5]
+def _may_conflict(earlier: Written, latest: Written, is_next: bool) -> bool:
+    """Return whether each request writes a table that the other uses, or the first may be why the second is refused."""
+    first, second = earlier.request.exchange, latest.request.exchange
+    if astuple(first)[:5] == astuple(second)[:5]:
+        return False
+    # The page after a redirect cannot overlap it, and two pages only write such things as the last visit.
+    if second.method == "GET" and (first.method == "GET" or (is_next and first.status // 100 == 3)):
+        return False
+    if latest.written:
+        return bool(earlier.written & latest.used and latest.written & earlier.used)
+    is_refused = first.status < FIRST_REFUSAL <= second.status and second.method != "GET"
+    return is_refused and bool(earlier.written & latest.used or (latest.used and first.name == second.name))

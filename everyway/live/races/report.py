@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 import textwrap
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from attrs import evolve, frozen
+from attrs import frozen
 
 from everyway.counterexamples.requests import RequestLog
 from everyway.support.naming import counted, enumerated
@@ -22,7 +23,8 @@ from .ledger import RaceRecord, RequestTally
 
 SCHEMA = "everyway-races/1"
 WIDTH = 79
-MAX_OTHER_RACES, MAX_MASKED = 3, 12
+MAX_MASKED = 12
+_GLUE = "\N{NO-BREAK SPACE}"
 CAVEAT = "This is a hunt, not a proof: only some schedules of the tests' own requests were run."
 _Found = list[tuple[RaceFinding, RaceRecord]]
 _HOW_TO_SWITCH = (
@@ -39,11 +41,22 @@ class Cause:
 
     finding: RaceFinding
     race: RaceRecord
-    other_races: tuple[str, ...]
+    members: _Found
     command: str
     """Repeats only this race."""
     accepted: str | None
     """The reason, if it is accepted."""
+
+    @property
+    def other_races(self) -> list[str]:
+        """The names of the other races with this cause."""
+        return sorted({race.name for _, race in self.members} - {self.race.name})
+
+    @property
+    def further_damage(self) -> list[str]:
+        """The damage that only other schedules show, each with a race that does."""
+        races = {name: race.name for one, race in reversed(self.members) for name in one.damage}
+        return [f"{name}, in {races[name]}" for name in sorted(races.keys() - self.finding.damage)]
 
     @property
     def title(self) -> str:
@@ -73,6 +86,7 @@ class RaceReport:
         tallies: the counts of the processes.
         accepted: the entries of the file of accepted findings.
         command: the start of a command line that runs the project's tests with ``--races``.
+        have_tests_failed: whether a test has failed.
     """
 
     def __init__(
@@ -81,10 +95,12 @@ class RaceReport:
         tallies: Sequence[RequestTally],
         accepted: Sequence[Acceptance],
         command: Sequence[str],
+        have_tests_failed: bool = False,
     ) -> None:
+        self._have_tests_failed = have_tests_failed
         self.raced = [one for one in records if not one.reason]
         done = {one.key for one in self.raced}
-        failed = [one for one in records if one.key not in done and not one.is_impossible]
+        failed = [one for one in records if one.key not in done]
         self.not_raced = list({(one.name, one.reason): one for one in failed}.values())
         self.schedules = sum(one.schedules for one in records)
         self.masked = sorted({name for one in self.raced for name in one.masked})
@@ -93,7 +109,7 @@ class RaceReport:
         found = [(finding, record) for record in records for finding in record.findings]
         by_reason = defaultdict(list)
         for finding, record in found:
-            by_reason[next((one.reason for one in accepted if one.covers(finding)), None)].append(
+            by_reason[next((one.reason for one in accepted if one.covers(finding, record)), None)].append(
                 (finding, record)
             )
         causes = [
@@ -102,12 +118,12 @@ class RaceReport:
             for group in group_by_cause(some)
         ]
         self.causes = sorted(
-            causes, key=lambda one: (one.finding.harm.rank, one.race.name, one.finding.cause)
+            causes,
+            key=lambda one: (one.finding.harm.rank, one.race.name, one.finding.table, one.finding.cause),
         )
         self.new = [one for one in self.causes if one.accepted is None]
-        self.unused = [
-            one for one in accepted if not any(own.has_cause(one.table, one.code) for own, _ in found)
-        ]
+        self.unused = [one for one in accepted if not any(one.covers(*member) for member in found)]
+        self._race_names = sorted({name for one in tallies for name in one.races})
 
     @property
     def error(self) -> str:
@@ -122,12 +138,15 @@ class RaceReport:
         elif not counts["using"] and self._other_databases:
             why = _HOW_TO_SWITCH.format(enumerated(self._other_databases))
         elif not counts["writing"]:
-            why = (
-                f"None of the {counted(counts['requests'], 'request')} wrote to PostgreSQL. If the tests fail because "
-                f"the private server is empty, create the tables with --races-setup='alembic upgrade head' or the like."
-            )
+            why = "No request wrote to PostgreSQL."
+            if self._have_tests_failed:
+                why += (
+                    " If the tests fail because the private server is empty, create the tables with "
+                    "--races-setup='alembic upgrade head' or the like."
+                )
         else:
-            why = "No race has the name that --races-only gives."
+            names = ", ".join(self._race_names) or "none"
+            why = f"No race has the name that --races-only gives. These tests have: {names}."
         return f"No request was raced. {why}"
 
     @property
@@ -135,11 +154,13 @@ class RaceReport:
         """What was run and found, in sentences."""
         pairs, counts = sum(len(one.requests) > 1 for one in self.raced), self._counts
         accepted = len(self.causes) - len(self.new)
+        dropped = sum(len(one.requests) > 1 for one in self.not_raced)
+        among = f", among them {counted(dropped, 'pair')}" * bool(dropped)
         return (
             f"{counted(len(self.new), 'new finding')}{f', {accepted} accepted' * bool(accepted)}. Raced "
             f"{counted(len(self.raced) - pairs, 'request')} against a copy and {counted(pairs, 'pair')} of different "
-            f"requests, in {counted(self.schedules, 'schedule')}; {len(self.not_raced)} not raced. The tests sent "
-            f"{counted(counts['requests'], 'request')}, of which {counts['writing']:,} wrote; those with the same "
+            f"requests, in {counted(self.schedules, 'schedule')}; {len(self.not_raced)} not raced{among}. The tests "
+            f"sent {counted(counts['requests'], 'request')}, of which {counts['writing']:,} wrote; those with the same "
             f"route and writing statements are raced once."
         )
 
@@ -154,11 +175,16 @@ class RaceReport:
                 by_reason[one.reason].append(one)
             for reason, records in by_reason.items():
                 yield from _fill(f"{reason[0].upper()}{reason[1:]}:", "  ", "  ")
-                yield from (f"    {one.name}  ({one.test.rpartition('::')[2]})" for one in records)
+                for one in records:
+                    yield from _fill(f"{one.name}  ({one.test.rpartition('::')[2]})", " " * 4, " " * 6)
             yield ""
         if self.error:
             yield from _fill(f"ERROR: {self.error}")
             return
+        for entry in self.unused:
+            if any(map(entry.includes_routes, self.raced)):
+                text = f"The accepted {entry.harm} on {entry.table} ({entry.reason}) matches no finding of this run."
+                yield from (*_fill(text), "")
         if self.masked:
             rest = len(self.masked) - MAX_MASKED
             more = f", and {rest} more that the page lists" if rest > 0 else ""
@@ -195,29 +221,37 @@ class RaceReport:
 
 
 def group_by_cause(found: _Found) -> list[_Found]:
-    """Return findings in groups, each finding with the ``code`` that its group shares."""
-    groups: dict[tuple[str, tuple[str, ...]], _Found] = defaultdict(list)
-    for finding, record in sorted(found, key=lambda one: len(one[0].code)):
-        cause = next((one for one in groups if finding.has_cause(*one)), finding.cause)
-        groups[cause].append((evolve(finding, code=cause[1]), record))
-    return list(groups.values())
+    """Group findings with the same table and lines. One with further lines joins a group only if it shares damage."""
+    groups: list[_Found] = []
+    for finding, record in sorted(found, key=lambda one: len(one[0].cause)):
+        for group in groups:
+            first = group[0][0]
+            shares_damage = any({*finding.damage} & {*one.damage} for one, _ in group)
+            is_wider = shares_damage and set() < {*first.cause} < {*finding.cause}
+            if first.table == finding.table and (first.cause == finding.cause or is_wider):
+                group.append((finding, record))
+                break
+        else:
+            groups.append([(finding, record)])
+    return groups
 
 
 def _summarize(group: _Found, reason: str | None, command: Sequence[str]) -> Cause:
     finding, race = min(group, key=lambda one: (one[0].harm.rank, len(one[1].requests), len(one[0].steps)))
-    others = tuple(sorted({record.name for _, record in group} - {race.name}))
-    return Cause(finding, race, others, shlex.join([*command, race.test, "--races-only", race.name]), reason)
+    return Cause(finding, race, group, shlex.join([*command, race.test, "--races-only", race.name]), reason)
 
 
 def _fill(text: str, first: str = "", indent: str = "") -> list[str]:
-    return textwrap.wrap(
-        text,
+    """Wrap a text, but not between a method and its path."""
+    lines = textwrap.wrap(
+        re.sub(r"(?<=[A-Z]) (?=/)", _GLUE, text),
         WIDTH,
         initial_indent=first,
         subsequent_indent=indent,
         break_on_hyphens=False,
         break_long_words=False,
     )
+    return [line.replace(_GLUE, " ") for line in lines]
 
 
 def _format_cause(number: int, cause: Cause) -> Iterator[str]:
@@ -228,10 +262,10 @@ def _format_cause(number: int, cause: Cause) -> Iterator[str]:
     yield from (f"{indent}{line}".rstrip() for line in format_conflict(cause.log))
     yield ""
     yield from _fill(f"Remedy: {cause.finding.remedy}", indent, indent)
-    if others := list(cause.other_races):
-        if len(others) > MAX_OTHER_RACES:
-            others[MAX_OTHER_RACES - 1 :] = [f"{len(others) - MAX_OTHER_RACES + 1} more"]
-        yield from _fill(f"Also in: {enumerated(others)}.", indent, indent)
+    if cause.other_races:
+        yield from _fill(f"Also in: {', '.join(cause.other_races)}.", indent, indent)
+    if cause.further_damage:
+        yield from _fill(f"Further damage: {'; '.join(cause.further_damage)}.", indent, indent)
     yield f"{indent}Repeat: {cause.command}"  # on one line, so that it can be copied
     yield ""
 
@@ -243,9 +277,10 @@ def _cause_as_json(cause: Cause) -> dict[str, Any]:
         "table": finding.table,
         "lines": list(finding.lines),
         "code": list(finding.code),
+        "damage": sorted({name for one, _ in cause.members for name in one.damage}),
         "requests": list(cause.race.requests),
         "test": cause.race.test,
-        "other_races": list(cause.other_races),
+        "other_races": cause.other_races,
         "outcome": finding.outcome,
         "remedy": finding.remedy,
         "command": cause.command,

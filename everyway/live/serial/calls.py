@@ -22,7 +22,8 @@ MAIL = "mail"
 _TEST_FILE = re.compile(r"(^|/)(tests?|testing|conftest|fakes?|mocks?|stubs?|test_\w*|\w*_test)(/|\.py$)")
 _WITHOUT_EFFECT = re.compile(
     r"(?i)(^|[._])(log|logger|logging|statsd|metrics|time|timezone|datetime|random|uuid\d?)(\.|$)"
-    r"|(^|\.)_?(now|utcnow|today|sleep|print|json|get|is|has|verify|validate|check|parse|_\w+__)(_\w+)?$"
+    r"|(^|\.)_?(now|utcnow|today|sleep|print|json|get|retrieve|lookup|find|search|is|has|verify|validate|check|parse"
+    r"|_\w+__)(?!\w*_(or|and)_)(_\w+)?$"
     r"|(^|\.)(?-i:[A-Z])\w*$"
 )
 """The names of mocks that only supply, test or log a value, and of classes."""
@@ -76,7 +77,10 @@ class CallCounter:
             caller = frame.f_back.f_code.co_filename if frame.f_back else "<none>"
             if frame not in running and is_user_code(caller) and not is_test_file(caller):
                 running.add(frame)
-                calls[frame.f_code.co_qualname.rpartition("<locals>.")[2]] += 1
+                name = frame.f_code.co_qualname.rpartition("<locals>.")[2]
+                if frame.f_back and name == "<lambda>":
+                    name = f"the fake that {frame.f_back.f_code.co_name} uses"
+                calls[name] += 1
                 self._shared[0] = True
 
         def profile(frame: FrameType, event: str, _: Any) -> None:

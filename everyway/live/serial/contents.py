@@ -31,6 +31,8 @@ class RowChange(NamedTuple):
     """Identifies a row of the starting data, as ``id = 1``; empty for a new one."""
     cells: tuple[tuple[str, str], ...]
     """The new values by column; of an update, only those that have changed."""
+    before: tuple[tuple[str, str], ...] = ()
+    """Of an update, the row in the starting data."""
 
 
 def plain_name(table: str) -> str:
@@ -61,6 +63,15 @@ class ContentReader:
             rows = _read_redis(stores.redis.server.admin)
             changes += _compare(REDIS, {"key": True, "value": False}, self._redis_start or [], rows)
         return tuple(changes)
+
+    def list_names(self, stores: Stores) -> set[str]:
+        """Return each table, and each column as ``table.column``. Call ``read`` first."""
+        names = {REDIS, f"{REDIS}.key", f"{REDIS}.value"}
+        for database, columns in self._columns.items():
+            for oid, one in stores.postgres.databases[database].snapshot.relations.items():
+                table = plain_name(one.name)
+                names.update([table], (f"{table}.{name}" for name in columns.get(oid, ())))
+        return names
 
     def _read_database(self, stores: Stores, database: str) -> Iterator[RowChange]:
         store = stores.postgres
@@ -99,7 +110,7 @@ def _compare(table: str, columns: dict[str, bool], old: list[_Row], new: list[_R
             yield RowChange(table, "insert", "", tuple(zip(columns, row, strict=False)))
         elif (before := remaining[key].pop()) != row:
             cells = tuple((name, b) for name, a, b in zip(columns, before, row, strict=False) if a != b)
-            yield RowChange(table, "update", key, cells)
+            yield RowChange(table, "update", key, cells, tuple(zip(columns, before, strict=False)))
     yield from (RowChange(table, "delete", key, ()) for key, rows in remaining.items() for _ in rows)
 
 

@@ -77,6 +77,10 @@ class Observer:
         self._reader.note_start(runner.stores)
         self.schedules = 0
 
+    def list_names(self) -> set[str]:
+        """Return the tables and columns that are compared. A schedule must have run."""
+        return self._reader.list_names(self._runner.stores)
+
     def observe(self, execution: Execution) -> Observation:
         """Return the outcome of the running schedule so far."""
         results: dict[str, Any] = {}

@@ -90,31 +90,43 @@ class Oracle:
         changes = self.tables(outcome).get(table, Counter())
         return max(0, _growth(changes) - most) if any(one.verb == "insert" for one in changes) else 0
 
-    def describe_table(self, table: str, outcome: Observation, serial: Sequence[Observation]) -> str:
-        """Return how a table differs from the closest serial order."""
+    def _compare_table(
+        self, table: str, outcome: Observation, serial: Sequence[Observation]
+    ) -> tuple[int, int, list[RowChange], list[RowChange]]:
+        """Return a table's growth, that in the closest serial order, and the extra and the missing changes.
+
+        If the growth differs, it accounts for the inserted and deleted rows, and only updates are returned.
+        """
         found = self.tables(outcome).get(table, Counter())
         expected = min(
             (self.tables(one).get(table, Counter()) for one in serial),
             key=lambda one: (one == found, ((one - found) + (found - one)).total()),
         )
-        if (growth := _growth(found)) != (usual := _growth(expected)):
+        growth, usual = _growth(found), _growth(expected)
+        extra, missing = (
+            sorted(one for one in side.elements() if growth == usual or one.verb == "update")
+            for side in (found - expected, expected - found)
+        )
+        return growth, usual, extra, missing
+
+    def name_damage(self, table: str, outcome: Observation, serial: Sequence[Observation]) -> set[str]:
+        """Return a name, without any value, for each way in which a table differs from the closest serial order."""
+        growth, usual, *sides = self._compare_table(table, outcome, serial)
+        extra, missing = (Counter((one.key, *cell) for one in side for cell in one.cells) for side in sides)
+        names = {f"wrong {table}.{name}" for (_, name, _), _ in extra.items() ^ missing.items()}
+        if growth != usual:
+            names.add(f"{'more' if growth > usual else 'fewer'} rows in {table}")
+        return names or {f"other rows in {table}"}
+
+    def describe_table(self, table: str, outcome: Observation, serial: Sequence[Observation]) -> str:
+        """Return how a table differs from the closest serial order."""
+        growth, usual, extra, missing = self._compare_table(table, outcome, serial)
+        parts = [_describe_row(extra, missing)] if extra or missing else []
+        if growth != usual:
             verb = "gains" if growth > 0 or growth == 0 < usual else "loses"
             other = "" if growth * usual >= 0 else "losing " if usual < 0 else "gaining "
-            return f"{table} {verb} {counted(abs(growth), 'row')} instead of {other}{abs(usual)}"
-        extra, missing = sorted(found - expected), sorted(expected - found)
-        change = (extra or missing)[0]
-        cells = [
-            next((dict(one.cells) for one in side if one.key == change.key), {}) for side in (extra, missing)
-        ]
-        names = [name for name in cells[0] | cells[1] if cells[0].get(name) != cells[1].get(name)]
-        parts = [
-            f"{name} is {_show(cells[0].get(name))} instead of {_show(cells[1].get(name))}"
-            for name in names[:MAX_SHOWN_CELLS]
-        ]
-        known = (f"{name} = {one}" for name, one in change.cells if name not in names and MASK not in one)
-        key = truncate(change.key or next(known, ""), 50)
-        row = "a new row of " * (not change.key) + table + f" ({key})" * bool(key)
-        return f"in {row}, {enumerated(parts)}" if parts else f"other rows of {table} are deleted"
+            parts.append(f"{table} {verb} {counted(abs(growth), 'row')} instead of {other}{abs(usual)}")
+        return "; ".join(parts)
 
     def describe_anomaly(self, outcome: Observation, serial: Sequence[Observation]) -> str:
         """Return how an outcome differs from the closest serial order; "" if it does not."""
@@ -142,6 +154,29 @@ def describe_calls(name: str, count: int, usual: int) -> str:
     if name == MAIL:
         return f"{counted(count, 'mail is', 'mails are')} sent instead of {usual}"
     return f"{name} is called {counted(count, 'time')} instead of {usual}"
+
+
+def _describe_row(extra: Sequence[RowChange], missing: Sequence[RowChange]) -> str:
+    """Return how the first of the differing rows of a table differs."""
+    change = min(extra or missing, key=lambda one: not one.cells)
+    found, expected = (
+        dict(change.before) | next((dict(one.cells) for one in side if one.key == change.key), {})
+        for side in (extra, missing)
+    )
+    names = [name for name in found | expected if found.get(name) != expected.get(name)]
+    parts = [f"{name} is {_show(found.get(name))} instead of {_show(expected.get(name))}" for name in names]
+    known = (
+        f"{name} = {one}"
+        for name, one in change.cells
+        if name not in names and MASK not in one and one != NULL
+    )
+    key = truncate(change.key or next(known, ""), 50)
+    row = "a row of " * (not change.key) + change.table + f" ({key})" * bool(key)
+    return (
+        f"in {row}, {enumerated(parts[:MAX_SHOWN_CELLS])}"
+        if parts
+        else f"other rows of {change.table} are deleted"
+    )
 
 
 def _differences(first: Tables, second: Tables) -> list[str]:

@@ -41,15 +41,19 @@ def search_for_anomaly(
         )
     if not 2 <= len(scenario.actors) <= MAX_ACTORS:
         raise UsageError(f"verify_serializable needs 2 to {MAX_ACTORS} actors, not {len(scenario.actors)}.")
+    ignored = [ignored] if isinstance(ignored, str) else ignored
     counter = CallCounter()
     actors = {name: counter.wrap(code) if callable(code) else code for name, code in scenario.actors.items()}
     with Runner(session, evolve(scenario, actors=actors), scenario.on or cores()) as runner:
         observer = Observer(runner)
-        oracle = Oracle(runner.stores.start.now, [ignored] if isinstance(ignored, str) else ignored)
+        oracle = Oracle(runner.stores.start.now, ignored)
         give_up, serial = time.monotonic() + scenario.within, []
         for order in itertools.permutations(actors):
             serial.append(_run_in_turn(observer, order, give_up, 0))
             oracle.learn(serial[-1], _run_in_turn(observer, order, give_up, 1))
+        for name in sorted({*ignored} - observer.list_names()):
+            if not name.startswith("results["):
+                raise UsageError(f"ignore_columns has {name!r}, which is neither a table nor a table.column.")
         for one in serial:
             oracle.tables(one)  # so that it lists their timestamps even if workers run the search
 

@@ -5,7 +5,7 @@ import pytest
 from django.contrib.auth.models import User
 from django.core.files.uploadedfile import SimpleUploadedFile
 from django.test import TestCase
-from store.models import Order, Preferences, Subscriber
+from store.models import Entry, Order, Preferences, Subscriber
 
 both = pytest.mark.parametrize("kind", ["racy", "safe"])
 
@@ -47,6 +47,20 @@ def test_preferences(db, client, kind):
     client.post(f"/{kind}/prefer/zone", {"value": "CET"})
     client.post(f"/{kind}/prefer/theme", {"value": "dark"})
     assert list(Preferences.objects.values_list("zone", "theme")) == [("CET", "dark")]
+
+
+def test_refund(db, client):
+    assert client.post("/racy/refund").status_code == 200
+
+
+def test_spend(db, client):
+    Entry.objects.create(kind="cash", cents=100)
+    assert client.post("/racy/spend").status_code == 200
+
+
+def test_no_cancellation_after_confirming(db, client):
+    Order.objects.create()
+    assert [client.post(path).status_code for path in ("/safe/confirm", "/racy/cancel")] == [200, 409]
 
 
 def test_upload(db, client, settings):

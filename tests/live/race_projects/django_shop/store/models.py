@@ -15,12 +15,18 @@ class Tag(models.Model):
 
 class Order(models.Model):
     is_paid = models.BooleanField(default=False)
+    state = models.TextField(default="new")
 
 
 class Preferences(models.Model):
     user = models.OneToOneField("auth.User", models.CASCADE)
     zone = models.TextField(default="UTC")
     theme = models.TextField(default="light")
+
+
+class Entry(models.Model):
+    kind = models.TextField()
+    cents = models.IntegerField(default=0)
 
 
 class Upload(models.Model):

@@ -4,10 +4,11 @@ from django.core.cache import cache
 from django.core.files.storage import default_storage
 from django.core.mail import send_mail
 from django.db import transaction
+from django.db.models import Sum
 from django.http import HttpResponse
 from django.urls import path
 
-from .models import Order, Preferences, Subscriber, Tag, Upload
+from .models import Entry, Order, Preferences, Subscriber, Tag, Upload
 
 
 def charge(order):
@@ -57,6 +58,34 @@ def prefer(request, name, is_partial=False):
     return HttpResponse()
 
 
+def record(kind, cents=0):
+    Entry.objects.create(kind=kind, cents=cents)
+
+
+def refund(request):
+    if not Entry.objects.filter(kind="refund").exists():  # a comment is no part of the finding
+        record("refund")
+    return HttpResponse()
+
+
+def spend(request):
+    if Entry.objects.filter(kind="cash").aggregate(sum=Sum("cents"))["sum"] >= 70:
+        record("cash", -70)
+    return HttpResponse()
+
+
+def confirm(request):
+    return HttpResponse(status=200 if Order.objects.filter(state="new").update(state="confirmed") else 409)
+
+
+def cancel(request):
+    order = Order.objects.get()
+    if order.state != "new":
+        return HttpResponse(status=409)
+    Order.objects.filter(pk=order.pk).update(state="cancelled")
+    return HttpResponse()
+
+
 def upload(request):
     Upload.objects.create(name=default_storage.save("notes/a.txt", request.FILES["file"]))
     return HttpResponse()
@@ -71,5 +100,9 @@ urlpatterns = [
     path("safe/pay/<int:pk>", pay, {"orders": Order.objects.select_for_update()}),
     path("racy/prefer/<name>", prefer),
     path("safe/prefer/<name>", prefer, {"is_partial": True}),
+    path("racy/refund", refund),
+    path("racy/spend", spend),
+    path("safe/confirm", confirm),
+    path("racy/cancel", cancel),
     path("safe/upload", upload),
 ]
