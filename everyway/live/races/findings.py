@@ -252,6 +252,8 @@ class Diagnosis:
 
     def _decides(self, conflict: Conflict) -> bool:
         """Return whether a conflict is about more than generated values, such as the time of the last login."""
+        if conflict in self._symptoms:
+            return True
         columns = {f"{conflict.target}.{name}" for name in conflict.columns}
         return conflict.pattern is Pattern.CHECK_THEN_INSERT or not columns <= set(self._serial.oracle.masked)
 

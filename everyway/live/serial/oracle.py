@@ -168,7 +168,7 @@ def _describe_row(extra: Sequence[RowChange], missing: Sequence[RowChange]) -> s
     known = (
         f"{name} = {one}"
         for name, one in change.cells
-        if name not in names and MASK not in one and one != NULL
+        if name not in names and MASK not in one and one not in (NULL, "")
     )
     key = truncate(change.key or next(known, ""), 50)
     row = "a row of " * (not change.key) + change.table + f" ({key})" * bool(key)
