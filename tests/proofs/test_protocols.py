@@ -206,7 +206,13 @@ def one_odd_guest(self):
     return Party.nodes(self) | ({"g60": Host(frozenset())} if self.guests > 60 else {})
 
 
+def two_starts(self):
+    first = Party.nodes(self)
+    return [first, first | {"host": Host(first["host"].guests, is_broken=self.guests > 50)}]
+
+
 LARGE_DECLARATIONS = {
+    "a second start": {"nodes": two_starts},
     "a field": {"host": lambda self, names: Host(frozenset(names), is_broken=self.guests > 50)},
     "a cap": {"host": lambda self, names: Host(frozenset(names[:50]))},
     "a class": {"nodes": one_odd_guest},

@@ -96,11 +96,13 @@ def prove_model(
                 on_query=_saver(options.save_queries),
             ),
         )
-    if options.json:
-        print_json(as_json(proof), ascii_only=options.ascii)
-    else:
-        _print_proof(console(), proof, options)
-    _save(proof, options)
+    try:
+        if options.json:
+            print_json(as_json(proof), ascii_only=options.ascii)
+        else:
+            _print_proof(console(), proof, options)
+    finally:  # a closed pipe must not lose the lemmas
+        _save(proof, options)
     return exit_code(proof)
 
 
