@@ -27,7 +27,7 @@ def test_every_count_and_duration_option_uses_the_quantity_parser():
         for option in program.get_command(None, name).params
         if option.type.name.startswith(("int", "float"))
     }
-    assert plain == {"port", "fault_rate", "max_work"}  # neither counts nor durations
+    assert plain == {"port", "fault_rate", "max_work", "effort"}  # neither counts nor durations
 
 
 @pytest.mark.parametrize(
