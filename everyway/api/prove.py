@@ -27,6 +27,8 @@ from .report import Report
 Sizes = Sequence[tuple[int, int]]
 """For each small check, a number to add to the parameters, and the budget for each kind of fault."""
 _SIZES: Sizes = ((0, 0), (-99, 2), (0, 1), (1, 0), (1, 1), (0, 2), (2, 0))
+_SIZES_FROM_Z3: Sizes = ((0, 0), (0, 1), (1, 0))
+"""The same for the checks around the parameters at which z3 could not exclude a step."""
 _FIRST_STATES, _LATER_STATES = 2_000, 20_000
 """The limits of the small checks before a proof is tried, and after it has failed."""
 _MAX_CHECKED_PARAMETER = 64
@@ -218,7 +220,9 @@ class _Prover:
         ]
         for large in instances(self.protocol, ranges, [0]) if ranges and not found else ():  # z3's size
             own = [it for one in required if (it := counterpart(one, self.protocol, large)) is not None]
-            found = evolve(self, protocol=large)._violation(own, result.coverage, [(0, 0)], _FIRST_STATES)
+            found = evolve(self, protocol=large)._violation(
+                own, result.coverage, _SIZES_FROM_Z3, _FIRST_STATES
+            )
         return evolve(result, attempt=made, violation=found)
 
     def with_others(self, result: PromiseProof, results: Sequence[PromiseProof]) -> PromiseProof:

@@ -143,7 +143,7 @@ def advice(protocol: Protocol, result: PromiseProof) -> list[str]:
     ignored += ["within_boundary"] * hasattr(protocol, "within_boundary")
     found += [f"A proof cannot rely on {enumerated(ignored, 'or')}."] * bool(ignored)
     options = " ".join(f"--{name.replace('_', '-')} {value}" for name, value in attempt.parameters)
-    check = f"`everyway check` with {options}" if options else "`everyway check` at larger sizes"
+    check = f"`everyway check` with {options} --climb" if options else "`everyway check` at larger sizes"
     found.append(f"The promise may be false: {check} looks for a counterexample.")
     if attempt.obstacle != "reachable":
         more = "The hints are not proved either. If you know more of" if result.hints else "If you know"

@@ -85,7 +85,7 @@ class Wording:
             else symbol.cell.owner.removeprefix("<observer ").removesuffix(">")
         )
         return (
-            "a step promise's being broken"
+            "the step breaks the promise"
             if symbol.cell.owner == GHOST
             else f"{owner}.{symbol.cell.name.strip('<>')}"
         )

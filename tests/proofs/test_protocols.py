@@ -24,7 +24,7 @@ from everyway import (
     restart,
     volatile,
 )
-from everyway.api.prove import ProofOutcome, prove_protocol
+from everyway.api.prove import ProofOutcome, faults_in, prove_protocol
 from everyway.cli.target import find_target
 from everyway.invariants.quantified import every
 from everyway.language import Network, Observer, UsageError, suspect
@@ -237,6 +237,13 @@ def test_a_bug_of_a_large_size_is_shown_at_that_size():
     assert ("host.is_broken", "False", "True") in found.step
     (result,) = prove_protocol(protocol).promises
     assert (result.outcome, result.violation.system.protocol.guests) == (ProofOutcome.VIOLATED, 23)
+
+
+@pytest.mark.slow
+def test_a_bug_of_a_large_size_is_also_checked_with_faults():
+    is_up = always(lambda world: len(world.nodes(Guest)) < 12 or world.is_up("host"), name="up")
+    (result,) = prove_protocol(Party(), [is_up]).promises
+    assert (result.outcome, faults_in(result.violation)) == (ProofOutcome.VIOLATED, {"crashes": 1})
 
 
 def test_a_hint_that_is_not_proved_is_named():
