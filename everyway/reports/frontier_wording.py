@@ -74,7 +74,7 @@ def impossible_faults(frontier: Frontier) -> list[str]:
 
 def untried_faults(frontier: Frontier) -> Iterator[str]:
     """Yield which faults a search without a bug has left out, and the options that include further kinds."""
-    if (exceeded := _exceeded_assumptions(frontier)) and not frontier.mistakes:
+    if exceeded := _exceeded_assumptions(frontier):
         limits = ", ".join(f"{kind} ≤ {most}" for kind, most in exceeded.items())
         yield f"the search started outside the protocol's assumptions ({limits}), so it may have missed a bug"
     if frontier.not_tried and not frontier.mistakes:
@@ -83,9 +83,13 @@ def untried_faults(frontier: Frontier) -> Iterator[str]:
 
 
 def _exceeded_assumptions(frontier: Frontier) -> dict[str, int]:
-    """Return the assumed limits that are below the fault budgets at which the search started."""
+    """Return the assumed limits that are below the fault budgets at which the search started.
+
+    After a bug they matter only if another promise is undecided.
+    """
     system, names = frontier.check.system, {prop.name for prop in frontier.check.properties}
-    if not isinstance(system, System):
+    is_undecided = any(one.outcome is Outcome.UNKNOWN for one in frontier.standings)
+    if not isinstance(system, System) or (frontier.mistakes and not is_undecided):
         return {}
     given = {kind: budget.count for kind, budget in system.faults if not FAULTS[kind].is_on_request}
     relevant = [one for one in system.protocol.assumes if not one.promises or names & {*one.promises}]
@@ -382,7 +386,7 @@ def deciding_commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]
     """
     undecided = [one.property for one in frontier.standings if one.outcome is Outcome.UNKNOWN]
     exceeded = _exceeded_assumptions(frontier)
-    if not (undecided or exceeded) or frontier.stuck_call or frontier.mistakes:
+    if frontier.stuck_call or not (exceeded or (undecided and not frontier.mistakes)):
         return
     system = frontier.check.system
     network, timeouts = _environment_arguments(system)

@@ -121,3 +121,9 @@ def test_the_lines_below_the_table_say_what_is_a_limit_and_what_a_lower_bound():
         "known limit: broken by 1 loss, 2 steps: R.count > 0 failed: R.count = 0; the run can stop after step 2.",
         "known limit: also broken by 1 partition (2 steps)",
     ]
+
+
+def test_a_bug_in_one_promise_leaves_the_advice_for_an_undecided_one():
+    found = search([once, arrives], {"duplicates": 0}, losses=1, duplicates=1)
+    assert [one.outcome for one in found.standings[:2]] == [Outcome.UNKNOWN, Outcome.VIOLATED]
+    assert list(deciding_commands(found, ["pings"])) == ["everyway check pings --losses 1 --climb"]
