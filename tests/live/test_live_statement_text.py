@@ -1,6 +1,7 @@
 """The parsing and shortening of SQL for counterexamples."""
 
 import random
+from uuid import UUID
 
 import pytest
 
@@ -74,6 +75,29 @@ def test_conditions_are_true_false_or_unknown(condition, answer):
 )
 def test_values_are_compared_in_any_notation(first, second, answer):
     assert equal(first, second) is answer
+
+
+@pytest.mark.parametrize(
+    ("sent", "returned", "other"),
+    [
+        (f"'{UUID(int=2**127 - 1).hex}'::uuid", f"'{UUID(int=2**127 - 1)}'", f"'{UUID(int=1)}'"),
+        (f"'{UUID(int=1).hex}'", f"'{UUID(int=1)}'", f"'{UUID(int=2)}'"),
+        (f"'{str(UUID(int=255)).upper()}'", f"'{UUID(int=255)}'", "'x'"),
+        ("'2040-01-02'::date", "'2040-01-02'", "'2040-01-03'"),
+        ("'2040-01-02T01:00+01:00'::TIMESTAMP(6) WITH TIME ZONE", "'2040-01-02 00:00:00+00'", "NULL"),
+        ("'09:30:00.500000'::time", "'09:30:00.5'", "'09:30:00'"),
+        ("'1:00:00'::interval", "'01:00:00'", "'02:00:00'"),
+        ("1E+2", "100.00", "1"),
+        ("-1e-07::double precision", "-0.0000001", "0"),
+        ("'t'::boolean", "true", "false"),
+        ("'paid'::shop.\"Status\"", "'paid'", "'open'"),
+        ("'10.0.0.1'::inet", "'10.0.0.1'", "'10.0.0.2'"),
+        (r"E'a\\b'", r"'a\b'", "'ab'"),
+    ],
+)
+def test_a_condition_in_a_drivers_notation_selects_the_row_that_the_server_returns(sent, returned, other):
+    [use] = table_uses(f"UPDATE t SET n = 1 WHERE a = {sent}")
+    assert [satisfies({"a": one}, use.conditions) for one in (returned, other)] == [True, False]
 
 
 def test_any_text_is_accepted():

@@ -7,7 +7,7 @@ import operator
 import re
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from datetime import UTC, datetime
+from datetime import UTC, datetime, time
 from decimal import Decimal
 from functools import lru_cache
 from typing import Any
@@ -16,7 +16,8 @@ from attrs import frozen
 
 Row = Mapping[str, str]
 """Values by column, as SQL text."""
-_NUMBER = re.compile(r"-?\d+(\.\d+)?")
+_NUMBER = re.compile(r"-?\d+(\.\d+)?([eE][+-]\d{1,3})?")
+_UUID = re.compile(r"(?i)'[\da-f]{8}(-?[\da-f]{4}){3}-?[\da-f]{12}'")
 _LITERAL = re.compile(rf"(?i)'([^']|'')*'|{_NUMBER.pattern}|true|false|null")
 _ORDERS = {"<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
 
@@ -32,16 +33,21 @@ def is_number(text: str) -> bool:
 
 
 def _parse(literal: str) -> Any:
+    """Return a value that is the same for the notations of the drivers and that of the server."""
     text = literal[1:-1] if literal.startswith("'") else literal.lower()
+    if _UUID.fullmatch(literal):
+        return text.replace("-", "").lower()
     if _NUMBER.fullmatch(text):
         return Decimal(text)
     with suppress(ValueError):
         if re.match(r"\d{4}-\d\d-\d\d", text):
             moment = datetime.fromisoformat(text)
             return moment if moment.tzinfo else moment.replace(tzinfo=UTC)
+        if clock := re.fullmatch(r"(\d\d?)(:\d\d[\d:.]*)", text):  # also an interval of less than a day
+            return time.fromisoformat(clock[1].zfill(2) + clock[2])
         if text.startswith(("{", "[")):
             return json.loads(text)
-    return text
+    return {"t": "true", "f": "false"}.get(text, text)
 
 
 @lru_cache(maxsize=4096)
@@ -78,7 +84,7 @@ class Condition:
             return None
         if self.operator in _ORDERS:
             a, b = _parse(value), _parse(self.values[0])
-            is_ordered = type(a) is type(b) and isinstance(a, (Decimal, datetime))
+            is_ordered = type(a) is type(b) and isinstance(a, (Decimal, datetime, time))
             return bool(_ORDERS[self.operator](a, b)) if is_ordered else None
         answers = {equal(value, one) for one in self.values}
         is_among = True if True in answers else None if None in answers else False

@@ -28,9 +28,10 @@ _CLAUSES = frozenset(
 )
 _PLAIN_NAME = re.compile(r'"([^\W\d]\w*)"')
 _CAST = re.compile(
-    r"(?i)::(timestamp( with(out)? time zone|tz)?|(big|small)?int(eger|[248])?|(numeric|varchar)(\([\d, ]+\))?"
-    r"|text|uuid|jsonb?|bool(ean)?|date|float8?)(?![\w\[(])"
+    r'(?i)::((\w+|"\w+")\.)?(\w+|"\w+")( precision| varying)?(\([\d, ]+\))?( with(out)? time zone)?(?![\w\[(.])'
 )
+_ESCAPED_BACKSLASHES = re.compile(r"[eE]'([^\\]|\\\\)*'")
+"""How drivers write a string that contains a backslash."""
 _NUMBER = re.compile(r"\d+(\.\d+)?")
 MAX_DEPTH = 40
 """Deeper parentheses are plain tokens, which bounds the recursion."""
@@ -63,7 +64,7 @@ Tokens = Sequence[Token]
 
 
 def tokenize(sql: str) -> tuple[Token, ...]:
-    """Return the tokens of a statement, without needless quotes, and without the casts of literals to common types."""
+    """Return the tokens of a statement, without needless quotes, and without the casts of literals to scalar types."""
     levels: list[list[Token]] = [[]]
     position = 0
     for kind, start, end in lexer.tokens(sql):
@@ -75,6 +76,8 @@ def tokenize(sql: str) -> tuple[Token, ...]:
         is_literal = number or kind == "string" or text.upper() in ("NULL", "TRUE", "FALSE")
         if is_literal and (cast := _CAST.match(sql, position)):
             position = cast.end()
+        if _ESCAPED_BACKSLASHES.fullmatch(text):
+            text = text[1:].replace("\\\\", "\\")
         if text in (")", "]") and len(levels) > 1:
             group = tuple(levels.pop())
             levels[-1][-1] = evolve(levels[-1][-1], group=group)
