@@ -8,17 +8,23 @@ from types import SimpleNamespace
 
 import live_support  # noqa: F401  # skips the module without the servers
 import pytest
+from attrs import evolve, make_class
 
 from everyway import UsageError
+from everyway.live.events import LiveEvent
+from everyway.live.explanation import Conflict, Pattern
 from everyway.live.races.accepted import SCHEMA, Acceptance, append_accepted, read_accepted
 from everyway.live.races.anomalies import Anomaly, SerialOutcomes
 from everyway.live.races.environment import find_database_url
 from everyway.live.races.findings import Harm, RaceFinding
 from everyway.live.races.frameworks.request import Answer
+from everyway.live.races.hunter import OUT_OF_TIME
 from everyway.live.races.isolation import FileJournal
 from everyway.live.races.ledger import MAX_ATTEMPTS, Ledger, RaceRecord, RequestTally
 from everyway.live.races.plugin import repeatable_arguments
+from everyway.live.races.recorder import Recorder
 from everyway.live.races.report import RaceReport
+from everyway.live.search.schedule import Move
 from everyway.live.serial.contents import RowChange
 from everyway.live.serial.observer import Observation
 from everyway.live.serial.oracle import Oracle
@@ -108,6 +114,45 @@ def test_a_dropped_pair_is_counted_with_its_reason():
         f"      {names[1]}  (test)",
     ]
     assert "1 not raced, among them 1 pair." in result.totals
+
+
+def test_pairs_are_listed_after_the_time_limit(tmp_path, monkeypatch):
+    monkeypatch.setattr("everyway.live.races.recorder.Twin", lambda session: None)
+    log, ledger = SimpleNamespace(update=lambda: None), Ledger(tmp_path)
+    recorder = Recorder(SimpleNamespace(log=log), ledger, "", seconds=0)
+    exchange = make_class("Exchange", ["method", "name", "status"])
+    for name in ("POST /a", "POST /b"):
+        with recorder.watching(SimpleNamespace(exchange=exchange("POST", name, 200), finish=lambda: None)):
+            log.statements.append("UPDATE t SET n = 1")
+    assert {one.name: one.reason for one in report(ledger.read()[0]).not_raced} == dict.fromkeys(
+        ["POST /a", "POST /b", "POST /a + POST /b"], OUT_OF_TIME
+    )
+
+
+@pytest.mark.parametrize(
+    ("value", "pattern", "answer", "start"),
+    [
+        ("1", Pattern.CHECK_THEN_INSERT, "INSERT 0 1", "Both requests compute the next n from the same MAX."),
+        ("1", Pattern.CHECK_THEN_INSERT, "ERROR: duplicate key", "Both requests compute the next n"),
+        ("1", None, "INSERT 0 0", "Both requests compute the next n"),
+        ("now()", Pattern.CHECK_THEN_INSERT, "INSERT 0 1", "In one transaction, lock the parent"),
+    ],
+)
+def test_the_remedy_for_a_number_from_max_keeps_both_rows(value, pattern, answer, start):
+    insert = f"INSERT INTO bill (n) VALUES ({value})"
+    requests = [
+        ("a", "SELECT max(bill.n) FROM bill", "(NULL)"),
+        ("b", insert, "INSERT 0 1"),
+        ("a", insert, answer),
+    ]
+    steps = tuple(
+        LiveEvent(
+            SimpleNamespace(actor=actor, move=Move.STEP, link=0), 0, sql, sql[:6], "PostgreSQL", answer=reply
+        )
+        for actor, sql, reply in requests
+    )
+    conflict = Conflict(pattern, "PostgreSQL", "bill", "", (), "", (1, 2, 3))
+    assert evolve(finding(), conflict=conflict, steps=steps).remedy.startswith(start)
 
 
 @pytest.mark.parametrize(

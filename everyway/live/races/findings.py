@@ -91,18 +91,21 @@ class RaceFinding:
             )
         if conflict.server == REDIS:
             return "Use one atomic command, such as INCR or SET NX, or WATCH the key."
+        if numbered := _find_numbered_column(conflict, self.steps):
+            return (
+                f"Both requests compute the next {numbered} from the same MAX. Lock the parent row or a counter row "
+                "before reading it (SELECT ... FOR UPDATE), or use a sequence. With a unique constraint, retry after "
+                "its error and read the MAX again; ignoring the error loses a row."
+            )
         if any("duplicate key" in self.steps[number - 1].answer for number in conflict.steps):
             return (
                 "The unique constraint holds, but its error is not handled. Catch it, or use get_or_create or "
                 "INSERT ... ON CONFLICT."
             )
         if conflict.pattern is Pattern.CHECK_THEN_INSERT:
-            function, argument = _find_aggregate(conflict, self.steps)
-            columns = ", ".join(
-                dict.fromkeys([*conflict.columns, *[argument] * (function == "max" and bool(argument))])
-            )
+            function, columns = _find_aggregate(conflict, self.steps), ", ".join(conflict.columns)
             unique = f"a unique constraint on {self.table} ({columns}) and handle its error."
-            if columns and function in ("", "max"):
+            if columns and not function:
                 return f"Add {unique}"
             return (
                 "In one transaction, lock the parent of these rows (SELECT ... FOR UPDATE) or take an advisory lock "
@@ -188,7 +191,7 @@ class Diagnosis:
     def _blame_for_table(self, cause: Conflict, table: str) -> None:
         oracle, orders = self._serial.oracle, self._serial.orders
         harm = Harm.LOST_UPDATE if cause.pattern is Pattern.LOST_UPDATE else Harm.WRONG_DATA
-        is_overdrawn = _find_aggregate(cause, self._steps)[0] in ("sum", "avg")
+        is_overdrawn = _find_aggregate(cause, self._steps) in ("sum", "avg")
         if oracle.count_surplus_rows(table, self._outcome, orders) and not is_overdrawn:
             harm = Harm.DUPLICATE
             inserts = (
@@ -313,14 +316,26 @@ class Diagnosis:
         )
 
 
-def _find_aggregate(conflict: Conflict, steps: Sequence[LiveEvent]) -> tuple[str, str]:
-    """Return the aggregate function that the check before an insert uses, and its column; or two empty strings."""
+def _find_aggregate(conflict: Conflict, steps: Sequence[LiveEvent]) -> str:
+    """Return the aggregate function that the check before an insert uses, or ""."""
     for number in conflict.steps if conflict.pattern is Pattern.CHECK_THEN_INSERT else ():
         if steps[number - 1].summary.startswith("SELECT") and (
             found := _AGGREGATE.search(steps[number - 1].request)
         ):
-            return found[1].lower(), found[2]
-    return "", ""
+            return found[1].lower()
+    return ""
+
+
+def _find_numbered_column(conflict: Conflict, steps: Sequence[LiveEvent]) -> str:
+    """Return the column of which a conflict reads the maximum, and into which it inserts one number twice; or ""."""
+    operations = [one for one in operations_of(steps) if one.target == conflict.target]
+    for read in (one for one in operations if one.step in conflict.steps and not one.is_write):
+        for function, column in _AGGREGATE.findall(read.request):
+            values = (one.values.get(column, "") for one in operations if one.verb in ("INSERT", "UPSERT"))
+            numbers = [*filter(is_number, values)]
+            if function.lower() == "max" and len(set(numbers)) < len(numbers):
+                return str(column)
+    return ""
 
 
 def _path_of(line: str) -> str:

@@ -46,7 +46,8 @@ class Written:
     """An earlier request of the same test that wrote."""
 
     request: RecordedRequest
-    capture: Capture
+    capture: Capture | None
+    """None after the time limit, when pairs are only listed."""
     key: str
     written: frozenset[str]
     used: frozenset[str]
@@ -189,6 +190,7 @@ class Hunter:
         if assignment.partner is not None:
             since = self._earlier[assignment.partner :]
             requests.insert(0, since[0].request)
+            assert since[0].capture is not None
             capture = capture.before(since[0].capture, frozenset().union(*(one.written for one in since)))
         imports: list[Callable[[], object]] = [
             partial(importlib.import_module, name) for name in assignment.modules

@@ -161,21 +161,19 @@ class Recorder:
         key = _hash(exchange.name, *sorted(set(map(_shape, writes))))
         if writes:
             races += [(one, None) for one in self._claim(key, exchange.name)]
-        if exchange.status == SERVER_ERROR or isinstance(hunter, str):
-            problem = hunter if isinstance(hunter, str) else f"it gets {SERVER_ERROR} in the test"
-        else:
+        capture, problem = (None, hunter) if isinstance(hunter, str) else (hunter.capture, "")
+        if exchange.status == SERVER_ERROR:
+            problem = problem or f"it gets {SERVER_ERROR} in the test"
+        elif problem in ("", OUT_OF_TIME):
             written = frozenset[str]().union(*writes.values())
-            latest = Written(
-                request, hunter.capture, key, written, written.union(*map(_READ.findall, masked))
-            )
+            latest = Written(request, capture, key, written, written.union(*map(_READ.findall, masked)))
             races += self._pair(latest)
             if writes:
                 self._earlier.append(latest)
-            problem = self._prepare_twin() if races else ""
-            if races and not problem:
-                assignments = [Assignment(record, exchange, imported, partner) for record, partner in races]
-                self._waiting.append((hunter, assignments))
-                return
+        if races and isinstance(hunter, Hunter) and not (problem := problem or self._prepare_twin()):
+            assignments = [Assignment(record, exchange, imported, partner) for record, partner in races]
+            self._waiting.append((hunter, assignments))
+            return
         for record, _ in races:
             self._ledger.add(evolve(record, reason=problem))
 
