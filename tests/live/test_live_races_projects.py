@@ -14,11 +14,13 @@ import pytest
 
 pytestmark = pytest.mark.slow
 PROJECTS = Path(__file__).with_name("race_projects")
-SERVER_VARIABLES = ("DATABASE_URL", "REDIS_URL", "PYTEST_XDIST_WORKER", "DJANGO_SETTINGS_MODULE")
+SERVER_VARIABLES = ("DATABASE_URL", "REDIS_URL", "DJANGO_SETTINGS_MODULE")
+PYTEST_VARIABLES = ("PYTEST_XDIST_WORKER", "PYTEST_ADDOPTS", "CI")
 
 
 def run_pytest(folder, *arguments):
-    environment = {name: value for name, value in os.environ.items() if name not in SERVER_VARIABLES}
+    dropped = (*SERVER_VARIABLES, *PYTEST_VARIABLES)
+    environment = {name: value for name, value in os.environ.items() if name not in dropped}
     done = subprocess.run(
         [sys.executable, "-m", "pytest", *arguments],
         cwd=folder,
