@@ -176,40 +176,40 @@ class Infallible(Actor):
 @pytest.mark.parametrize(
     ("kind", "options", "text"),
     [
-        (Actor, {"restarts": 1}, "restarts cannot occur within these bounds: nothing crashes"),
-        (Actor, {"heals": 1}, "heals cannot occur within these bounds: the network is never partitioned"),
+        (Actor, {"restarts": 1}, "restarts cannot occur in this model: nothing crashes"),
+        (Actor, {"heals": 1}, "heals cannot occur in this model: the network is never partitioned"),
         (
             Actor,
             {"suspicions": 1},
-            "false suspicions cannot occur within these bounds: no node has a @suspect handler",
+            "false suspicions cannot occur in this model: no node has a @suspect handler",
         ),
         (
             Actor,
             {"premature": 1},
-            "premature timeouts cannot occur within these bounds: no node has a timeout",
+            "premature timeouts cannot occur in this model: no node has a timeout",
         ),
-        (Silent, {"losses": 1}, "losses cannot occur within these bounds: no node sends a message"),
-        (Silent, {"duplicates": 1}, "duplicates cannot occur within these bounds: no node sends a message"),
+        (Silent, {"losses": 1}, "losses cannot occur in this model: no node sends a message"),
+        (Silent, {"duplicates": 1}, "duplicates cannot occur in this model: no node sends a message"),
         (Silent, {"partitions": 3}, "partitions affect no message: none is sent within these bounds"),
         (
             Infallible,
             {"crashes": 1},
-            "crashes cannot occur within these bounds: every node has can_fail = False",
+            "crashes cannot occur in this model: every node has can_fail = False",
         ),
         (
             Infallible,
             {"losses": 1},
-            "losses cannot occur within these bounds: no message travels between nodes that can fail",
+            "losses cannot occur in this model: no message travels between nodes that can fail",
         ),
         (
             Actor,
             {"duplicates": 1, "network": "connection"},
-            "duplicates cannot occur within these bounds: a connection never repeats a message",
+            "duplicates cannot occur in this model: a connection never repeats a message",
         ),
         (
             Actor,
             {"losses": 2, "network": "set"},
-            "losses cannot occur within these bounds: on a set network any message may be lost or repeated anyway, "
+            "losses cannot occur in this model: on a set network any message may be lost or repeated anyway, "
             "without a budget",
         ),
     ],

@@ -169,7 +169,7 @@ def test_a_restarted_node_leads_again_under_any_partition():
 
 def test_the_network_itself_does_not_fail():
     for fault in ("losses", "duplicates", "suspicions"):
-        with pytest.warns(NoticeWarning, match=f"{fault} cannot occur within these bounds"):
+        with pytest.warns(NoticeWarning, match=f"{fault} cannot occur in this model"):
             assert assert_holds(SplitBrain(), **{fault: 1}).statistics.states == 132
 
 

@@ -202,13 +202,9 @@ def test_notices_that_no_check_refutes_are_reported_and_fail_a_strict_search():
 
 
 def test_a_fault_that_was_asked_for_and_cannot_occur_is_a_notice():
-    with pytest.warns(
-        NoticeWarning, match="losses cannot occur within these bounds: no node sends a message"
-    ):
+    with pytest.warns(NoticeWarning, match="losses cannot occur in this model: no node sends a message"):
         assert assert_survives(Silent(), losses=2, crashes=4, within=math.inf).is_done
-    with pytest.raises(
-        CounterexampleFound, match="restarts cannot occur within these bounds: nothing crashes"
-    ):
+    with pytest.raises(CounterexampleFound, match="restarts cannot occur in this model: nothing crashes"):
         assert_survives(Silent(), restarts=1, strict=True, within=math.inf)
 
 
