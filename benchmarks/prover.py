@@ -26,8 +26,8 @@ from everyway.language import Protocol
 from everyway.models.catalogue import PLACES, model
 from everyway.proofs.protocols.prover import Settings, read
 from everyway.proofs.protocols.trusted.faults import Coverage
+from everyway.proofs.protocols.trusted.paths import Refusal
 from everyway.proofs.protocols.trusted.promises import SAFETY
-from everyway.proofs.protocols.trusted.values import Refusal
 from everyway.reports.protocol_proof import headline, reason
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -57,7 +57,7 @@ def try_reading(protocol: Protocol) -> Iterator[tuple[str, str]]:
         try:
             found = read(protocol, [promise], Coverage.of(protocol, promise.name), Settings())
         except Refusal as refusal:
-            refusals.append(str(refusal))
+            refusals.append(refusal.args[0])
             if refusals.count(refusals[-1]) > 1:
                 break
             continue
@@ -71,9 +71,7 @@ def try_proving(protocol: Protocol, is_wrong: bool) -> Iterator[tuple[str, str]]
     """Yield the answer for each safety promise."""
     settings = Settings(effort=EFFORT_ON_WRONG_MODELS if is_wrong else 1)
     for one in prove_protocol(protocol, settings=settings, checks_first=not is_wrong).promises:
-        answer = (
-            one.attempt.obstacle if one.attempt and one.outcome is ProofOutcome.UNKNOWN else one.outcome.value
-        )
+        answer = one.attempt.obstacle if one.outcome is ProofOutcome.UNKNOWN else one.outcome.value
         if (
             is_wrong
             and answer == "proved"

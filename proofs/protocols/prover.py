@@ -1,11 +1,10 @@
-"""One attempt to prove one promise: translate, audit, search for lemmas, and check them for any size."""
+"""One attempt to prove one promise: translate, search for lemmas, check them for any size, and audit."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Any
 
-import attrs
 from attrs import evolve, frozen
 
 from everyway.invariants import Property
@@ -15,87 +14,71 @@ from everyway.support.errors import EverywayError
 from .audit import Audit, Mismatch
 from .saved import from_entry, to_entry
 from .search.atoms import sign_lemmas
-from .search.bounded import Counterexample
 from .search.lemmas import Invariant, LemmaSearch, Stage, Stuck
-from .search.witness import parameters_in, small_model, step_in
+from .search.witness import step_in
+from .structure import Structure
+from .trusted.cells import Action
 from .trusted.faults import COVERED, Coverage
-from .trusted.induction import Failure, Induction
-from .trusted.paths import MAX_WORK
+from .trusted.induction import Induction
+from .trusted.paths import Refusal
 from .trusted.smt import Solver
 from .trusted.start import Range
 from .trusted.statements import UNFORESEEN
-from .trusted.terms import FALSE
+from .trusted.terms import FALSE, Term
 from .trusted.translation import Translation
-from .trusted.values import Refusal
 from .wording import Wording
 
-STAGES = (Stage(3, 256, 300, 400_000), Stage(3, 1536, 2400, 2_000_000), Stage(4, 1024, 1200, 500_000))
+Promises = Sequence[Property]
+STAGES = (Stage(3, 256, 700, 400_000), Stage(3, 1536, 2400, 2_000_000), Stage(4, 1024, 1200, 500_000))
+_REACHABLE = "A run of the translation breaks it, but no small check found a real one."
+_NO_LEMMA = "No lemma was found that keeps it true <step>."
+
 _MAX_ACTIONS_AT_FIRST = 30
 """The short runs of the first stage do not get far in a larger system."""
-AUDITED_STEPS = 120
-"""For each of two sizes."""
 
 
 @frozen
 class Settings:
     """What is the same for all promises of a protocol."""
 
-    fixed: Collection[str] = ()
-    """The integer parameters that keep their values."""
-    effort: float = 1.0
-    """A factor on the limits on the search's work."""
-    timeout: float = 60.0
-    """Seconds for one query of the final check. Its limit on work normally ends it first."""
-    work: int = MAX_WORK
-    """The limit on the work of reading the model."""
+    fixed: Collection[str] = ()  # the integer parameters that keep their values
+    effort: float = 1.0  # a factor on the limits on the search's work
+    timeout: float = 60.0  # seconds for a query of the final check, which its work normally ends first
     on_progress: Callable[[str], None] = lambda _: None
-    on_query: Callable[[str, str], None] = lambda *_: None
-    """Gets the title and the SMT-LIB text of each query of a successful proof."""
+    on_query: Callable[[tuple[str, str]], None] = lambda _: None  # gets a title and an SMT-LIB text
+    work: int = 450_000  # the limit on the work of reading the model
 
 
 @frozen
 class Attempt:
     """The result for one promise. ``obstacle`` is empty if and only if it is proved."""
 
-    obstacle: str = ""
-    """One of "unreadable", "reachable", "no lemmas", "undecided" and "audit"."""
-    reason: str = ""
-    source: str = ""
-    """The line that could not be read."""
+    obstacle: str = "interrupt"  # or "unreadable", "reachable", "no lemmas", "undecided", "audit"
+    reason: str = "The proof was interrupted."
+    source: str = ""  # the line that could not be read
     ranges: tuple[Range, ...] = ()
     rejects_parameters: bool = False
+    unmodelled: tuple[str, ...] = ()  # what the translation replaced by arbitrary values
+    unlisted: tuple[str, ...] = ()  # the safety promises that the protocol lists only for other parameters
     lemmas: tuple[str, ...] = ()
-    entry: Any = None
-    """The lemmas as they are saved."""
-    is_repeated: bool = False
-    """Whether saved lemmas sufficed."""
+    entry: Any = None  # the lemmas as they are saved
+    is_repeated: bool = False  # whether saved lemmas sufficed
     action: str = ""
-    step: tuple[tuple[str, str, str], ...] = ()
-    """The step that could not be excluded: each field or message, with its value before and after."""
-    parameters: tuple[tuple[str, int], ...] = ()
-    """The values of the parameters in that step, if z3 chose them."""
-    unmodelled: tuple[str, ...] = ()
-    """What the translation replaced by arbitrary values."""
-    other_promises: tuple[str, ...] = ()
-    """The safety promises that the protocol lists only for other parameters."""
+    step: tuple[tuple[str, str, str], ...] = ()  # that was not excluded: each field, before and after
+    parameters: tuple[tuple[str, int], ...] = ()  # in that step, if z3 chose them
 
 
-def read(
-    protocol: Protocol, promises: Sequence[Property], coverage: Coverage, settings: Settings
-) -> Translation:
+def read(protocol: Protocol, promises: Promises, coverage: Coverage, settings: Settings) -> Translation:
     """Translate a protocol. Raises ``Refusal`` if it cannot be read, or if nothing is left of the first promise."""
     names = [one.name if _is_listed(one, protocol) else one for one in promises]
     try:
-        translation = Translation(
-            protocol, names, coverage, settings.fixed, Solver(settings.timeout), settings.work
-        )
-    except UNFORESEEN as error:
-        raise Refusal(f"this model, which gave a {type(error).__name__} in the translation") from error
-    except RecursionError:
-        raise Refusal("code or values that are nested too deeply") from None
-    if translation.system.goals[0] is FALSE and translation.guesses:
-        raise Refusal(f"the promise, which depends on {translation.guesses[0]}")
-    return translation
+        solver = Solver(settings.timeout)
+        found = Translation(names, protocol, coverage, settings.fixed, solver, settings.work)
+    except (*UNFORESEEN, RecursionError) as error:
+        raise Refusal(f"this model, which gave a {type(error).__name__} in the translation", "") from error
+    if found.system.goals[0] is FALSE and found.doubts:
+        raise Refusal(f"the promise, which depends on {next(iter(found.doubts))}", "")
+    return found
 
 
 def _is_listed(promise: Property, protocol: Protocol) -> bool:
@@ -107,173 +90,124 @@ def _is_listed(promise: Property, protocol: Protocol) -> bool:
             function = getattr(function, wrapper, function)
         return one.name, one.kind, function
 
-    return code_of(promise) in [code_of(one) for one in protocol.promises()]
+    return code_of(promise) in map(code_of, protocol.promises())
 
 
-def counterpart(promise: Property, protocol: Protocol, other: Protocol) -> Property | None:
-    """Return what a promise of a protocol is at other parameters; None if it is not listed there."""
-    if not _is_listed(promise, protocol):
-        return promise
-    return next((one for one in other.promises() if one.name == promise.name), None)
+def resized(
+    protocol: Protocol, promises: Promises, ranges: Collection[Range], values: Mapping[str, int], extra: int
+) -> Iterator[tuple[Protocol, list[Property]]]:
+    """Yield the protocol and its promises with a number added to the varying parameters, if it accepts them."""
+    sizes = {x.name: max(x.least, values.get(x.name, getattr(protocol, x.name)) + extra) for x in ranges}
+    try:
+        other = evolve(protocol, **sizes | {x.name: min(sizes[x.name], x.most) for x in ranges if x.most})
+        other.nodes()
+    except (EverywayError, AssertionError, ValueError):
+        return
+    listed = {one.name: one for one in other.promises()}
+    if all(one.name in listed or not _is_listed(one, protocol) for one in promises):
+        yield other, [listed[one.name] if _is_listed(one, protocol) else one for one in promises]
 
 
 def attempt(
-    protocol: Protocol,
-    promises: Sequence[Property],
-    coverage: Coverage,
-    settings: Settings,
-    *,
-    required: int = 1,
-    saved: Any = None,
+    protocol: Protocol, promises: Promises, faults: Coverage, settings: Settings, saved: Any
 ) -> Attempt:
-    """Try to prove the first ``required`` promises together. The others are used as lemmas if they help."""
+    """Try to prove a promise together with its hints."""
     settings.on_progress("reading the model")
     try:
-        translation = read(protocol, promises, coverage, settings)
+        return _Prover(read(protocol, promises, faults, settings), promises, settings).run(saved)
     except Refusal as refusal:
-        return Attempt("unreadable", str(refusal), refusal.source)
-    system, wording, queries = translation.system, Wording(translation), list[tuple[str, str]]()
+        return Attempt("unreadable", f"The prover cannot read {refusal.args[0]}.", refusal.args[1])
 
-    def on_query(title: str, text: str) -> None:
-        queries.append((title, text))
-        settings.on_progress(f"checking the lemmas for any size: {len(queries)} queries")
 
-    induction, goals = Induction(system, translation.solver, on_query), system.goals[:required]
-    guesses = [*translation.guesses, *(why for one in system.actions for why in one.guesses)]
-    result = Attempt(
-        ranges=tuple(translation.ranges.values()),
-        rejects_parameters=translation.rejects_parameters,
-        unmodelled=tuple(dict.fromkeys(guesses)),
-        other_promises=tuple(translation.other_promises),
-    )
-    old = None if saved is None else from_entry(saved, translation)
-    failed = evolve(result, obstacle="no lemmas")
-    for invariant in _candidates(translation, required, old, settings):
-        if isinstance(invariant, Stuck):
-            if invariant.is_reached or failed.obstacle != "undecided":
-                obstacle = "reachable" if invariant.is_reached else "no lemmas"
-                failed = _with_step(evolve(result, obstacle=obstacle), invariant.counterexample, wording)
-            continue
-        is_old = invariant is old
-        invariant = {goal: [] for goal in goals} | invariant
-        failure = induction.failure(invariant)
-        if failure is not None and not is_old:
-            invariant, failure = _with_signs(invariant, sign_lemmas(system), induction)
-        if failure is not None:
-            failed = failed if is_old else _undecided(result, failure, promises, translation)
-            continue
-        settings.on_progress("comparing the translation with the explorer")
+class _Prover:
+    def __init__(self, translation: Translation, promises: Promises, settings: Settings) -> None:
+        self._translation, self._system, self._wording = translation, translation.system, Wording(translation)
+        self._promises, self._settings, self._queries = promises, settings, list[tuple[str, str]]()
+        self._induction = Induction(self._system, translation.solver, self._on_query)
+        scope = Attempt("", "", "", tuple(translation.ranges.values()), translation.rejects_parameters)
+        self._scope = evolve(scope, unmodelled=(*translation.doubts,), unlisted=(*translation.unlisted,))
+
+    def _on_query(self, title: str, text: str) -> None:
+        self._queries.append((title, text))
+        self._settings.on_progress(f"checking the lemmas for any size: {len(self._queries)} queries")
+
+    def _on_lemmas(self, count: int) -> None:
+        self._settings.on_progress(f"searching for lemmas: {count} so far")
+
+    def run(self, saved: Any) -> Attempt:
+        """Check the saved lemmas, and then those from ever more expensive searches."""
+        if (old := from_entry(saved, self._translation)) and not self._induction.failure(old):
+            return evolve(self._proved(old), is_repeated=True)
+        defaults = {x.term.name: getattr(self._translation.protocol, x.name) for x in self._scope.ranges}
+        result = self._stopped("no lemmas", "The search reached its limit.", None, [])
+        is_large = len(self._system.actions) > _MAX_ACTIONS_AT_FIRST
+        for stage in STAGES[is_large and len(STAGES) > 1 :]:
+            if stage.nodes > STAGES[0].nodes and result.obstacle != "undecided":
+                break
+            limited = evolve(stage, work=stage.work * self._settings.effort)
+            search = LemmaSearch(self._system, defaults, limited, self._on_lemmas)
+            if not isinstance(found := search.run(list(old or ())), Stuck):
+                whole, failure = self._with_signs({goal: [] for goal in self._system.goals} | found)
+                if failure is None:
+                    return self._proved(whole)
+                result = self._undecided(*failure)
+            elif found.is_reached:
+                return self._stopped("reachable", _REACHABLE, found.action, found.states)
+            elif found.states and result.obstacle != "undecided":
+                result = self._stopped("no lemmas", _NO_LEMMA, found.action, found.states)
+        return result
+
+    def _with_signs(self, invariant: Invariant) -> tuple[Invariant, tuple[Term, Action | None] | None]:
+        """Check an invariant; if it fails, with as many lemmas as possible that numbers are not negative."""
+        whole, signs = invariant, list(sign_lemmas(self._system))
+        while failure := self._induction.failure(whole):
+            if whole is not invariant and failure[0] in invariant:
+                break
+            signs = [one for one in signs if one is not failure[0]]
+            whole = {one: [*invariant.get(one, invariant), *signs] for one in (*signs, *invariant)}
+        return {one: whole[one] for one in invariant | whole}, failure
+
+    def _proved(self, invariant: Invariant) -> Attempt:
+        assert all(goal in invariant for goal in self._system.goals)
+        self._settings.on_progress("comparing the translation with the explorer")
         try:
-            audit(translation, promises)
+            audit(self._translation, self._promises)
         except Mismatch as mismatch:
-            return evolve(result, obstacle="audit", reason=str(mismatch))
-        for query in queries:
-            settings.on_query(*query)
-        entry = to_entry(invariant, translation, [one.name for one in promises[1:]])
-        lemmas = tuple(one["text"] for one in entry["lemmas"])
-        return evolve(result, lemmas=lemmas, entry=entry, is_repeated=is_old)
-    return failed
+            reason = f"The translation differs from the explorer: {mismatch}. Please report this fault of everyway."
+            return evolve(self._scope, obstacle="audit", reason=reason)
+        for title, text in self._queries:
+            self._settings.on_query((f"{self._promises[0].name} {title}", text))
+        entry = to_entry(invariant, self._translation)
+        return evolve(self._scope, lemmas=tuple(one["text"] for one in entry["lemmas"]), entry=entry)
+
+    def _undecided(self, formula: Term, action: Action | None) -> Attempt:
+        goals = self._system.goals
+        if formula not in goals:
+            what = f"the lemma `{self._wording.lemma(formula)}`"
+        else:
+            what = f"the hint '{self._promises[k].name}'" if (k := goals.index(formula)) else "the promise"
+        reason = f"Lemmas were found for small sizes, but z3 could not show for all sizes that {what} holds <step>."
+        states = step_in(self._induction.satisfied, action, self._translation)
+        return self._stopped("undecided", reason, action, states)
+
+    def _stopped(self, obstacle: str, reason: str, action: Action | None, states: list[Structure]) -> Attempt:
+        before, after = (self._wording.rows(states[k]) if states else {} for k in (0, -1))
+        known = [x for x in self._scope.ranges if states and x.term.name in self._system.symbols]
+        sizes = tuple((x.name, states[0].value(x.term, {})) for x in known)
+        step = [(name, str(k), str(k)) for name, k in sizes]
+        step += [(name, before.get(name, "-"), after.get(name, "-")) for name in before | after]
+        reason = reason.replace("<step>", f"after {action.name}" if action else "at the start")
+        found = evolve(self._scope, obstacle=obstacle, reason=reason, action=action.name if action else "")
+        return evolve(found, step=tuple(step), parameters=sizes * (obstacle == "undecided"))
 
 
-def _with_step(result: Attempt, found: Counterexample | None, wording: Wording) -> Attempt:
-    if found is None:
-        return result
-    return evolve(result, action=found.action.name if found.action else "", step=tuple(wording.step(found)))
-
-
-def _undecided(
-    result: Attempt, failure: Failure, promises: Sequence[Property], translation: Translation
-) -> Attempt:
-    """Return the result of an attempt whose final check failed."""
-    system, wording = translation.system, Wording(translation)
-    if failure.formula in system.goals:
-        number = system.goals.index(failure.formula)
-        what = f"the hint '{promises[number].name}'" if number else "the promise"
-    else:
-        what = f"the lemma `{wording.lemma(failure.formula)}`"
-    result = evolve(
-        result, obstacle="undecided", reason=what, action=failure.action.name if failure.action else ""
-    )
-    if (model := small_model(failure.query)) is None:
-        return result
-    found = step_in(model, failure.action, system, list(translation.families))
-    return _with_step(evolve(result, parameters=tuple(parameters_in(model).items())), found, wording)
-
-
-def _candidates(
-    translation: Translation, required: int, old: Invariant | None, settings: Settings
-) -> Iterator[Invariant | Stuck]:
-    """Yield invariants that may be inductive for any size, from ever more expensive searches."""
-    if old is not None:
-        yield old
-    system = evolve(translation.system, goals=translation.system.goals[:required])
-    defaults = {
-        one.term.name: getattr(translation.protocol, name) for name, one in translation.ranges.items()
-    }
-    suggested = [*translation.system.goals[required:], *(old or ())]
-    is_inductive_when_small = False
-    for number, stage in enumerate(STAGES, 1):
-        if number == 1 < len(STAGES) and len(system.actions) > _MAX_ACTIONS_AT_FIRST:
-            continue
-        if stage.nodes > STAGES[0].nodes and not is_inductive_when_small:
-            return
-
-        def show(lemmas: int, number: int = number) -> None:
-            settings.on_progress(f"searching for lemmas, round {number}: {lemmas} so far")
-
-        stage = evolve(stage, work=int(stage.work * settings.effort))
-        found = LemmaSearch(system, list(translation.families), defaults, stage, show).run(suggested)
-        yield found
-        if isinstance(found, Stuck) and found.is_reached:
-            return
-        is_inductive_when_small |= not isinstance(found, Stuck)
-
-
-def _with_signs(
-    invariant: Invariant, signs: list[Any], induction: Induction
-) -> tuple[Invariant, Failure | None]:
-    """Add as many of the lemmas that numbers are not negative as are inductive with the invariant."""
-    while True:
-        extended = {one: [*invariant.get(one, invariant), *signs] for one in (*signs, *invariant)}
-        failure = induction.failure(extended)
-        if failure is None or failure.formula in invariant:
-            return {one: extended[one] for one in (*invariant, *signs)}, failure
-        signs = [one for one in signs if one is not failure.formula]
-
-
-def instances(protocol: Protocol, ranges: Sequence[Range], extras: Sequence[int]) -> Iterator[Protocol]:
-    """Yield the protocol with each of some numbers added to all its varying parameters, within their ranges."""
-    seen = []
-    for extra in extras:
-        values = {one.name: max(one.least, getattr(protocol, one.name) + extra) for one in ranges}
-        values |= {
-            one.name: one.most for one in ranges if one.most is not None and values[one.name] > one.most
-        }
-        if values not in seen:
-            seen.append(values)
-            try:
-                changed = attrs.evolve(protocol, **values)
-                changed.nodes()
-            except (EverywayError, AssertionError, ValueError):  # the model rejects these parameters
-                continue
-            yield changed
-
-
-def audit(translation: Translation, promises: Sequence[Property]) -> None:
-    """Compare a translation with the reference semantics. Raises ``Mismatch`` if they differ."""
-    coverage = translation.coverage
-    budgets: Any = {kind: 2 for kind in COVERED if coverage.has(kind) and kind != "premature"}
+def audit(translation: Translation, promises: Promises) -> None:
+    """Compare a translation with the reference semantics at two sizes. Raises ``Mismatch`` if they differ."""
+    coverage, ranges = translation.coverage, translation.ranges.values()
+    budgets: Any = {kind: {"cuts": 1, "partitions": 0}.get(kind, 2) for kind in COVERED if coverage.has(kind)}
     timeouts = Timeouts.NEVER if coverage.timeouts is Timeouts.NEVER else Timeouts.EARLY
-    protocols = list(instances(translation.protocol, list(translation.ranges.values()), (0, 1)))
-    if not protocols:
+    if not (sizes := [one for k in (0, 1) for one in resized(translation.protocol, promises, ranges, {}, k)]):
         raise Mismatch("no small instance could be built")
-    for protocol in protocols:
-        system = System(
-            protocol,
-            Faults(**budgets | {"partitions": 0, "cuts": min(budgets.get("cuts", 0), 1)}),
-            timeouts=timeouts,
-        )
-        own = [counterpart(one, translation.protocol, protocol) for one in promises]
-        if None in own:
-            raise Mismatch(f"{protocol} does not list the promise")
-        Audit(translation, [one for one in own if one is not None], system).run(AUDITED_STEPS)
+    for protocol, own in sizes[: 1 + bool(ranges)]:
+        system = System(protocol, Faults(**budgets | {"premature": 0}), timeouts=timeouts)
+        Audit(translation, own, system).run()

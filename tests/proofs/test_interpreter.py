@@ -7,15 +7,18 @@ import pytest
 
 from everyway.api.loading import file_module
 from everyway.language import Map
-from everyway.proofs.protocols.audit import Structure
+from everyway.proofs.protocols.structure import Structure
 from everyway.proofs.protocols.trusted import terms
+from everyway.proofs.protocols.trusted.comparisons import Family
+from everyway.proofs.protocols.trusted.paths import Refusal
 from everyway.proofs.protocols.trusted.smt import Solver
 from everyway.proofs.protocols.trusted.statements import Statements
 from everyway.proofs.protocols.trusted.terms import BOOL, INT
-from everyway.proofs.protocols.trusted.values import Bag, Family, Generator, Refusal, Scalar
+from everyway.proofs.protocols.trusted.values import Bag, Generator, Scalar
 
 NAMES = ["n8", "n9", "n10"]
 HEADER = "from collections import Counter\nfrom itertools import combinations, pairwise\nfrom everyway import Map\n"
+HEADER += "from math import ceil\n"
 SIGNATURE = "(a, b, me, nodes, numbers, log, table)"
 
 # Each $letter stands for an expression of that type: int, bool, set of ints, tuple of ints, set of names, or Map.
@@ -24,7 +27,8 @@ GRAMMAR = {
           "len($n)", "len($s)", "max($i, $i)", "min($s, default=1)", "max($t)", "$t[$i]", "$t.count($i)", "$m[$i]",
           "$m.get($i, 2)", "($i if $b else $i)", "($i or $i)", "($i and $i)", "sum(x > $i for x in $t)",
           "sum(1 for x in $n if x != me)", "($b + $b)", "sorted($s)[0]", "sorted($t)[-1]",
-          "next((x for x in $t if x > $i), 0)", "$t.index($i)", "abs($i)", "Counter($t)[$i]", "sum($t)"],
+          "next((x for x in $t if x > $i), 0)", "$t.index($i)", "abs($i)", "Counter($t)[$i]", "sum($t)", "len($m)",
+          "int($i / 2)", "ceil($i / 2)", "max($t, key=lambda x: x % 2, default=0)", "len({(x, $b) for x in $s})"],
     "b": ["(a < b)", "(me in nodes)", "True", "($i == $i)", "($i <= $i < $i)", "($b and $b)", "($b or $b)",
           "(not $i)", "($b == $i)", "($b is True)", "($i in $s)", "($i not in $t)", "($s <= $s)", "($s < $s)",
           "($s == $s)", "($t == $t)", "bool($s)", "any(x > $i for x in $s)", "all(x != $i for x in $t)",
@@ -32,12 +36,14 @@ GRAMMAR = {
           "(2 * len($n) > len(nodes))", "(len($n) > $i / 2)", "$s.isdisjoint($t)",
           "all(x < y for x, y in pairwise($t))", "any(x == y for x, y in combinations($t, 2))",
           "(me == f'n{$i + 8}')", "all(me <= x for x in $n)", "(list($t) == $t)", "(me == 'n10')", "($n == $n)",
-          "(min($n) == me)"],
+          "(min($n) == me)", "(len(set($t)) < len(log))", "($b is $b)", "('n%d' % $i in $n)", "(len($s) == $i)"],
     "s": ["numbers", "frozenset()", "{$i, $i}", "($s | $s)", "($s & $s)", "($s - $s)", "($s ^ $s)", "set($t)",
           "{x // 2 for x in $s if x != $i}", "set($m.values())", "set($m)", "set(range($i, $i))"],
     "t": ["log", "()", "($i, $i)", "($t + $t)", "(*$t, $i)", "$t[$i:]", "$t[:$i]", "tuple(x + 1 for x in $t)",
           "tuple(x for x in $t if x > $i)", "tuple(reversed($t))", "tuple(k + x for k, x in enumerate($t))",
-          "tuple(x - y for x, y in zip($t, $t))", "(($i,) * $i)", "tuple(sorted($s))"],
+          "tuple(x - y for x, y in zip($t, $t))", "(($i,) * $i)", "tuple(sorted($s))",
+          "tuple(range($i, $i, -1))", "tuple(range($i, $i, 2))", "$t[$i:$i]", "tuple(dict.fromkeys($t))",
+          "tuple({**{$i: 0, $i: 0}, $i: 1})", "tuple(x + y for x, y in zip(filter(None, $t), filter(None, $t)))"],
     "n": ["nodes", "{me}", "($n | $n)", "($n - $n)", "{x for x in $n if x > me}"],
     "m": ["table", "$m.put($i, $i)", "$m.without($i)", "Map({x: $i for x in $t}, default=0)",
           "Map({**$m, $i: $i}, default=0)"],
@@ -65,6 +71,9 @@ BODIES = [
     "def each():\n for x in $t:\n  yield $t[x]\nreturn any(y > $i for y in each())",
     "k = $i\nshifted = lambda x: x + k\nk = $i\nreturn shifted($i)",
     "xs = list($t)\nxs[$i] = $i\nreturn tuple(xs)",
+    "found = {}\nfor x in $t:\n found[x] = x + $i\ndel found[$i]\nreturn found",
+    "def is_small(x, **more):\n return x < more['limit'] or $b\nreturn sum(is_small(x, limit=$i) for x in $s)",
+    "def first(xs):\n for x in xs:\n  if x > $i:\n   return True\n return False\nreturn first($t) and not first($s)",
     "k = 0\nfor x in $t:\n for y in $s:\n  k += x < y\nreturn k > 1",
 ]
 
@@ -86,11 +95,11 @@ def load(bodies, path):
 
 def interpret(function, solver):
     """Return the machine, and the paths through a function for all arguments."""
-    machine = Statements(solver, 3000)
+    machine = Statements(solver, 12_000)
     machine.families["N"] = Family("N", ("n", ""), 8)
     x, k, v = machine.variable("N"), machine.variable(INT), machine.variable(INT)
     length = terms.apply("length", INT)
-    machine.facts.append(terms.at_most(terms.ZERO, length))
+    machine.facts.append(length >= 0)
     arguments = [
         *(Scalar(terms.apply(name, sort)) for name, sort in (("a", INT), ("b", INT), ("me", "N"))),
         Bag(frozenset, (Generator((x,), terms.apply("nodes", BOOL, x), Scalar(x)),)),
@@ -108,28 +117,30 @@ def inputs(chance):
     numbers = frozenset(k for k in range(-1, 4) if chance.random() < 0.4)
     log = tuple(chance.randint(0, 2) for _ in range(chance.randint(0, 3)))
     table = Map({k: chance.randint(0, 2) for k in range(3)}, default=0)
-    tables = {name: {(): value} for name, value in (("a", a), ("b", b), ("me", me), ("length", len(log)))}
-    tables |= {
-        "nodes": set(zip(nodes)),
-        "numbers": set(zip(numbers)),
-        "log": set(enumerate(log)),
+    tables = {
+        name: {(): value}
+        for name, value in (("a", a), ("b", b), ("me", NAMES.index(me)), ("length", len(log)))
+    }
+    relations = {
+        "nodes": zip(map(NAMES.index, nodes)),
+        "numbers": zip(numbers),
+        "log": enumerate(log),
         "table": table.entries,
     }
-    tables |= {
-        "index:N": dict(zip(zip(NAMES), range(3), strict=True)),
-        "rank:N": dict(zip(zip(sorted(NAMES)), range(3), strict=True)),
-    }
-    return (a, b, me, nodes, numbers, log, table), Structure(
-        tables, {"N": NAMES, INT: sorted(range(-14, 15), key=abs)}
-    )
+    tables |= {name: dict.fromkeys(rows, 1) for name, rows in relations.items()} | {"size:N": {(): 3}}
+    for how, order in (("index", NAMES), ("rank", sorted(NAMES))):
+        tables[f"{how}:N"] = {(k,): order.index(name) for k, name in enumerate(NAMES)}
+    structure = Structure(tables, {"N": range(3), INT: sorted(range(-14, 15), key=abs)})
+    return (a, b, me, nodes, numbers, log, table), structure
 
 
 def verdicts(machine, paths, structure, expected):
-    """Yield for each path that the input may take whether it is exact, and whether it may give the expected value."""
+    """Yield for each path that the input may take whether it must, and whether it may and must give a value."""
     for path in paths:
         same = machine.equal(path.value, machine.lift(expected))
-        for values in structure.solutions(path.fresh, [path.guard], {}):
-            yield not path.guesses and same is not None, same is None or structure.value(same, values)
+        for values in structure.solutions(path.variables, [terms.upper(path.guard)], {}):
+            conditions = (~terms.upper(~path.guard), terms.upper(same), ~terms.upper(~same))
+            yield [structure.value(one, values) for one in conditions]
 
 
 def compare(body, function, solver, chance):
@@ -143,12 +154,12 @@ def compare(body, function, solver, chance):
         arguments, structure = inputs(chance)
         try:
             expected = function(*arguments)
-        except (IndexError, ValueError):
+        except (LookupError, ValueError):
             continue
         found = list(verdicts(machine, paths, structure, expected))
-        assert any(agrees for _, agrees in found), (body, arguments, expected)
-        assert all(agrees for is_exact, agrees in found if is_exact), (body, arguments, expected)
-        exact += all(is_exact for is_exact, _ in found)
+        assert any(may_agree for _, may_agree, _ in found), (body, arguments, expected)
+        assert all(may_agree for is_taken, may_agree, _ in found if is_taken), (body, arguments, expected)
+        exact += all(is_taken and agrees for is_taken, _, agrees in found)
     return "exact" if exact else "approximate"
 
 
@@ -168,6 +179,9 @@ def test_random_programs_give_what_python_gives(seed, count, tmp_path):
 
 
 ALIASED = "a change in place of xs, which is not a new list, set or dict with one name"
+STORED = "a stored iterator; make a list of it"
+LAZY = "a change of what an iterator reads"
+MIXED = "a dict that is filled with .setdefault and in another way"
 REFUSED = {
     "xs = []\nys = xs\nxs.append(a)\nreturn len(ys)": ALIASED,
     "ys = set()\nxs = ys\nxs |= numbers\nreturn len(ys)": ALIASED,
@@ -175,15 +189,15 @@ REFUSED = {
     "xs, kept = [], []\nfor x in log:\n xs.append(x)\n kept.append(xs)\nreturn kept": ALIASED,
     "xs = []\ndef add(x):\n xs.append(x)\nadd(a)\nreturn len(xs)": ALIASED,
     "xs = [1]\nfor x in xs:\n if x < 3:\n  xs.append(x + 1)\nreturn len(xs)": ALIASED,
-    "xs = []\nxs.extend(x for x in log if x not in xs)\nreturn len(xs)": ALIASED,
-    "ys = []\nxs = {0: ys}\nxs.setdefault(0, []).append(a)\nreturn len(ys)": ALIASED,
+    "xs = []\nxs.extend(x for x in log if x not in xs)\nreturn len(xs)": LAZY,
+    "ys = []\nxs = {0: ys}\nxs.setdefault(0, []).append(a)\nreturn len(ys)": MIXED,
     "xs = {}\nkeys = xs.keys()\nxs[a] = 1\nreturn len(keys)": ALIASED,
     "ys = []\nxs = max(ys, ys)\nxs.append(a)\nreturn len(ys)": ALIASED,
     "xs = [a]\nreturn xs.pop() + len(xs)": "the attribute .pop of a list",
     "xs = [[]]\nxs[0].append(a)\nreturn xs": "the attribute .append of a list",
-    "xs = (x + a for x in log)\na = 0\nreturn sum(xs)": "an iterator that is stored; make a list of it",
-    "twice = lambda xs: any(xs) and any(xs)\nreturn twice(x for x in log)": "an iterator that is used more than once",
-    "for x in (y for y in log if y > a):\n a = x\nreturn a": "a loop that changes what its iterator reads",
+    "xs = (x + a for x in log)\na = 0\nreturn sum(xs)": STORED,
+    "twice = lambda xs: any(xs) and any(xs)\nreturn twice(x for x in log)": STORED,
+    "for x in (y for y in log if y > a):\n a = x\nreturn a": LAZY,
     "try:\n return log[9]\nexcept IndexError:\n return 0": "the statement `try:`",
     "while a > 0:\n a -= 1\nreturn a": "the statement `while a > 0:`",
     "global counter\ncounter = a": "the statement `global counter`",
@@ -196,8 +210,7 @@ def test_what_is_not_modelled_is_refused_by_name(tmp_path):
     for body, function in zip(REFUSED, load(list(REFUSED), tmp_path / "refused_programs.py"), strict=True):
         with pytest.raises(Refusal) as refusal:
             interpret(function, solver)
-        found[body] = refusal.value.what
-        assert refusal.value.place.startswith("refused_programs.py, line ")
+        found[body], _ = refusal.value.args[0].split(" (refused_programs.py, line ")
     assert found == REFUSED
 
 

@@ -248,7 +248,7 @@ def test_a_bug_of_a_large_size_is_also_checked_with_faults():
 
 def test_a_hint_that_is_not_proved_is_named():
     hint = always(lambda world: len(world.nodes(Guest)) < 30, name="small")
-    assert attempt(Party(), hints=[hint]).reason == "the hint 'small'"
+    assert attempt(Party(), hints=[hint]).reason.endswith("that the hint 'small' holds at the start.")
 
 
 def test_a_promise_that_is_listed_only_at_large_sizes_is_not_proved():
@@ -378,12 +378,8 @@ class Converting(Host):
 
 
 def test_classes_that_change_how_values_behave_are_refused():
-    assert attempt(party(host_class=Converting)).reason.startswith(
-        "Converting.is_broken, a field with a converter"
-    )
-    assert attempt(with_host(__len__=lambda self: 0)).reason.startswith(
-        "Host.__len__, which changes how values behave"
-    )
+    assert "Converting.is_broken, a field with a converter" in attempt(party(host_class=Converting)).reason
+    assert "Host, which has its own __len__" in attempt(with_host(__len__=lambda self: 0)).reason
 
 
 def test_a_wrong_translation_is_caught_by_the_explorer(monkeypatch):
@@ -407,7 +403,7 @@ def test_a_wrong_search_proves_nothing(monkeypatch):
     ],
 )
 def test_saved_lemmas_are_not_trusted(formula):
-    entry = json.loads(json.dumps({"hints": [], "needs": [[1], [1]], "lemmas": [{"formula": formula}]}))
+    entry = json.loads(json.dumps({"needs": [[1], [1]], "lemmas": [{"formula": formula}]}))
     assert attempt(party(host_class=Counting), saved={"whole": entry}).obstacle == "reachable"
 
 
@@ -416,7 +412,7 @@ def test_a_size_without_nodes_of_a_class_is_not_claimed():
     class Optional(Party):
         guests: int = parameter(2, at_least=0)
 
-    assert [(one.least, one.declared_least) for one in attempt(Optional()).ranges] == [(1, 0)]
+    assert [(one.least, one.excluded) for one in attempt(Optional()).ranges] == [(1, (0,))]
 
 
 def test_assert_proved_raises_with_the_counterexample():

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import functools
 import operator
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 import numpy as np
 from attrs import frozen
 
 from everyway.proofs.protocols.trusted import terms
+from everyway.proofs.protocols.trusted.cells import Action
 from everyway.proofs.protocols.trusted.terms import BOOL, Term
-from everyway.proofs.protocols.trusted.translation import Action
 from everyway.proofs.solver import Answer, Reply, check
 
 from .instance import Instance, States
@@ -28,214 +28,141 @@ class OutOfWork(Exception):
 
 @frozen(eq=False)
 class Counterexample:
-    """A state in which the lemmas hold, and an action that breaks one; or an initial state that breaks one."""
+    """A state in which the lemmas hold and the state after an action that breaks one; or a start that breaks one."""
 
     instance: Instance
     action: Action | None
     states: States
-    """The state before and, if there is an action, the state after."""
 
 
 class BoundedChecker:
-    """The transition relation of an instance, over bit vectors."""
+    """The transition relation of an instance, over bit vectors. The mark "n" selects the next state."""
 
     def __init__(self, instance: Instance) -> None:
         import z3  # imported lazily because it is slow to load
 
         self.z3: Any = z3
-        self.instance, self._context = instance, z3.Context()
-        self._width = (
-            max(abs(one) for values in (*instance.values.values(), [8]) for one in values).bit_length() + 3
-        )
-        self._names = {name: f"s{k}" for k, name in enumerate(instance.signature)}
-        self._variables = {
-            one: f"v{k}"
-            for k, one in enumerate(dict.fromkeys(v for a in instance.system.actions for v in a.variables))
-        }
-        self._texts: dict[Any, Ground] = {}
-        self._lemmas: dict[Term, int] = {}
+        self.instance, self._context, system = instance, z3.Context(), instance.system
+        self._width = max(8, *(abs(x) for own in instance.values.values() for x in own)).bit_length() + 3
+        changing = {name for one in system.actions for name in one.updates}
+        self._names = {(at, ""): f"s{k}" for k, at in enumerate(instance.places)}
+        self._names |= {(at, "n"): name + "n" * (at[0] in changing) for (at, _), name in self._names.items()}
+        self._variables = {v: f"v{k}" for k, v in enumerate(v for x in system.actions for v in x.variables)}
+        self._texts, self._lemmas = dict[Any, Ground](), dict[Term, int]()
+        self._flag = functools.cache(lambda name: z3.Bool(name, self._context))
         self._solver = z3.SolverFor("QF_FD", ctx=self._context)
         self._solver.set("core.minimize", True, "ctrl_c", False, "rlimit", _EFFORT_PER_QUERY)
-        self._solver.from_string("\n".join(self._declarations() + self._transitions()))
-        self._flag = functools.cache(lambda name: z3.Bool(name, self._context))
-        self._packed = {mark: self._pack(mark) for mark in ("", "n")}
+        ranges = {
+            x: (system.symbols[at[0]].result, instance.values[at[0]]) for (at, _), x in self._names.items()
+        }
+        ranges |= {name: (one.sort, instance.domains[one.sort]) for one, name in self._variables.items()}
+        vector, flags = f"(_ BitVec {self._width})", [f"a{k}" for k in range(len(system.actions))]
+        declared = "".join(f"(declare-const {x} {BOOL if ranges[x][0] == BOOL else vector})" for x in ranges)
+        numbers = {name: own for name, (sort, own) in ranges.items() if sort != BOOL}
+        facts = [_junction("or", (f"(= {x} {self._bits(k)})" for k in own)) for x, own in numbers.items()]
+        facts += [f"(=> a{k} {self._text(one.guard)})" for k, one in enumerate(system.actions)]
+        facts += [f"((_ at-most 1) false {' '.join(flags)})", f"(= step (or false {' '.join(flags)}))"]
+        facts += [f"(=> start {self._text(terms.conj(*system.initial))})", *map(self._text, system.facts)]
+        facts += [self._next_value(*place) for place in instance.places if place[0] in changing]
+        declared += "".join(f"(declare-const {flag} Bool)" for flag in (*flags, "start", "step"))
+        self._solver.from_string(declared + "".join(f"(assert {one})" for one in facts))
+        self._packed = {}  # all places as one bit vector, so that a state is read from a model in one call
+        for mark in ("", "n"):
+            names = [self._names[at, mark] for at in instance.places]
+            extend = f"(_ sign_extend {16 - self._width})"
+            parts = (f"({extend} {x})" if x in numbers else f"(ite {x} #x0001 #x0000)" for x in names)
+            script = f"{declared}(assert (let ((x (concat #x0001 #x0000 {' '.join(parts)}))) (= x x)))"
+            self._packed[mark] = z3.parse_smt2_string(script, ctx=self._context)[0].arg(0)
 
     @property
     def work(self) -> int:
-        """The work of the solver so far, in z3's units."""
-        return int(getattr(self._solver.statistics(), "rlimit_count", 0))
+        """The work of the solver so far, in units of about one array operation."""
+        return int(getattr(self._solver.statistics(), "rlimit_count", 0)) // 100
 
     def _bits(self, value: Ground) -> str:
         if isinstance(value, (str, bool)):
             return value if isinstance(value, str) else str(value).lower()
-        return f"(_ bv{value % (1 << self._width)} {self._width})"
+        limit = (1 << self._width - 1) - 1
+        return f"(_ bv{max(-limit, min(value, limit)) % (1 << self._width)} {self._width})"
 
-    def _place(self, name: str, at: Sequence[int], mark: str) -> str:
-        return "_".join([self._names[name] + mark * (name in self.instance.changing), *map(str, at)])
-
-    def _declarations(self) -> list[str]:
-        instance, vector, lines = self.instance, f"(_ BitVec {self._width})", []
-
-        def declare(name: str, sort: str, values: Sequence[int]) -> None:
-            lines.append(f"(declare-const {name} {BOOL if sort == BOOL else vector})")
-            if sort != BOOL:
-                lines.append(
-                    f"(assert (or false {' '.join(f'(= {name} {self._bits(one)})' for one in values)}))"
-                )
-
-        for name, at in instance.places:
-            for mark in ("", "n")[: 1 + (name in instance.changing)]:
-                declare(self._place(name, at, mark), instance.signature[name][1], instance.values[name])
-        for one, name in self._variables.items():
-            declare(name, one.sort, instance.domains[one.sort])
-        return lines
-
-    def _transitions(self) -> list[str]:
-        system = self.instance.system
-        flags = [f"a{k}" for k in range(len(system.actions))]
-        lines = [f"(declare-const {flag} Bool)" for flag in (*flags, "start", "step")]
-        lines += [
-            f"(assert (=> {flag} {self._text(one.guard)}))"
-            for flag, one in zip(flags, system.actions, strict=True)
-        ]
-        lines.append(
-            f"(assert ((_ at-most 1) false {' '.join(flags)}))(assert (= step (or false {' '.join(flags)})))"
-        )
-        lines.append(f"(assert (=> start {self._text(terms.conj(*system.initial))}))")
-        lines.append(f"(assert {self._text(terms.conj(*system.facts))})")
-        for name, at in (place for place in self.instance.places if place[0] in self.instance.changing):
-            values, old = (
-                dict(zip(system.symbols[name].parameters, at, strict=True)),
-                self._place(name, at, ""),
-            )
-            cases: dict[str, list[str]] = {}
-            for flag, one in zip(flags, system.actions, strict=True):
-                if name in one.updates:
-                    cases.setdefault(self._bits(self._ground(one.updates[name], values, "")), []).append(flag)
-            new = functools.reduce(
-                lambda rest, case: f"(ite (or false {' '.join(case[1])}) {case[0]} {rest})",
-                cases.items(),
-                old,
-            )
-            lines.append(f"(assert (= {self._place(name, at, 'n')} {new}))")
-        return lines
+    def _next_value(self, name: str, at: tuple[int, ...]) -> str:
+        system, cases, new = self.instance.system, dict[str, list[str]](), self._names[(name, at), ""]
+        values = dict(zip(system.symbols[name].parameters, at, strict=True))
+        for k, one in (pair for pair in enumerate(system.actions) if name in pair[1].updates):
+            cases.setdefault(self._bits(self._ground(one.updates[name], values, "")), []).append(f"a{k}")
+        for value, flags in cases.items():
+            new = f"(ite {_junction('or', flags)} {value} {new})"
+        return f"(= {self._names[(name, at), 'n']} {new})"
 
     def _text(self, formula: Term, mark: str = "") -> str:
         return self._bits(self._ground(formula, {}, mark))
 
     def _ground(self, term: Term, values: Mapping[Term, int], mark: str) -> Ground:
         if term.op in ("const", "var"):
-            return (
-                term.name if term.op == "const" else values[term] if term in values else self._variables[term]
-            )
-        key = (term, mark, *map(values.get, term.free))
-        if key not in self._texts:
+            return term.name if term.op == "const" else values.get(term, self._variables.get(term))
+        if (key := (term, mark, *map(values.get, term.free))) not in self._texts:
             self._texts[key] = self._expand(term, values, mark)
             self.instance.work += 1
         return self._texts[key]
 
     def _expand(self, term: Term, values: Mapping[Term, int], mark: str) -> Ground:
-        bits = self._bits
+        bits, own = self._bits, term.args[:-1]
         if term.op in terms.BINDERS:
-            own = term.args[:-1]
-            choices = self.instance.tuples([one.sort for one in own])
-            cases = (
-                self._ground(term.args[-1], {**values, **dict(zip(own, at, strict=True))}, mark)
-                for at in choices
-            )
+            rows = self.instance.tuples([one.sort for one in own])
+            choices = (dict(zip(own, at, strict=True)) for at in rows)
+            cases = (self._ground(term.args[-1], {**values, **one}, mark) for one in choices)
             if term.op == "exists":
                 return _junction("or", cases)
-            return self._sum(
-                [int(one) if isinstance(one, bool) else f"(ite {one} {bits(1)} {bits(0)})" for one in cases]
-            )
+            return f"(bvadd {bits(0)} {' '.join(f'(ite {bits(one)} {bits(1)} {bits(0)})' for one in cases)})"
+        lazy = (self._ground(one, values, mark) for one in term.args)
         if term.op in ("and", "or"):
-            return _junction(term.op, (self._ground(one, values, mark) for one in term.args))
-        parts = [self._ground(one, values, mark) for one in term.args]
+            return _junction(term.op, lazy)
+        parts = list(lazy)
         is_constant = not any(isinstance(one, str) for one in parts)
         match term.op:
             case "app":
-                return (
-                    parts[0]
-                    if term.name.startswith(terms.NUMBERINGS)
-                    else self._select(term, parts, (), mark)
-                )
-            case "not":
-                return not parts[0] if is_constant else f"(not {parts[0]})"
-            case "ite":
-                return (
-                    f"(ite {' '.join(map(bits, parts))})"
-                    if isinstance(parts[0], str)
-                    else parts[2 - parts[0]]
-                )
+                return self._select(term, parts, (), mark)
+            case "sum" if is_constant:
+                return sum(map(operator.mul, term.name, (1, *parts)))
             case "sum":
-                pairs = zip(term.name[1:], parts, strict=True)
-                return self._sum(
-                    [
-                        term.name[0],
-                        *(f"(bvmul {bits(k)} {p})" if isinstance(p, str) else k * p for k, p in pairs),
-                    ]
-                )
-            case "div":
-                return parts[0] // term.name if is_constant else f"(bvsdiv {parts[0]} {bits(term.name)})"
-        if is_constant:
-            return (operator.eq if term.op == "eq" else operator.lt)(*parts)
-        limit = (1 << self._width - 1) - 1
-        clipped = [one if isinstance(one, str) else bits(max(-limit, min(one, limit))) for one in parts]
-        return f"({'=' if term.op == 'eq' else 'bvslt'} {' '.join(clipped)})"
-
-    def _sum(self, parts: list[Ground]) -> Ground:
-        constant, rest = (
-            sum(one for one in parts if not isinstance(one, str)),
-            [one for one in parts if isinstance(one, str)],
-        )
-        return f"(bvadd {self._bits(constant)} {' '.join(rest)})" if rest else constant
+                products = map("(bvmul {} {})".format, map(bits, term.name), map(bits, (1, *parts)))
+                return f"(bvadd {' '.join(products)})"
+            case "ite" if isinstance(parts[0], bool):
+                return parts[2 - parts[0]]
+        parts += [term.name] * (term.op == "div")
+        function, head = _OPERATORS[term.op]
+        return function(*parts) if is_constant else f"({head} {' '.join(map(bits, parts))})"
 
     def _select(self, term: Term, parts: list[Ground], at: tuple[int, ...], mark: str) -> Ground:
         """Return the value of a symbol whose first arguments are ``at``."""
         if len(at) == len(parts):
-            return self._place(term.name, at, mark)
+            only, *others = self.instance.values[term.name]
+            return self._names[(term.name, at), mark] if others else only
         part, domain = parts[len(at)], self.instance.domains[term.args[len(at)].sort]
         found: Ground = False if term.sort == BOOL else 0
         if not isinstance(part, str):
             return self._select(term, parts, (*at, part), mark) if part in domain else found
         for one in domain:
-            value = self._select(term, parts, (*at, one), mark)
-            found = f"(ite (= {part} {self._bits(one)}) {self._bits(value)} {self._bits(found)})"
+            value = self._bits(self._select(term, parts, (*at, one), mark))
+            found = f"(ite (= {part} {self._bits(one)}) {value} {self._bits(found)})"
         return found
-
-    def _pack(self, mark: str) -> Any:
-        """Return all places as one bit vector, so that a state is read from a model in one call."""
-        parts = [
-            f"(ite {self._place(name, at, mark)} #x0001 #x0000)"
-            if self.instance.signature[name][1] == BOOL
-            else f"((_ sign_extend {16 - self._width}) {self._place(name, at, mark)})"
-            for name, at in self.instance.places
-        ]
-        whole = f"(concat #x0001 #x0000 {' '.join(parts)})"
-        declared = "".join(line for line in self._declarations() if line.startswith("(declare"))
-        return self.z3.parse_smt2_string(f"{declared}(assert (= {whole} {whole}))", ctx=self._context)[0].arg(
-            0
-        )
 
     def _state(self, model: Any, mark: str = "") -> States:
         number = int(model.eval(self._packed[mark], True).as_binary_string(), 2)
-        return np.frombuffer(number.to_bytes(2 * self.instance.place_count + 4, "big"), ">i2")[
-            2:, None
-        ].astype(np.int16)
+        data = number.to_bytes(2 * self.instance.place_count + 4)
+        return np.frombuffer(data, ">i2")[2:, None].astype(np.int16)
 
     def _ask(self, *assumptions: Any) -> Reply:
-        reply = check(self._solver, assumptions=assumptions)
-        if reply.answer is Answer.UNKNOWN:
+        if (reply := check(self._solver, assumptions=assumptions)).answer is Answer.UNKNOWN:
             raise OutOfWork
         return reply
 
     def initial_state(self, wishes: Mapping[str, int]) -> States | None:
         """Return an initial state with as many of these values of parameters as possible; None if there is none."""
         vector = functools.partial(self.z3.BitVec, bv=self._width, ctx=self._context)
-        wanted = [vector(self._place(name, (), "")) == value for name, value in wishes.items()]
+        wanted = [vector(self._names[(name, ()), ""]) == value for name, value in wishes.items()]
         while (reply := self._ask(self._flag("start"), *wanted)).answer is Answer.UNSAT:
-            core = [one for one in wanted if any(one.eq(other) for other in reply.core)]
-            if not core:
+            if not (core := [one for one in wanted if any(map(one.eq, reply.core))]):
                 return None
             wanted = [one for one in wanted if one is not core[-1]]
         return self._state(reply.model)
@@ -249,21 +176,22 @@ class BoundedChecker:
                 f"(assert (=> n{k} (not {self._text(one, 'n')})))"
             )
         flags = {one: self._flag(f"l{self._lemmas[one]}") for one in lemmas}
-        reply = self._ask(self._flag("start"), self.z3.Not(flags[lemma]))
-        if reply.answer is Answer.SAT:
+        if (reply := self._ask(self._flag("start"), self.z3.Not(flags[lemma]))).answer is Answer.SAT:
             return Counterexample(self.instance, None, self._state(reply.model))
         reply = self._ask(self._flag("step"), self._flag(f"n{self._lemmas[lemma]}"), *flags.values())
         if reply.answer is Answer.UNSAT:
             core = {one.get_id() for one in reply.core}
             return [one for one in lemmas if flags[one].get_id() in core]
-        model, actions = reply.model, self.instance.system.actions
-        action = next(
-            one for k, one in enumerate(actions) if self.z3.is_true(model.eval(self._flag(f"a{k}")))
-        )
+        model, actions = reply.model, enumerate(self.instance.system.actions)
+        action = next(one for k, one in actions if self.z3.is_true(model.eval(self._flag(f"a{k}"))))
         return Counterexample(self.instance, action, np.hstack([self._state(model), self._state(model, "n")]))
 
 
-def _junction(op: str, parts: Any) -> Ground:
+_OPERATORS: dict[str, Any] = {"not": (operator.not_, "not"), "eq": (operator.eq, "="), "ite": (None, "ite")}
+_OPERATORS |= {"lt": (operator.lt, "bvslt"), "div": (operator.floordiv, "bvsdiv")}
+
+
+def _junction(op: str, parts: Iterable[Ground]) -> Ground:
     texts: dict[str, None] = {}
     for one in parts:
         if one is (op == "or"):

@@ -28,9 +28,8 @@ class Coverage:
         """Return the faults that a promise must survive: all but those assumed away, and those in ``without``."""
         limits = dict.fromkeys(without, 0)
         for assumption in protocol.assumes:
-            for kind, most in (
-                assumption.at_most if not assumption.promises or promise in assumption.promises else ()
-            ):
+            is_relevant = not assumption.promises or promise in assumption.promises
+            for kind, most in assumption.at_most if is_relevant else ():
                 limits[kind] = min(most, limits.get(kind, most))
         networks = frozenset(map(Network, (protocol.network, *protocol.links.values())))
         return cls(tuple(limits.items()), networks, Timeouts(protocol.timeouts))
@@ -38,6 +37,11 @@ class Coverage:
     def has(self, kind: str) -> bool:
         """Return whether any number of faults of a kind is covered."""
         return dict(self.limits).get(kind, 1) > 0 and (kind != "restarts" or self.has("crashes"))
+
+    @property
+    def is_lossy(self) -> bool:
+        """Whether a message may vanish without being delivered."""
+        return self.has("losses") or self.has("crashes") or Network.CONNECTION in self.networks
 
     def may_repeat(self, can_both_fail: bool) -> bool:
         """Return whether a message may be delivered more often than it was sent."""

@@ -2,33 +2,38 @@
 
 from __future__ import annotations
 
+import inspect
 import linecache
-import math
 import os
-from collections.abc import Callable, Iterable, Sequence
-from typing import Any, NoReturn
+from collections.abc import Callable, Iterable
+from typing import Any, NoReturn, TypeVar
 
-from attrs import Factory, define, evolve
-
-from everyway.proofs.solver import Answer
+from attrs import Factory, define
 
 from . import terms
 from .smt import Query, Solver
 from .terms import FALSE, TRUE, Term
-from .values import Family, Generator, Refusal, Unknown, renamed
+from .values import Generator, Unknown, renamed
 
-MAX_WORK = 600_000
-"""The limit on the work of one translation. A unit is the evaluation of one expression, about 20 microseconds."""
-_WORK_PER_RUN, _WORK_PER_GENERATOR, _WORK_PER_QUERY = 5, 3, 100
-_EFFORT_PER_BRANCH = 50_000
+T = TypeVar("T")
+_WORK_PER_RUN, _WORK_PER_QUERY, _EFFORT_PER_QUERY = 3, 100, 50_000
+
+
+class Refusal(Exception):
+    """The model uses something that the prover cannot read. The arguments say what, and quote the line."""
+
+
+def refusal_at(source: Any, what: str) -> Refusal:
+    """Return a ``Refusal`` of a class or of a function's code."""
+    try:
+        path, line = inspect.getfile(source), inspect.getsourcelines(source)[1]
+    except (OSError, TypeError):
+        return Refusal(what, "")
+    return Refusal(f"{what} ({os.path.basename(path)}, line {line})", "")
 
 
 class Infeasible(Exception):
     """No execution takes this path."""
-
-
-class Paused(Exception):
-    """An exploration has reached ``pause_at``, and is incomplete."""
 
 
 class Raised(Exception):
@@ -37,60 +42,55 @@ class Raised(Exception):
 
 @define(eq=False)
 class Path:
-    """One run of a function."""
+    """One run of a function. Unless a condition is ``maybe``, the conditions leave ``fresh`` at most one value."""
 
-    script: Sequence[int]
-    """The decisions to repeat."""
-    outer: dict[Term, None]
-    """The conditions of the enclosing runs."""
-    pending: list[list[int]]
-    """The scripts of the runs still to be made."""
-    decisions: list[int] = Factory(list)
-    conditions: dict[Term, None] = Factory(dict)
+    script: list[Any]  # the decisions and the remembered results; the first ones are those of an earlier run
+    pending: list[list[Any]]  # the scripts of the runs still to be made
+    outer: Term  # the conditions of the enclosing runs
+    guard: Term = TRUE
     fresh: list[Term] = Factory(list)
-    """The variables that it introduced. If the path is exact, its conditions leave them at most one value."""
-    guesses: list[str] = Factory(list)
-    """Why executions that satisfy its conditions may take another path; empty if it is exact."""
-    value: Any = None
+    turn: int = 0
 
-    @property
-    def guard(self) -> Term:
-        """The conjunction of its conditions."""
-        return terms.conj(*self.conditions)
+
+def remembered(method: Callable[..., T]) -> Callable[..., T]:
+    """Let later runs reuse the result of a method that neither branches nor raises, and returns no local function."""
+
+    def recall(self: Paths, *arguments: Any, **named: Any) -> T:
+        path, turn, failures = self.path, self.path.turn, len(self.failures)
+        if turn == len(path.script):
+            found = method(self, *arguments, **named)
+            path.script[turn:] = [(found, self.variable_count, self.failures[failures:])]
+        found, self.variable_count, self.failures[failures:] = path.script[turn]
+        path.turn = turn + 1
+        return found
+
+    return recall
 
 
 class Paths:
-    """The state of an exploration."""
+    """The state of an exploration. A unit of ``work`` is the evaluation of one expression."""
 
-    def __init__(self, solver: Solver, work: int = MAX_WORK) -> None:
+    def __init__(self, solver: Solver, work: int) -> None:
         self.solver, self.work_left = solver, work
-        self.path = Path((), {}, [])
-        self.depth = self.runs = self._variables = 0
-        self.pause_at = math.inf
-        """The number of runs at which the current exploration is given up."""
-        self.line = ("", 0)
-        """The file and the line being executed."""
-        self.facts: list[Term] = []
-        """Formulas that hold in every state."""
-        self.families: dict[str, Family] = {}
-        self.singles: dict[str, type] = {}
-        """The classes of the nodes that exist at every size, by name."""
-        self.prunes = False
-        """Whether z3 is asked at each branch, so that every path is feasible."""
-        self.failures: list[Term] = []
-        """The conditions under which an exception was raised."""
-        self.hazards = 0
-        """Counts the operations that may have raised an exception."""
+        self.path, self.line, self.variable_count = Path([], [], TRUE), ("", 0), 0
+        self.facts: list[Term] = []  # what holds in every state
+        self.failures: list[Term] = []  # the conditions under which an exception was raised
+        self.is_declaring = False  # whether declarations are read, with z3 asked at each branch
         self._answers: dict[Term, bool] = {}
 
-    @property
-    def place(self) -> str:
-        """The current file and line, for messages."""
-        return f"{os.path.basename(self.line[0])}, line {self.line[1]}" if self.line[1] else ""
+    def located(self, what: str) -> str:
+        """Return some words with the current file and line, unless they name a line."""
+        is_placed = ", line " in what or not self.line[1]
+        return what if is_placed else f"{what} ({os.path.basename(self.line[0])}, line {self.line[1]})"
+
+    def point_to(self, function: Any) -> None:
+        """Let messages name the first line of a function."""
+        code = getattr(function, "__code__", None)
+        self.line = (code.co_filename, code.co_firstlineno) if code else self.line
 
     def refuse(self, what: str) -> NoReturn:
         """Raise ``Refusal`` for the current line."""
-        raise Refusal(what, self.place, linecache.getline(*self.line).strip())
+        raise Refusal(self.located(what), linecache.getline(*self.line).strip())
 
     def spend(self, work: int) -> None:
         """Count work, and refuse the model at the limit."""
@@ -100,150 +100,96 @@ class Paths:
 
     def unknown(self, what: str, *causes: Any) -> Unknown:
         """Return an arbitrary value, which is blamed on the first unknown cause, or else on the current line."""
-        self.hazards += 1
-        return Unknown(
-            next((one.why for one in causes if isinstance(one, Unknown)), f"{what} ({self.place})")
-        )
+        return next((Unknown(x.why) for x in causes if isinstance(x, Unknown)), Unknown(self.located(what)))
+
+    def maybe(self, what: str, *causes: Any) -> Term:
+        """Like ``unknown``, for a condition."""
+        return terms.maybe(self.unknown(what, *causes).why)
 
     def fail(self) -> NoReturn:
         """End the path with an exception of the model."""
-        self.hazards += 1
-        self.failures.append(terms.conj(*self.path.outer, *self.path.conditions))
+        self.failures.append(self.path.outer & self.path.guard)
         raise Raised
 
-    def explore(self, run: Callable[..., Any], *arguments: Any, given: Term = TRUE) -> list[Path]:
-        """Return the paths through a function that end normally, under the current conditions and ``given``."""
-        enclosing, line, found = self.path, self.line, []
-        outer = enclosing.outer | enclosing.conditions | dict.fromkeys(terms.operands(given, "and"))
-        pending: list[list[int]] = [[]] if given is not FALSE else []
-        self.depth += 1
+    def explore(self, run: Callable[..., Any], *arguments: Any, given: Term = TRUE) -> list[Generator]:
+        """Return a generator of the result of each path through a function that ends normally."""
+        enclosing, line, first, found = self.path, self.line, self.variable_count, []
+        outer, last = terms.conj(enclosing.outer, enclosing.guard, given), first
+        pending: list[list[Any]] = [[]] * (outer is not FALSE)
         try:
-            while pending:
-                self.path, self.line = Path(pending.pop(), outer, pending), line
-                self.runs += 1
+            while pending:  # each run names its variables alike, and so repeats its decisions exactly
+                self.path, self.line, self.variable_count = Path(pending.pop(), pending, outer), line, first
                 self.spend(_WORK_PER_RUN)
-                if self.runs > self.pause_at:
-                    raise Paused
                 try:
-                    self.path.value = run(*arguments)
+                    value = run(*arguments)
+                    found.append(Generator(tuple(self.path.fresh), self.path.guard, value))
                 except (Infeasible, Raised):
-                    continue
-                if self.path.guard is not FALSE:
-                    found.append(self.path)
+                    pass
+                last = max(last, self.variable_count)
         finally:
-            self.path, self.line, self.depth = enclosing, line, self.depth - 1
+            self.path, self.line, self.variable_count = enclosing, line, last
         return found
 
     def choose(self, count: int) -> int:
         """Return each number below ``count``, on one path each."""
-        if count < 2:
-            if not count:
-                raise Infeasible
-            return 0
         path = self.path
-        if len(path.decisions) < len(path.script):
-            path.decisions.append(path.script[len(path.decisions)])
-        else:
-            path.pending += [[*path.decisions, k] for k in range(count - 1, 0, -1)]
-            path.decisions.append(0)
-        return path.decisions[-1]
-
-    def guess(self, why: str, count: int = 2) -> int:
-        """Like ``choose``, for a decision that the conditions do not determine."""
-        self.path.guesses.append(why)
-        return self.choose(count)
-
-    def assume(self, condition: Term) -> None:
-        """Continue only with the executions that satisfy a condition."""
-        if self._is_excluded(condition):
+        if not count:
             raise Infeasible
-        self.path.conditions |= {
-            one: None for one in terms.operands(condition, "and") if one not in self.path.outer
-        }
+        if path.turn == len(path.script):
+            path.pending += [[*path.script, k] for k in range(count - 1, 0, -1)]
+            path.script.append(0)
+        path.turn += 1
+        return int(path.script[path.turn - 1])
 
-    def _is_excluded(self, condition: Term) -> bool:
-        if terms.conj(*self.path.outer, *self.path.conditions, condition) is FALSE:
-            return True
-        return self.prunes and self.is_implied(terms.negate(condition))
+    @remembered
+    def is_excluded(self, condition: Term, *, asks: bool = False) -> bool:
+        """Return whether a condition is certainly false on this path. z3 helps if the caller ``asks``."""
+        whole = terms.conj(self.path.outer, self.path.guard, condition)
+        if whole is FALSE or condition is TRUE or not (asks or self.is_declaring):
+            return whole is FALSE
+        known = [one for one in terms.operands(whole, "and") if not one.height and one.op != "app"]
+        formula = terms.upper(terms.conj(*self.facts, *([whole] if self.is_declaring else known), condition))
+        if formula not in self._answers:
+            self.spend(_WORK_PER_QUERY)
+            self._answers[formula] = self.solver.refutes(Query([formula]).text, _EFFORT_PER_QUERY) is True
+        return self._answers[formula]
 
     def is_implied(self, condition: Term) -> bool:
         """Return whether z3 shows that a condition holds on this path."""
+        return self.is_excluded(~condition, asks=True)
+
+    def assume(self, condition: Term) -> None:
+        """Continue only with the executions that satisfy a condition."""
+        if self.is_excluded(condition):
+            raise Infeasible
+        known = terms.operands(self.path.outer, "and")
+        new = (one for one in terms.operands(condition, "and") if one.doubt or one not in known)
+        self.path.guard = terms.conj(self.path.guard, *new)
+
+    def holds(self, condition: Term, *, asks: bool = False) -> bool:
+        """Return whether a condition holds, on one path each."""
         if condition.op == "const":
             return condition is TRUE
-        if terms.conj(*self.path.outer, *self.path.conditions, terms.negate(condition)) is FALSE:
-            return True
-        known = [*self.facts, *self.path.outer, *self.path.conditions]
-        known = [one for one in known if self.prunes or (one.height <= one.counts and one.op != "app")]
-        formula = terms.conj(*known, terms.negate(condition))
-        for one in list(terms.subterms(formula)):
-            if one.op == "app" and one.name.startswith("index:") and set(one.free) <= set(formula.free):
-                formula = terms.conj(formula, terms.within(terms.ZERO, one, terms.size(one.args[0].sort)))
-        names = {one: terms.variable(f"v{k}", one.sort) for k, one in enumerate(formula.free)}
-        formula = terms.substitute(formula, names)
-        if formula not in self._answers:
-            self.spend(_WORK_PER_QUERY)
-            self._answers[formula] = self.solver.decide(Query([formula]), _EFFORT_PER_BRANCH) is Answer.UNSAT
-        return self._answers[formula]
-
-    def branch(self, cases: Sequence[Term]) -> int:
-        """Return the index of the one condition that holds, on one path each."""
-        for k, case in enumerate(cases):
-            if case is TRUE or case in self.path.conditions or case in self.path.outer:
-                return k
-        possible = [k for k, case in enumerate(cases) if not self._is_excluded(case)]
-        chosen = possible[self.choose(len(possible))]
-        if len(possible) > 1:
-            self.assume(cases[chosen])
-        return chosen
-
-    def holds(self, condition: Term) -> bool:
-        """Return whether a condition holds, on one path each."""
-        return self.branch([condition, terms.negate(condition)]) == 0
-
-    def decides(self, condition: Term) -> bool:
-        """Like ``holds``, but ask z3 first, for a condition that the path probably settles."""
-        return self.is_implied(condition) or (
-            not self.is_implied(terms.negate(condition)) and self.holds(condition)
-        )
+        for answer, other in ((True, ~condition), (False, condition)):
+            if self.is_excluded(other, asks=asks):
+                return answer
+        answer = not self.choose(2)
+        self.assume(condition if answer else ~condition)
+        return answer
 
     def variable(self, sort: str) -> Term:
-        """Return a variable that occurs nowhere else."""
-        self._variables += 1
-        return terms.variable(f"x{self._variables}", sort)
+        """Return a variable that is new on this path."""
+        self.variable_count += 1
+        return terms.variable(f"x{self.variable_count}", sort)
 
     def opened(self, generators: Iterable[Generator]) -> list[Generator]:
         """Return generators with new variables."""
-        found = []
-        for one in generators:
-            self.spend(_WORK_PER_GENERATOR)
-            names = {old: self.variable(old.sort) for old in one.variables}
-            found.append(
-                Generator(tuple(names.values()), *renamed((one.guard, one.value, one.position), names))
-            )
-        return found
+        return [renamed(one, {v: self.variable(v.sort) for v in one.variables}) for one in generators]
 
-    def pick(self, generators: Iterable[Generator], why: str = "") -> Any:
-        """Return a member that generators produce: an arbitrary one if ``why`` says so, or else the only one."""
-        possible = [
-            one for one in map(simplified, self.opened(generators)) if not self._is_excluded(one.guard)
-        ]
-        chosen = possible[self.guess(why, len(possible)) if why else self.choose(len(possible))]
+    def pick(self, generators: Iterable[Generator]) -> Any:
+        """Return each member, on one path each. Inside a collection, only one may exist, unless it is ``maybe``."""
+        possible = [one for one in generators if not self.is_excluded(one.guard)]
+        chosen = self.opened([possible[self.choose(len(possible))]])[0].simplified()
         self.path.fresh += chosen.variables
         self.assume(chosen.guard)
         return chosen.value
-
-
-def simplified(generator: Generator) -> Generator:
-    """Return a generator of the same members, without the variables that its guard fixes."""
-    variables, guard, values = terms.solve(generator.variables, generator.guard)
-    return Generator(variables, guard, *renamed((generator.value, generator.position), values))
-
-
-def restricted(generator: Generator, condition: Term) -> Generator:
-    """Return a generator of the members that satisfy a condition."""
-    return evolve(generator, guard=terms.conj(generator.guard, condition))
-
-
-def any_of(generators: Iterable[Generator]) -> Term:
-    """Return the condition that generators produce a member."""
-    return terms.disj(*(terms.exists(one.variables, one.guard) for one in generators))

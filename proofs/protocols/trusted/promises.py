@@ -2,334 +2,157 @@
 
 from __future__ import annotations
 
-import ast
-import functools
-from collections.abc import Callable, Collection
-from types import FunctionType
+from functools import partial
 from typing import Any
 
-from attrs import evolve, frozen
+from attrs import evolve
 
-from everyway.invariants import Property, PropertyKind, always, every_step, never
-from everyway.invariants.consistency import EverSeen
-from everyway.invariants.quantified import Quantified, every, every_pair
-from everyway.language import Envelope, Model, Node, Protocol
+from everyway.invariants import Property, PropertyKind
+from everyway.invariants.quantified import Quantified
+from everyway.language import Envelope, Node, World
 
-from . import terms
-from .expressions import Closure
-from .paths import any_of
-from .smt import Solver
-from .state import Cell, State
-from .terms import INT, TRUE, Term
-from .values import (
-    Bag,
-    Facade,
-    Generator,
-    Native,
-    Record,
-    Refusal,
-    Scalar,
-    Stored,
-    Unknown,
-    is_concrete,
-    kind_of,
-    listed,
-)
+from . import prelude, terms
+from .cells import NETWORK, UP, Cell
+from .paths import Refusal, remembered
+from .state import State
+from .terms import TRUE, Term
+from .values import NOTHING, Bag, Generator, Record, Scalar, Stored, Unknown, any_of, kind_of, listed
 
 SAFETY = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.EVERY_STEP)
-NETWORK = "<network>"
 
 
-@frozen(eq=False)
-class Claim:
-    """A safety promise whose functions are symbolic values."""
-
-    name: Any
-    kind: PropertyKind
-    predicate: Any
-    when: Any = None
-    over: tuple[Any, ...] = ()
-    """For ``every`` and ``every_pair``: the class of each node that the predicate takes."""
+def envelope_of(sender: Any, to: Any, message: Any) -> Record:
+    """Return an ``Envelope``."""
+    return Record(Envelope, {"sender": sender, "to": to, "message": message, "call": None, "number": None})
 
 
-@frozen(eq=False)
-class Change:
-    """What a step did to one node."""
-
-    owner: str
-    me: tuple[Term, ...]
-    after: Record
-    is_up: Any
+def _head(promise: Any) -> tuple[Any, Any]:
+    """Return the name and the kind of a promise, if they are known."""
+    if kind_of(promise) is prelude.Claim:
+        return promise.fields["name"], promise.fields["kind"]
+    return (promise.name, promise.kind) if isinstance(promise, Property) else (None, None)
 
 
 class Promises(State):
     """Evaluates promises."""
 
-    def __init__(self, protocol: Protocol, fixed: Collection[str], solver: Solver, work: int) -> None:
-        self._is_declaring = False
-        super().__init__(protocol, fixed, solver, work)
-        self.reads: dict[str, None] = {}
-        """What promises read besides the fields of nodes: "up", "network", and the owners of observers."""
-        self.recorders: dict[str, Any] = {}
-        """The function of each ``EverSeen``."""
-        self.other_promises: dict[str, None] = {}
-        """The names of the safety promises that the protocol may list only for other parameters."""
-        self._observers: Any = None
-
-    # Declarations.
-
-    def framework(self, function: Any) -> Callable[..., Any] | None:
-        """Return the implementation of a function of everyway, also of those that declare promises and observers."""
-        kinds = {always: PropertyKind.ALWAYS, never: PropertyKind.NEVER, every_step: PropertyKind.EVERY_STEP}
-        if function in kinds:
-            return functools.partial(self._declare, kinds[function], ())
-        if function in (every, every_pair):
-            count = 1 if function is every else 2
-            return lambda kind, *, name="": self._declare(PropertyKind.ALWAYS, (kind,) * count, name=name)
-        if function is EverSeen:
-            return lambda of: Record(EverSeen, {"of": of, "values": Bag(frozenset, ())})
-        found = super().framework(function)
-        is_library = str(getattr(function, "__module__", "")).startswith("everyway.invariants")
-        is_specification = isinstance(function, type) and issubclass(function, Model)
-        if found is None and self._is_declaring and (is_library or is_specification):
-            return lambda *_, **__: self.unknown(f"a result of {function.__name__}")
-        return found
-
-    def _declare(
-        self,
-        kind: PropertyKind,
-        over: tuple[Any, ...],
-        predicate: Any = None,
-        *,
-        name: Any = "",
-        when: Any = None,
-    ) -> Any:
-        if predicate is None:
-            return Native(lambda later: self._declare(kind, over, later, name=name, when=when))
-        own = getattr(predicate.definition if isinstance(predicate, Closure) else predicate, "name", "")
-        own = own or getattr(predicate, "__name__", "")
-        return Claim(name or own.strip("_").replace("_", " "), kind, predicate, when, over)
-
-    def _declared(self, method: str) -> list[Any]:
-        """Return the paths through a method of the protocol that declares something."""
-        self.prunes = self._is_declaring = True
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self.reads: list[str] = []  # what promises read besides fields: ``UP``, ``NETWORK`` and observers
+        self.unlisted: dict[str, None] = {}  # the safety promises that exist only for other parameters
+        self.doubts: dict[str, None] = {}  # what the promises and the steps depend on that is not modelled
         try:
-            found = self.explore(
-                lambda: self.items(made) if kind_of(made := self.declaration(method)) is not dict else made
-            )
-        finally:
-            self.prunes = self._is_declaring = False
-        code = getattr(type(self.protocol), method).__code__
-        self.line = (code.co_filename, code.co_firstlineno)
-        if not found or any(
-            path.guesses or path.fresh or type(path.value) not in (list, dict) for path in found
-        ):
-            self.refuse(f"{method}(), whose result is not known for all parameters")
-        return found
+            (path,) = self.declared("observers", partial(self.call, dict))
+            self._observers = dict(path.value.fixed)
+        except (Refusal, TypeError, ValueError):  # only the promises that use an observer are refused
+            self._observers = {}
 
-    def require_empty(self, method: str, what: str) -> None:
-        """Refuse the protocol unless one of its methods returns nothing, whatever the parameters."""
-        if getattr(type(self.protocol), method) is not getattr(Protocol, method):
-            code = getattr(type(self.protocol), method).__code__
-            self.line = (code.co_filename, code.co_firstlineno)
-            if getattr(self.protocol, method)() or any(path.value for path in self._declared(method)):
-                self.refuse(what)
+    def upper(self, formula: Term) -> Term:
+        """Return the condition that a formula may be true, and note why that is not exact."""
+        parts = terms.subterms(formula) if formula.doubt else ()
+        self.doubts |= {one.name: None for one in parts if one.op == "maybe"}
+        return terms.upper(formula)
 
-    def claims(self, promise: Property | str) -> list[tuple[Term, Claim]]:
-        """Return a promise for each condition on the parameters. A name stands for one that the protocol lists."""
-        if isinstance(promise, Property):
-            return [(TRUE, self._claim(promise))]
-        found: list[tuple[Term, Any]] = []
-        for path in self._declared("promises"):
-            declared = [one for one in path.value if isinstance(one, (Property, Claim))]
-            self._note_others(path.value, declared)
-            named = [one for one in declared if self.equal(one.name, promise) not in (terms.FALSE, None)]
-            if len(named) != 1 or (found and named[0].kind is not found[0][1].kind):
+    def claims(self, promise: Property | str) -> list[Generator]:
+        """Return generators of a promise for all parameters. A name stands for one that the protocol lists."""
+        own, found = [one.name for one in self.protocol.promises()], []
+        for path in self.declared("promises", self.items) if isinstance(promise, str) else ():
+            heads = list(map(_head, path.value.fixed or ()))
+            others = [name for name, kind in heads if kind in SAFETY and name not in own]
+            others += [None] if len(heads) > len(own) and (None, None) in heads else []  # that may be new
+            self.unlisted |= {name if type(name) is str else "another promise": None for name in others}
+            if len(named := [k for k, (name, _) in enumerate(heads) if name == promise]) != 1:
                 self.refuse(f"promises(), which may not list '{promise}' for all parameters")
-            found.append((path.guard, named[0]))
-        found = [(TRUE, found[0][1])] if all(one is found[0][1] for _, one in found) else found
-        return [(guard, self._claim(one) if isinstance(one, Property) else one) for guard, one in found]
+            found.append(evolve(path, value=path.value.fixed[named[0]]))
+        if len({id(one.value) for one in found}) < 2:
+            found = [Generator((), TRUE, found[0].value if found else promise)]
+        return [evolve(x, value=self._claim(x.value)) if isinstance(x.value, Property) else x for x in found]
 
-    def _note_others(self, listed: list[Any], declared: list[Any]) -> None:
-        own = [one.name for one in self.protocol.promises()]
-        names = [one.name for one in declared if one.kind in SAFETY and one.name not in own]
-        names += [None] * (len(listed) > max(len(own), len(declared)))  # one that is not read may be new
-        self.other_promises |= {name if type(name) is str else "another promise": None for name in names}
-
-    def _claim(self, promise: Property) -> Claim:
-        predicate: Any = promise.predicate
-        over: tuple[Any, ...] = ()
-        if type(predicate) is Quantified and promise.kind is PropertyKind.ALWAYS:
-            predicate, over = predicate.relation, (predicate.kind,) * predicate.count
+    def _claim(self, promise: Property) -> Any:
         if promise.refines is not None or promise.kind not in SAFETY or promise.role.name != "GOAL":
             self.refuse(f"'{promise.name}', which is not a plain safety promise")
-        return Claim(promise.name, promise.kind, self.lift(predicate), self.lift(promise.when), over)
+        if type(test := promise.predicate) is Quantified and promise.kind is PropertyKind.ALWAYS:
+            predicate = self.call(prelude.quantified, self.lift(test.relation), test.kind, test.count)
+        else:
+            predicate = self.lift(test)
+        return self.call(prelude.Claim, promise.name, promise.kind, predicate, self.lift(promise.when))
 
-    def _observer(self, name: Any) -> Any:
-        if type(name) is not str:
-            return self.unknown("this observer", name)
-        owner = f"<observer {name}>"
-        if owner not in self.initial:
-            found = self._observers.get(name) if isinstance(self._observers, dict) else self._observers
-            if not isinstance(found, Record):
-                self.refuse(f"the observer '{name}', which is {self.unknown('missing', found).why}")
-            if found.cls is EverSeen:
-                self.recorders[owner], found = (
-                    found.fields["of"],
-                    Record(EverSeen, {"values": found.fields["values"]}),
-                )
-            self.initial[owner] = [Generator((), TRUE, found)]
-        self.reads[owner] = None
-        return self.record(owner, ())
+    @remembered
+    def violation(self, claims: list[Generator], *arguments: Any) -> Term:
+        """Return the condition that a promise is broken or raises an exception."""
+        known, outer = len(self.failures), {*self.path.outer.free, *self.path.guard.free, *self.path.fresh}
+        paths = self.explore(lambda: self.call(prelude.Claim.is_broken, self.pick(claims), *arguments))
+        raising = (terms.exists([v for v in x.free if v not in outer], x) for x in self.failures[known:])
+        return terms.disj(any_of(one.where(self.formula(one.value)) for one in paths), *raising)
 
-    def read_observers(self) -> None:
-        """Read ``observers()``. If that is refused, only the promises that use an observer are."""
-        try:
-            paths = self._declared("observers")
-            self._observers = paths[0].value if len(paths) == 1 else Unknown("different for some parameters")
-        except Refusal as refusal:
-            self._observers = Unknown(f"declared with {refusal.what} ({refusal.place})")
+    def network(self) -> tuple[Cell, Cell]:
+        """Return the cells of the messages in flight, and of those of which there may be several copies."""
+        once = self.cells.setdefault((NETWORK, "once"), Cell(NETWORK, "once", frozenset, shapes=[NOTHING]))
+        return once, self.cells.setdefault((NETWORK, "twice"), evolve(once, name="twice"))  # the same keys
 
-    # The world.
+    def may_repeat(self, sender: Any, to: Any) -> bool:
+        """Return whether a message may be delivered more often than it was sent."""
+        ends = [self.classes[self.locate(one)[0]] for one in (sender, to)]
+        return self.coverage.may_repeat(all(one.can_fail is not False for one in ends))
 
-    def network(self, name: str) -> Cell:
-        """Return the cell of the messages "in flight", or of those of which there may be "many" copies."""
-        if (NETWORK, name) not in self.cells:
-            shapes: list[Any] = []
-            self.cells |= {
-                (NETWORK, one): Cell(NETWORK, one, frozenset, (), shapes=shapes)
-                for one in ("in flight", "many")
-            }
-        return self.cells[NETWORK, name]
-
-    def everybody(self, kind: Any = Node) -> list[Generator]:
-        """Return generators of the owner and the variable of each node of a class."""
-        found = []
-        for owner in self.order or self.classes:
-            if self.natively(issubclass, self.classes[owner], kind):
-                me = tuple(self.variable(one.sort) for one in self.me(owner))
-                found.append(Generator(me, TRUE, (owner, me), self.name_of(owner, me)))
-        return found
+    def everybody(self, kind: Any = Node) -> Bag:
+        """Return the names of the nodes of a class."""
+        owners = [owner for owner, cls in self.classes.items() if issubclass(cls, kind)]
+        nodes = [self.variable(owner) for owner in owners if owner in self.families]
+        singles = [name for name in self.singles if name in owners]
+        if len(nodes) == 1 and not singles:
+            place = self.families[owners[0]].number(nodes[0], "place")
+            return Bag(list, (Generator((*nodes,), TRUE, Scalar(*nodes), place),), terms.size(owners[0]))
+        found = [Generator((), TRUE, name, name) for name in singles]
+        found += [Generator((node,), TRUE, Scalar(node), Scalar(node)) for node in nodes]
+        return listed(singles) if self.is_ordered else Bag(list, tuple(found), is_keyed=True)
 
     def locate(self, name: Any) -> tuple[str, tuple[Term, ...]]:
         """Return the owner and the variable of the node with a name; of any node, if the name is not known."""
-        name = self.as_node(name)
-        if isinstance(name, Unknown):
-            found: tuple[str, tuple[Term, ...]] = self.pick(self.everybody(), name.why)
-            return found
+        if isinstance(name := self.as_node(name), Unknown):
+            name = self.the(self.everybody(), name.why)
         if isinstance(name, str) and name in self.singles:
-            return next(one for one in self.singles if one == name), ()
+            return self.singles[self.singles.index(name)], ()
         if kind_of(name) not in (str, int, bool, type(None)):
             self.refuse("such a value as the name of a node")
         is_node = isinstance(name, Scalar) and name.term.sort in self.families
         return (name.term.sort, (name.term,)) if is_node else self.fail()
 
-    def world(self, change: Change | None = None) -> Facade:
-        """Return the current world, or the one after a change."""
+    def world(self, is_after: bool = False, changed: Any = None, is_up: bool | None = None) -> Record:
+        """Return the current world, or the one after a step that may have changed a node, and whether it is up."""
 
-        def is_changed(owner: str, me: tuple[Term, ...]) -> bool:
-            return (
-                change is not None
-                and owner == change.owner
-                and self.holds(terms.conj(*map(terms.equal, me, change.me)))
-            )
+        def node(name: Any) -> Any:
+            found = self.record(*self.locate(name))
+            is_changed = changed and self.holds(self.equal(found.fields["id"], changed.fields["id"]))
+            return changed if is_changed else found
 
-        def node(owner: str, me: tuple[Term, ...]) -> Record:
-            return change.after if change and is_changed(owner, me) else self.record(owner, me)
+        def is_live(one: Any) -> Any:
+            self.is_known(self.reads, UP)
+            owner, me = self.locate(name := one.fields["id"] if isinstance(one, Record) else one)
+            return is_up if is_up is not None and node(name) is changed else self.read(Stored(owner, UP, me))
 
-        def is_up(one: Any) -> Any:
-            self.reads["up"] = None
-            owner, me = self.locate(one.fields["id"] if isinstance(one, Record) else one)
-            is_set = change is not None and change.is_up is not None and is_changed(owner, me)
-            return change.is_up if change and is_set else self.read(Stored(owner, "<up>", me))
+        def nodes(kind: Any = Node, only_live: bool = False) -> Any:
+            found = self.mapped(self.everybody(kind), lambda x: [node(x)] * (not only_live or is_live(x)))
+            return self.collected(tuple, found)
 
-        def nodes(kind: Any = Node) -> Any:
-            if not is_concrete(kind):
-                self.refuse("world.nodes of such a value")
-            found = self.everybody(kind)
-            source: Any = Bag(list, tuple(found), by_node=True)
-            if len(found) == 1 and found[0].variables:
-                (one,) = found[0].variables
-                position = terms.apply(f"place:{one.sort}", INT, one)
-                source = Bag(list, (evolve(found[0], position=position),), terms.size(one.sort))
-            elif self.order or len(found) < 2:
-                source = listed(list, [one.value for one in found])
-            return self.collected(tuple, self.mapped(source, lambda pair: [node(*pair)]))
+        members: dict[str, Any] = {"nodes": nodes, "__iter__": nodes, "__getitem__": node, "is_up": is_live}
+        members |= {"live": partial(nodes, only_live=True)}
+        members |= {} if is_after else {"observer": self._observer, "in_flight": self._in_flight}
+        return Record(World, {name: partial(one) for name, one in members.items()})
 
-        def in_flight(message: Any = object) -> Any:
-            self.reads["network"] = None
-            present, many = (
-                [
-                    one
-                    for one in self.members_of(self.network(name), ())
-                    if self.natively(issubclass, one.value[2].cls, message)
-                ]
-                for name in ("in flight", "many")
-            )
-            fields = ("sender", "to", "message", "call", "number")
-            made = [
-                evolve(one, value=Record(Envelope, dict(zip(fields, (*one.value, None, None), strict=True))))
-                for one in present
-            ]
-            if any(self.may_repeat(one.value) for one in present) or self.holds(any_of(many)):
-                return Unknown(f"the number of copies of a message ({self.place})", Bag(list, tuple(made)))
-            return Bag(tuple, tuple(made))
+    def _observer(self, name: Any) -> Record:
+        if not isinstance(found := self._observers.get(name), Record):
+            self.refuse(f"the observer, which is {self.unknown('not known for all parameters', found).why}")
+        self.initial[owner := f"<observer {name}>"] = [Generator((), TRUE, found)]
+        self.is_known(self.reads, owner)
+        return self.record(owner, ())
 
-        members: dict[str, Callable[..., Any]] = {
-            "nodes": nodes,
-            "__iter__": nodes,
-            "__getitem__": lambda name: node(*self.locate(name)),
-            "live": lambda *kind: self.collected(tuple, self.filtered(self.items(nodes(*kind)), is_up)),
-            "is_up": is_up,
-        }
-        members |= {} if change else {"observer": self._observer, "in_flight": in_flight}
-        return Facade("world", {name: Native(one) for name, one in members.items()})
-
-    def may_repeat(self, envelope: tuple[Any, ...]) -> bool:
-        """Return whether a message may be delivered more often than it was sent."""
-        raise NotImplementedError
-
-    # Verdicts.
-
-    def violation(self, claims: list[tuple[Term, Claim]], *arguments: Any) -> tuple[Term, list[str]]:
-        """Return a condition that holds whenever a promise is broken or raises, and the guesses that it needed."""
-        self.failures, cases, guesses = [], [], []
-        known = terms.conj(*self.path.outer, *self.path.conditions)
-        for guard, claim in claims:
-            paths = [
-                path for path in self.explore(self._is_broken, claim, arguments, given=guard) if path.value
-            ]
-            by_variables: dict[tuple[Term, ...], list[Term]] = {}
-            for path in paths:
-                names = {one: terms.variable(f"w{k}", one.sort) for k, one in enumerate(path.fresh)}
-                by_variables.setdefault(tuple(names.values()), []).append(terms.substitute(path.guard, names))
-                guesses += path.guesses
-            cases += [
-                terms.conj(guard, terms.exists(own, terms.factored(found)))
-                for own, found in by_variables.items()
-            ]
-        outer = {*known.free, *self.path.fresh}
-        cases += [
-            terms.exists([one for one in found.free if one not in outer], found) for found in self.failures
-        ]
-        return terms.disj(*cases), guesses
-
-    def _is_broken(self, claim: Claim, arguments: tuple[Any, ...]) -> bool:
-        if claim.when is not None and not self.truth(self.call(claim.when, *arguments)):
-            return False
-        if claim.over:
-            candidates = self.generators(self.items(arguments[0].members["nodes"].call(claim.over[0])))
-            arguments = tuple(self.pick(candidates, "any node") for _ in claim.over)
-            self.path.guesses.clear()
-            if len(arguments) == 2 and self.truth(self.compare(ast.Eq, *arguments)):
-                return False
-        kept, function = claim.kind is not PropertyKind.NEVER, claim.predicate
-        function = self.closure(function) if isinstance(function, FunctionType) else function
-        answer = (
-            self.run(function, arguments, {}, not kept)
-            if isinstance(function, Closure)
-            else self.call(function, *arguments)
-        )
-        if isinstance(answer, Unknown):
-            self.path.guesses.append(answer.why)
-        return kind_of(answer) is not bool or self.truth(answer) != kept
+    def _in_flight(self, message: Any = object) -> Bag:
+        """Return the envelopes. Only a message that is counted as one is certainly there, and only once."""
+        self.is_known(self.reads, NETWORK)
+        (once, twice), doubt, found = self.network(), self.maybe("the number of copies of a message"), []
+        for key, one in zip(once.keys, self.entries(once, ()), strict=True):
+            if issubclass(one.value[0][2].cls, message):
+                several = TRUE if self.may_repeat(*one.value[0][:2]) else twice.has(key, None, *one.variables)
+                found.append(evolve(one.where(~several | doubt), value=envelope_of(*one.value[0])))
+        return Bag(tuple, tuple(found))

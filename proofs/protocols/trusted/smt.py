@@ -7,149 +7,105 @@ a model that does not exist, but "unsat" is always right.
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from functools import cache
 from typing import Any
 
 from everyway.proofs.solver import Answer, SolverLimits, check, new_solver
 
 from . import terms
-from .terms import BOOL, INT, Term
+from .terms import BOOL, INT, Term, at_least, equal, exists
 
-_OPERATORS = {"eq": "=", "lt": "<"}
+_HEADS = {"eq": "=", "lt": "<"} | {op: op for op in ("div", "ite", "and", "or", "not")}
+_Set = tuple[tuple[Term, ...], tuple[Term, ...], Term]
+"""The parameters, the variables and the body of a count."""
 
 
+@cache
 def quote(name: str) -> str:
     """Return a name as an SMT-LIB symbol. Different names give different symbols."""
-    escaped = (one if " " <= one <= "~" and one not in "|\\%" else f"%{ord(one):x};" for one in name)
-    return f"|{''.join(escaped)}|"
+    return "|" + "".join(c if " " <= c <= "~" and c not in "|\\%" else f"%{ord(c):x};" for c in name) + "|"
 
 
 def _sort(sort: str) -> str:
     return sort if sort in (INT, BOOL) else quote(f"${sort}")
 
 
-def _number(value: int) -> str:
-    return str(value) if value >= 0 else f"(- {-value})"
-
-
 def _call(head: str, arguments: Iterable[str]) -> str:
-    joined = " ".join(arguments)
-    return f"({head} {joined})" if joined else head
+    return f"({head} {joined})" if (joined := " ".join(arguments)) else head
 
 
 class Query:
     """An SMT-LIB script. The cardinalities of ``focus`` are compared with all others, which ``premises`` may add."""
 
     def __init__(
-        self, focus: Sequence[Term], premises: Sequence[Term] = (), *, is_thorough: bool = False
+        self, focus: Sequence[Term], premises: Sequence[Term] = (), is_thorough: bool = False
     ) -> None:
-        self._declarations: dict[str, None] = {}
-        self._sorts: dict[str, None] = {}
-        self._texts: dict[Term, str] = {}
-        self._sets: dict[tuple[Term, tuple[Term, ...]], str] = {}
-        """The name of each counted set, by its cardinality and its parameters."""
-        assertions = [self._closed(one) for one in focus]
+        self._lines: dict[str, None] = {}
+        self._sets: dict[_Set, str] = {}
+        self._text = cache(self._translate)
+        found = [self._closed(one) for one in focus]
         main = list(self._sets)
-        assertions += [self._closed(one) for one in premises]
-        assertions += self._counting_facts(main, is_thorough)
-        lines = [f"(declare-sort {_sort(sort)} 0)" for sort in self._sorts if sort not in (INT, BOOL)]
-        self.text = "\n".join([*lines, *self._declarations, *(f"(assert {one})" for one in assertions)])
+        found += [self._closed(one) for one in premises]
+        for one, other in itertools.product(list(self._sets), repeat=2):
+            is_wanted = one in main or other in main or (is_thorough and len(self._sets) < 8)
+            for fact in self._facts(one, other, is_wanted, is_thorough):
+                text = self._text(fact)
+                found.append(f"(forall {self._variables(fact.free)} {text})" if fact.free else text)
+        self.text = "\n".join([*self._lines, *(f"(assert {one})" for one in found)])
 
     def _closed(self, formula: Term) -> str:
-        return self._text(
-            terms.substitute(formula, {v: terms.apply(f"!{v.name}:{v.sort}", v.sort) for v in formula.free})
-        )
+        names = {one: terms.apply(f"!{one.name}:{one.sort}", one.sort) for one in formula.free}
+        return self._text(terms.substitute(formula, names))
 
-    def _declare(self, name: str, arguments: Sequence[Term], sort: str) -> str:
-        self._sorts |= dict.fromkeys([sort, *(one.sort for one in arguments)])
-        domain = " ".join(_sort(one.sort) for one in arguments)
-        self._declarations[f"(declare-fun {quote(name)} ({domain}) {_sort(sort)})"] = None
-        return _call(quote(name), map(self._text, arguments))
-
-    def _text(self, term: Term) -> str:
-        if term not in self._texts:
-            self._texts[term] = self._translate(term)
-        return self._texts[term]
+    def _variables(self, variables: Sequence[Term]) -> str:
+        return "(" + " ".join(f"({self._text(one)} {_sort(one.sort)})" for one in variables) + ")"
 
     def _translate(self, term: Term) -> str:
+        if term.sort not in (INT, BOOL):
+            self._lines[f"(declare-sort {_sort(term.sort)} 0)"] = None
         match term.op:
             case "const":
-                return str(term.name).lower() if term.sort == BOOL else _number(term.name)
+                return str(term.name).lower() if term.name >= 0 else f"(- {-term.name})"
             case "var":
-                self._sorts[term.sort] = None
                 return quote(f"?{term.name}:{term.sort}")
-            case "app":
-                return self._declare(f".{term.name}", term.args, term.sort)
             case "exists":
-                bound = " ".join(f"({self._text(one)} {_sort(one.sort)})" for one in term.args[:-1])
-                return f"(exists ({bound}) {self._text(term.args[-1])})"
+                return _call("exists", [self._variables(term.args[:-1]), self._text(term.args[-1])])
             case "count":
-                own = tuple(terms.variable(f"c{k}", one.sort) for k, one in enumerate(term.free))
-                node = terms.variable("member", term.args[0].sort)
-                names = dict(zip((term.args[0], *term.free), (node, *own), strict=True))
-                key = (terms.substitute(term.args[1], names), (node, *own))
-                return self._declare(self._sets.setdefault(key, f"count{len(self._sets)}"), term.free, INT)
-            case "sum":
-                pairs = zip(term.name[1:], map(self._text, term.args), strict=True)
-                return _call("+", [_number(term.name[0]), *(f"(* {_number(k)} {part})" for k, part in pairs)])
-            case "div":
-                return f"(div {self._text(term.args[0])} {term.name})"
-        return _call(_OPERATORS.get(term.op, term.op), map(self._text, term.args))
+                old = (*term.args[:-1], *term.free)
+                new = tuple(terms.variable(f"c{k}", one.sort) for k, one in enumerate(old))
+                body = terms.substitute(term.args[-1], dict(zip(old, new, strict=True)))
+                k = len(term.args) - 1
+                name = self._sets.setdefault((new[k:], new[:k], body), f"count{len(self._sets)}")
+                return self._text(terms.apply(name, INT, *term.free))
+        parts = list(map(self._text, term.args))
+        if term.op == "app":
+            domain = " ".join(_sort(one.sort) for one in term.args)
+            self._lines[f"(declare-fun {quote('.' + term.name)} ({domain}) {_sort(term.sort)})"] = None
+            return _call(quote(f".{term.name}"), parts)
+        if term.op == "sum":
+            factors = [self._text(terms.constant(k)) for k in term.name]
+            return _call("+", map("(* {} {})".format, factors, ["1", *parts]))
+        return _call(_HEADS[term.op], [*parts, str(term.name)] if term.op == "div" else parts)
 
-    def _counting_facts(self, main: list[Any], is_thorough: bool) -> list[str]:
-        """Return facts about the sizes of finite sets. They are all that a proof knows about counting."""
-        facts: list[Term] = []
+    def _instance(self, key: _Set, prefix: str) -> tuple[Term, Term]:
+        own = {one: terms.variable(prefix + one.name, one.sort) for one in key[0]}
+        return terms.apply(self._sets[key], INT, *own.values()), terms.substitute(key[2], own)
 
-        def instance(key: Any, prefix: str) -> tuple[list[Term], Term, Term, Term]:
-            body, (node, *parameters) = key
-            own = [terms.variable(prefix + one.name, one.sort) for one in parameters]
-            names = dict(zip(parameters, own, strict=True))
-            number = terms.apply(f"#{self._sets[key]}", INT, *own)
-            self._texts[number] = self._declare(self._sets[key], own, INT)
-            return own, number, node, terms.substitute(body, names)
-
-        def quantified(variables: list[Term], fact: Term) -> str:
-            bound = " ".join(f"({self._text(one)} {_sort(one.sort)})" for one in variables)
-            return f"(forall ({bound}) {self._text(fact)})" if variables else self._text(fact)
-
-        def has_two(node: Term, body: Term) -> Term:
-            other = terms.variable("other", node.sort)
-            again = terms.substitute(body, {node: other})
-            return terms.exists(
-                [node, other], terms.conj(body, again, terms.negate(terms.equal(node, other)))
-            )
-
-        found, keys = [], list(self._sets)
-        for one, other in itertools.product(keys, repeat=2):
-            (first, a, node, in_a), (second, b, same, in_b) = instance(one, "a"), instance(other, "b")
-            total, facts = terms.size(node.sort), []
-            if one is other:
-                found.append(quantified(first, terms.within(terms.ZERO, a, terms.add(total, terms.ONE))))
-                found.append(
-                    quantified(first, terms.equal(terms.less(terms.ZERO, a), terms.exists([node], in_a)))
-                )
-                is_full = terms.for_all([node], in_a)
-                found.append(quantified(first, terms.equal(terms.equal(a, total), is_full)))
-                lacks_two = terms.less(terms.add(a, terms.ONE), total)
-                found.append(quantified(first, terms.implies(lacks_two, has_two(node, terms.negate(in_a)))))
-                if is_thorough:
-                    found.append(
-                        quantified(first, terms.equal(terms.less(terms.ONE, a), has_two(node, in_a)))
-                    )
-            is_wanted = (one in main or other in main or (is_thorough and len(keys) < 8)) and (
-                one is not other or first
-            )
-            if node is same and is_wanted and terms.TRUE not in (in_a, in_b):
-                only_a, only_b = terms.conj(in_a, terms.negate(in_b)), terms.conj(in_b, terms.negate(in_a))
-                is_same = terms.conj(terms.equal(a, b), terms.negate(terms.exists([node], only_b)))
-                facts.append(terms.disj(terms.exists([node], only_a), terms.less(a, b), is_same))
-                overlap = terms.exists([node], terms.conj(in_a, in_b))
-                facts.append(terms.disj(terms.at_most(terms.add(a, b), total), overlap))
-                if is_thorough:
-                    facts.append(terms.disj(terms.at_most(a, terms.add(b, terms.ONE)), has_two(node, only_a)))
-            found += [quantified(first + second, fact) for fact in facts]
-        sizes = dict.fromkeys(terms.size(key[1][0].sort) for key in keys)
-        return found + [self._text(terms.less(terms.ZERO, total)) for total in sizes]
+    def _facts(self, one: _Set, other: _Set, is_wanted: bool, is_thorough: bool) -> Iterator[Term]:
+        """Yield facts about the sizes ``a`` and ``b`` of two finite sets: all that a proof knows about counting."""
+        (a, in_a), (b, in_b), xs = self._instance(one, "a"), self._instance(other, "b"), one[1]
+        is_of_nodes, total = len(xs) == 1 and xs[0].sort != INT, terms.size(xs[0].sort)
+        if one is other:
+            yield a >= 0
+            yield from (equal(a >= k, at_least([(*xs, in_a)], k)) for k in range(1, 2 + is_thorough))
+        if one is other and is_of_nodes:
+            yield a <= total
+            yield from (equal(a + k <= total, at_least([(*xs, ~in_a)], k)) for k in (1, 2))
+        if xs == other[1] and is_wanted and a is not b and (one is not other or one[0]):
+            yield exists(xs, in_a & ~in_b) | (a < b) | (equal(a, b) & ~exists(xs, in_b & ~in_a))
+            yield from [(a + b <= total) | exists(xs, in_a & in_b)] * is_of_nodes
+            yield from [(a <= b + 1) | at_least([(*xs, in_a & ~in_b)], 2)] * is_thorough
 
 
 class Solver:
@@ -158,12 +114,16 @@ class Solver:
     def __init__(self, timeout: float = 60.0) -> None:
         import z3  # imported lazily because it is slow to load
 
-        self._context, self._timeout = z3.Context(), timeout
+        self.z3: Any = z3
+        self.context, self._timeout = z3.Context(), timeout
 
-    def decide(self, query: Query, effort: int, attempt: int = 0) -> Answer:
-        """Return whether a query is satisfiable. Each attempt uses other heuristics."""
-        solver = new_solver(self._context, SolverLimits(self._timeout, effort))
-        solver.set("random_seed", attempt)
-        solver.set("smt.ematching", attempt % 2 == 0)
-        solver.from_string(query.text)
-        return check(solver).answer
+    def load(self, query: str, effort: int, attempt: int = 0) -> Any:
+        """Return a z3 solver with a query. Each attempt uses other heuristics."""
+        solver = new_solver(self.context, SolverLimits(self._timeout, effort))
+        solver.set("random_seed", attempt, "smt.ematching", attempt % 2 == 0)
+        solver.from_string(query)
+        return solver
+
+    def refutes(self, query: str, effort: int, attempt: int = 0) -> bool | None:
+        """Return whether a query is unsatisfiable; None if z3 cannot tell."""
+        return {Answer.UNSAT: True, Answer.SAT: False}.get(check(self.load(query, effort, attempt)).answer)

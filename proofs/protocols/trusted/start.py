@@ -3,49 +3,32 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Collection, Mapping
+import operator
+from collections.abc import Callable, Collection
 from typing import Any
 
 import attrs
 from attrs import evolve, frozen
 
-from everyway.language import Node, Process, Protocol
-from everyway.support.errors import EverywayError
+from everyway.language import Process, Protocol
 
-from . import terms
-from .comparisons import as_bag
-from .paths import restricted, simplified
-from .smt import Solver
-from .source import fields_of
+from . import terms, values
+from .classes import fields_of
+from .comparisons import Family
+from .faults import Coverage
 from .statements import Statements
-from .terms import FALSE, INT, ONE, TRUE, ZERO, Term
-from .values import (
-    MAPS,
-    Bag,
-    Family,
-    Generator,
-    Record,
-    Scalar,
-    Text,
-    Unknown,
-    kind_of,
-    numbers_in,
-    renamed,
-)
-
-START = terms.apply("start", INT)
-"""The number of the initial state, if ``nodes()`` gives several."""
+from .terms import INT, TRUE, Term
+from .values import MAPS, Bag, Generator, Record, Scalar, Text, any_of, kind_of, renamed, unordered
 
 
 @frozen
 class Range:
-    """The values of an integer parameter that a theorem covers."""
+    """The values of an integer parameter that a theorem covers. A family would be empty at the ``excluded`` ones."""
 
     name: str
     least: int
     most: int | None
-    declared_least: int
-    """Less than ``least`` if a family would be empty at that value."""
+    excluded: tuple[int, ...] = ()
 
     @property
     def term(self) -> Term:
@@ -57,238 +40,142 @@ def ranges_of(protocol: Protocol, fixed: Collection[str]) -> dict[str, Range]:
     """Return the range of each integer parameter that is not fixed. Without a declared minimum it starts at 1."""
     found = {}
     for one in protocol.parameters():
-        value = getattr(protocol, one.name)
+        value, (low, high) = getattr(protocol, one.name), one.bounds
         if one.name in attrs.fields_dict(type(protocol)) and one.name not in fixed and type(value) is int:
-            least = min(value, 1) if one.bounds[0] is None else math.ceil(one.bounds[0])
-            most = None if one.bounds[1] in (None, math.inf) else math.floor(one.bounds[1] or 0)
-            found[one.name] = Range(one.name, least, most, least)
+            most = None if high is None or high == math.inf else math.floor(high)
+            found[one.name] = Range(one.name, min(value, 1) if low is None else math.ceil(low), most)
     return found
 
 
-def starts_of(protocol: Protocol) -> list[Mapping[str, Node]]:
-    """Return the result of ``nodes()`` as a list of initial states."""
-    made = protocol.nodes()
-    return [made] if isinstance(made, Mapping) else list(made)
-
-
 class Start(Statements):
-    """The nodes of a protocol, for any values of its integer parameters except those that are ``fixed``.
+    """The nodes of a protocol. An *owner* is the sort of a family, or the name of a node that exists at every size."""
 
-    An *owner* is the sort of a family, or the name of a node that exists at every size.
-    """
-
-    def __init__(self, protocol: Protocol, fixed: Collection[str], solver: Solver, work: int) -> None:
-        super().__init__(solver, work)
-        self.protocol = protocol
-        self.ranges = ranges_of(protocol, fixed)
+    def __init__(self, protocol: Protocol, coverage: Coverage, fixed: Collection[str], *rest: Any) -> None:
+        super().__init__(*rest)
+        self.protocol, self.coverage, self.ranges = protocol, coverage, ranges_of(protocol, fixed)
         for one in self.ranges.values():
-            self.facts.append(terms.at_most(terms.integer(one.least), one.term))
-            self.facts += [] if one.most is None else [terms.at_most(one.term, terms.integer(one.most))]
-        fields = {
-            name: Scalar(self.ranges[name].term)
-            if name in self.ranges
-            else self.lift(getattr(protocol, name))
-            for name in fields_of(type(protocol))
-        }
-        self.symbolic = Record(type(protocol), fields)
-        """The protocol with symbolic parameters."""
-        self.classes: dict[str, Any] = {}
-        """The class of each owner."""
-        self.initial: dict[str, list[Generator]] = {}
-        """For each owner, generators of its initial value in terms of ``me(owner)``. Exactly one produces it."""
-        self.order: list[str] | None = None
-        """The order of the nodes, if there is no family and it is known."""
-        self._is_uniform: dict[tuple[str, str], bool] = {}
-        """Whether one value describes a field at the start, whatever the parameters."""
-        self.prunes = True
-        self._read_nodes()
-        self.prunes = False
+            self.facts += [one.term >= one.least, TRUE if one.most is None else one.term < one.most + 1]
+        fields = {name: self.lift(getattr(protocol, name)) for name in fields_of(type(protocol))}
+        fields |= {name: Scalar(one.term) for name, one in self.ranges.items()}
+        self._symbolic = Record(type(protocol), fields)
+        self.classes: dict[str, Any] = {}  # of each owner
+        self.initial: dict[str, list[Generator]] = {}  # each owner's initial value, in terms of ``me(owner)``
+        starts = self.declared("nodes", self._one_start)
+        self.rejects_parameters = bool(self.failures)
+        self.facts.append(any_of(starts))
+        self.is_declaring = True
+        self._read_nodes(self.mapped(unordered(starts), self.pairs))
+        self.is_declaring = False
 
     def me(self, owner: str) -> tuple[Term, ...]:
         """Return the variable for a family's node, or nothing for another owner."""
         return (terms.variable("me", owner),) if owner in self.families else ()
 
-    def name_of(self, owner: str, me: tuple[Term, ...]) -> Any:
-        """Return the name of a node."""
-        return Scalar(me[0]) if me else owner
+    def declared(self, method: str, convert: Callable[[Any], Any]) -> list[Generator]:
+        """Return the results of a method of the protocol for all parameters, and point messages to the method."""
+        self.point_to(getattr(type(self.protocol), method))
+        self.is_declaring = True
+        try:
+            found = self.explore(lambda: convert(self._declare(method)))
+        finally:
+            self.is_declaring = False
+        if why := any_of(found).doubt or "an exception" * (not found):
+            self.refuse(f"{method}(), whose result depends on {why}")
+        return found
 
-    def declaration(self, method: str) -> Any:
-        """Return the result of a method of the protocol, and point messages to it."""
-        code = getattr(getattr(type(self.protocol), method), "__code__", None)
-        self.line = (code.co_filename, code.co_firstlineno) if code else self.line
-        return self.call(self.attribute(self.symbolic, method))
+    def _declare(self, method: str) -> Any:
+        return self.call(self.attribute(self.evolved(self._symbolic), method))
 
-    def _one_start(self) -> Any:
-        self.initialized(self.symbolic)
-        made = self.declaration("nodes")
-        if kind_of(made) not in MAPS and not isinstance(made, Unknown):
-            if type(options := self.items(made)) is not list or not options:
-                self.refuse("a number of initial states that depends on the parameters")
-            cases = [terms.equal(START, terms.integer(k)) for k in range(len(options))]
-            self.assume(terms.disj(*cases))
-            made = options[self.branch(cases)]
-        if kind_of(made) not in MAPS or self.path.guesses:
-            why = self.path.guesses[0] if self.path.guesses else self.unknown("such a value", made).why
-            self.refuse(f"nodes(), whose result depends on {why}")
-        self._line_of_nodes = self.line
+    def _one_start(self, made: Any) -> Any:
+        if kind_of(made) not in MAPS and (options := self.items(made).fixed):
+            k = self.choose(len(options))
+            self.assume(terms.equal(terms.apply("start", INT), terms.constant(k)))
+            made = options[k]
+        if kind_of(made) not in MAPS:
+            self.refuse(f"nodes(), whose result depends on {self.unknown('a number of starts', made).why}")
         return made
 
-    def _read_nodes(self) -> None:
-        paths = self.explore(self._one_start)
-        if not paths:
-            self.refuse("nodes(), which always raises")
-        self.line = self._line_of_nodes
-        accepted = terms.disj(*(terms.exists(path.fresh, path.guard) for path in paths))
-        is_total = self.is_implied(terms.implies(terms.equal(START, ZERO), accepted))
-        self.facts.append(accepted)
-        entries = [
-            simplified(evolve(restricted(one, path.guard), variables=(*path.fresh, *one.variables)))
-            for path in paths
-            for one in as_bag(path.value).generators
-        ]
-        for key, node in (one.value for one in entries):
-            if not isinstance(node, Record) or not isinstance(key, (str, Text)):
-                self.refuse(f"nodes(), whose result depends on {self.unknown('such a value', key, node).why}")
+    def _read_nodes(self, entries: Bag) -> None:
+        for one in entries.generators:
+            name, node = one.value
+            if one.guard.doubt or not isinstance(node, Record) or not isinstance(name, (str, Text)):
+                why = one.guard.doubt or self.unknown("such a value", name, node).why
+                self.refuse(f"nodes(), whose result depends on {why}")
             if issubclass(node.cls, Process):
                 self.refuse(f"{node.cls.__name__}, which makes or answers calls")
-        kinds = dict.fromkeys(
-            (one.value[0].parts, one.value[1].cls) for one in entries if isinstance(one.value[0], Text)
-        )
-        groups = {}
-        for parts, cls in kinds:
-            group = [one for one in entries if one.value[1].cls is cls and _fits(parts, one.value[0])]
-            entries = [one for one in entries if one not in group]
+        groups, rest = dict[str, list[Generator]](), list(entries.generators)
+        forms = [(name.parts, node.cls) for name, node in (x.value for x in rest) if type(name) is Text]
+        for parts, cls in dict.fromkeys(forms):
+            group = [one for one in rest if one.value[1].cls is cls and _numbers(parts, one.value[0])]
             groups[self._add_family(parts, cls, group)] = group
-        for one in entries:
-            groups.setdefault(one.value[0], []).append(one)
-            if (
-                self.singles.setdefault(one.value[0], one.value[1].cls) is not one.value[1].cls
-                or one.value[0] in self.families
-            ):
-                self.refuse(f"the node {one.value[0]}, whose class depends on the parameters")
-        self.classes = self.singles | self.classes
+            rest = [one for one in rest if one not in group]
+        self.singles = list(dict.fromkeys(one.value[0] for one in rest))
         for name in self.singles:
-            if not self.is_implied(
-                terms.disj(*(terms.exists(one.variables, one.guard) for one in groups[name]))
-            ):
-                self.refuse(f"the node {name}, which exists only for some parameters")
+            group = [one for one in rest if one.value[0] == name]
+            classes = {one.value[1].cls for one in group}
+            if name in groups or len(classes) > 1 or not self.is_implied(any_of(group)):
+                self.refuse(f"the node {name}, whose existence or class depends on the parameters")
+            groups[name], self.classes[name] = group, group[0].value[1].cls
+        self.is_ordered = entries.fixed is not None  # whether ``singles`` has all nodes in their order
         for owner, group in groups.items():
-            self.initial[owner] = [case for one in group for case in self._cases(owner, one)]
-        self.rejects_parameters = not is_total and not self.is_implied(FALSE)
-        """Whether ``nodes()`` raises for some parameters within their ranges."""
-        orders = {tuple(path.value) if type(path.value) is dict else None for path in paths}
-        self.order = list(order) if len(orders) == 1 and (order := orders.pop()) else None
+            name = Scalar(*self.me(owner)) if owner in self.families else owner
+            own = [one.where(self.equal(name, one.value[0])).simplified() for one in group]
+            self.initial[owner] = list(map(self._trimmed, self.explore(self._node, own)))
 
     def _add_family(self, parts: tuple[str, ...], cls: type, group: list[Generator]) -> str:
-        """Guess a family's numbers from a few calls of ``nodes()``, and prove the guess for all parameters."""
-        base = {name: getattr(self.protocol, name) for name in self.ranges}
+        """Prove that the numbers in some names form an interval that is not empty, and return their sort."""
+        names, k = unordered(group).each(operator.itemgetter(0)), self.variable(INT)
+        sort = f"{cls.__name__} {'#'.join(parts)}"
+        lowest = min(_numbers(parts, one.value[0])[0] for one in group)
 
-        def numbers(**changes: int) -> list[int]:
-            try:
-                nodes = starts_of(attrs.evolve(self.protocol, **changes))[0]
-            except (EverywayError, ArithmeticError, AssertionError, LookupError, ValueError):
-                return []
-            return [
-                found[0]
-                for name, node in nodes.items()
-                if type(node) is cls and (found := numbers_in(parts, name))
-            ]
+        def has(number: Term | int) -> Term:
+            return self.contains(names, Text(parts, (terms.constant(number),)))
 
-        total, first = terms.integer(len(numbers())), min(numbers(), default=None)
-        for name, one in self.ranges.items():
-            step, changed = next(
-                ((k, found) for k in (1, 2, -1) if (found := numbers(**{name: base[name] + k}))),
-                (1, numbers()),
-            )
-            first = min(changed, default=None) if first is None else first
-            slope = (len(changed) - len(numbers())) // step
-            total = terms.add(total, terms.combine((slope, one.term), (-slope * base[name], ONE)))
-        number = self.variable(INT)
-        exists = self.contains(group, Text(parts, (number,)), by_key=True) if len(parts) == 2 else None
-        interval = terms.within(ZERO, terms.subtract(number, terms.integer(first or 0)), total)
-        if exists is None or not self.is_implied(terms.equal(exists, interval)):
-            self.refuse(
-                f"the {cls.__name__} nodes, which are not numbered consecutively in the same way at every size"
-            )
-        growing = [one for one in self.ranges.values() if terms.linear(total)[1].get(one.term, 0) > 0]
-        for extra in range(1, 5):
-            if growing and not self.is_implied(terms.less(ZERO, total)):
-                self.ranges[growing[0].name] = raised = evolve(growing[0], least=growing[0].least + extra)
-                self.facts.append(terms.at_most(terms.integer(raised.least), raised.term))
-        if not self.is_implied(terms.less(ZERO, total)) or self.is_implied(terms.less(total, ONE)):
+        for first in range(lowest, lowest + 3) if len(parts) == 2 and sort not in self.families else ():
+            if self.is_implied(~has(k) | ((k >= first) & ((k < first + 1) | has(k - 1)))):
+                break
+        else:
+            self.refuse(f"the {cls.__name__} nodes, which are not numbered consecutively at every size")
+        for name in [*self.ranges] * 4:
+            if self.is_implied(((one := self.ranges[name]).term >= one.least + 1) | ~has(first)):
+                self.ranges[name] = Range(name, one.least + 1, one.most, (*one.excluded, one.least))
+                self.facts.append(one.term >= one.least + 1)
+        if not self.is_implied(has(first)) or self.is_implied(~has(first)):
             self.refuse(f"the {cls.__name__} nodes, of which there may be none")
-        sort = f"{cls.__name__} {parts[0]}#{parts[1]}"
-        if sort in self.families:
-            self.refuse(f"two classes of nodes called {cls.__name__}")
-        self.families[sort], self.classes[sort] = Family(sort, parts, first or 0), cls
-        self.facts.append(terms.equal(terms.size(sort), total))
+        self.families[sort], self.classes[sort], size = Family(sort, parts, first), cls, terms.size(sort)
+        self.facts.append(has(size + first - 1) & ~has(size + first))
+        (me,) = self.me(sort)
+        self.facts.append(terms.for_all([me], terms.within(self.families[sort].number(me), size)))
         return sort
 
-    def _cases(self, owner: str, entry: Generator) -> list[Generator]:
-        """Return an entry of ``nodes()`` as a generator of the initial value of the node ``me``."""
-        same = self.equal(self.name_of(owner, self.me(owner)), entry.value[0]) or TRUE
-        case = simplified(restricted(evolve(entry, value=entry.value[1], position=None), same))
-        found = self.explore(self._with_names, case.value, given=case.guard)
-        return [
-            Generator(
-                (*case.variables, *one.fresh), self._trimmed(terms.conj(case.guard, one.guard)), one.value
-            )
-            for one in found
-        ]
+    def _trimmed(self, one: Generator) -> Generator:
+        kept = [part for part in terms.operands(one.guard, "and") if not self.is_implied(part)]
+        return evolve(one, guard=terms.conj(*kept))
 
-    def _trimmed(self, guard: Term) -> Term:
-        return terms.conj(*(part for part in terms.operands(guard, "and") if not self.is_implied(part)))
+    def _node(self, entries: list[Generator]) -> Record:
+        node = self.pick(entries)[1]
+        return Record(node.cls, {name: self._over_nodes(one) for name, one in node.fields.items()})
 
-    def _with_names(self, value: Any) -> Any:
-        """Return an equal value whose collections range over nodes, where they ranged over the numbers in names."""
-        if isinstance(value, Record):
-            return Record(value.cls, {name: self._with_names(one) for name, one in value.fields.items()})
-        if type(value) is tuple:
-            return tuple(map(self._with_names, value))
-        if isinstance(value, Bag):
-            made = [part for one in self.opened(value.generators) for part in self._over_nodes(one)]
-            sizes = [terms.size(sort) for sort in self.families] if value.length else []
-            length = next(
-                (one for one in sizes if self.is_implied(terms.equal(one, value.length or one))), value.length
-            )
-            return evolve(value, generators=tuple(made), length=length)
-        for family in self.families.values() if isinstance(value, Text) else ():
-            index = terms.subtract(value.holes[0], terms.integer(family.first))
-            if value.parts == family.parts and index.op == "app" and index.name == f"index:{family.sort}":
-                return Scalar(index.args[0])
-        return value
-
-    def _over_nodes(self, generator: Generator) -> list[Generator]:
-        name = generator.value[0] if type(generator.value) is tuple and generator.value else generator.value
-        found = []
-        for family in self.families.values() if isinstance(name, Text) and generator.variables else ():
-            if name.parts == family.parts:
-                node, index = (
-                    self.variable(family.sort),
-                    terms.subtract(name.holes[0], terms.integer(family.first)),
-                )
-                inside = restricted(generator, terms.equal(family.index(node), index))
-                inside = simplified(evolve(inside, variables=(*generator.variables, node)))
-                found.append(
-                    evolve(inside, guard=self._trimmed(inside.guard), value=self._with_names(inside.value))
-                )
-                generator = restricted(
-                    generator, terms.negate(terms.within(ZERO, index, terms.size(family.sort)))
-                )
-        return [one for one in (*found, generator) if not self.is_implied(terms.negate(one.guard))]
+    def _over_nodes(self, value: Any) -> Any:
+        """Return an equal value. A collection of names ranges over nodes, and no longer over their numbers."""
+        if not isinstance(value, Bag) or not any(one.variables for one in value.generators):
+            return value
+        name = self.as_node
+        found = self.mapped(value, lambda x: [tuple(map(name, x)) if type(x) is tuple else name(x)])
+        return evolve(value, generators=tuple(map(self._trimmed, found.generators)))
 
     def initial_value(self, owner: str, name: str, me: tuple[Term, ...]) -> Any:
-        """Return the value of a field at the start."""
-        names = dict(zip(self.me(owner), me, strict=True))
-        cases = [evolve(one, value=one.value.fields[name]) for one in self.initial[owner]]
-        first = cases[0].value
-        if (owner, name) not in self._is_uniform:
-            self._is_uniform[owner, name] = (len(cases) == 1 and not cases[0].variables) or all(
-                kind_of(one.value) is kind_of(first) and self.equal(first, one.value) is TRUE
-                for one in self.opened(cases)
-            )
-        return renamed(first, names) if self._is_uniform[owner, name] else self.pick(renamed(cases, names))
+        """Return the value of a field at the start. The flags that the translation adds are True."""
+        cases = tuple(evolve(one, value=one.value.fields.get(name, True)) for one in self.initial[owner])
+        cases = renamed(cases, dict(zip(self.me(owner), me, strict=True)))
+        first, others = cases[0].value, self.opened(cases) if cases[1:] or cases[0].variables else []
+        is_alike = all(kind_of(one.value) is kind_of(first) for one in others)
+        is_uniform = is_alike and all(self.equal(first, one.value) is TRUE for one in others)
+        return first if is_uniform else self.pick(cases)
 
 
-def _fits(parts: tuple[str, ...], key: Any) -> bool:
-    return key.parts == parts if isinstance(key, Text) else numbers_in(parts, key) is not None
+def _numbers(parts: tuple[str, ...], name: Any) -> list[int]:
+    """Return the constant part of each number in a name of this form, or nothing for another name."""
+    if isinstance(name, Text):
+        return [terms.linear(one)[0] for one in name.holes] * (name.parts == parts)
+    return values.numbers_in(parts, name) or []

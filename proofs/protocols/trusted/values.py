@@ -1,57 +1,50 @@
-"""The symbolic values of the interpreter.
+"""The symbolic values of the interpreter. No value is ever changed in place.
 
-Besides the classes here, a value may be an atom (see ``is_atom``), a function, a module, or a Python tuple, list or
-dict of values; the keys of such a dict are atoms. No value is ever changed in place.
+Besides the classes here, a value may be an atom (see ``is_atom``), a tuple of values, a function or a module. A
+``functools.partial`` is a function that the prover implements.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, KeysView, Mapping
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, KeysView, Mapping
 from enum import Enum
 from typing import Any
 
-from attrs import define, evolve, frozen
+from attrs import evolve, frozen
 
 from everyway.language import Map
 
 from . import terms
 from .terms import BOOL, INT, TRUE, Term
 
-SETS = (set, frozenset, KeysView)
-MAPS = (dict, Map)
-SEQUENCES = (tuple, list)
+SETS, MAPS, SEQUENCES = (set, frozenset, KeysView), (dict, Map, Counter), (tuple, list, range)
 
 
-class Refusal(Exception):
-    """The model uses something that the prover cannot read."""
+class Value:
+    """The base of the values that may contain terms."""
 
-    def __init__(self, what: str, place: str = "", source: str = "") -> None:
-        super().__init__(what)
-        self.what, self.place, self.source = what, place, source
-
-    def __str__(self) -> str:
-        has_place = re.search(r", line \d+\)$", self.what)  # that of an unknown value
-        return f"{self.what} ({self.place})" if self.place and not has_place else self.what
+    __match_args__: tuple[str, ...]
 
 
 @frozen(eq=False)
-class Scalar:
+class Scalar(Value):
     """An integer, a truth value, or the name of a node in a family, according to the sort of its term."""
 
     term: Term
 
 
 @frozen(eq=False)
-class Text:
-    """A string with integers between its literal parts. Each part after an integer ends it unambiguously."""
+class Size(Scalar):
+    """The size of a set that was made of ``total`` items, with the condition that two of these are equal."""
 
-    parts: tuple[str, ...]
-    holes: tuple[Term, ...]
+    total: Term
+    has_repeats: Term
 
 
 @frozen(eq=False)
-class Ratio:
+class Ratio(Value):
     """The true quotient of an integer and a positive constant."""
 
     term: Term
@@ -59,7 +52,15 @@ class Ratio:
 
 
 @frozen(eq=False)
-class Stored:
+class Text(Value):
+    """A string with integers between its literal parts. Each part after an integer ends it unambiguously."""
+
+    parts: tuple[str, ...]
+    holes: tuple[Term, ...]
+
+
+@frozen
+class Stored(Value):
     """A field of a node or an observer in the current state, not yet read. ``me`` holds the node, in a family."""
 
     owner: str
@@ -68,139 +69,86 @@ class Stored:
 
 
 @frozen(eq=False)
-class Record:
-    """An instance of an immutable class whose construction and equality are generated."""
+class Record(Value):
+    """An instance of an immutable class. A node in the current state ``is_current``: its name determines it."""
 
-    cls: type
-    fields: Mapping[str, Any]
+    cls: Any
+    fields: dict[str, Any]
     is_current: bool = False
-    """Whether it is a node in the current state, so that its name determines it."""
 
 
 @frozen(eq=False)
-class Generator:
-    """The members ``value`` of a collection, one for each assignment of the variables that satisfies the guard."""
+class Generator(Value):
+    """The members ``value`` of a collection, one for each solution of the guard; any number where it is ``maybe``."""
 
     variables: tuple[Term, ...]
     guard: Term
     value: Any
-    position: Any = None
-    """In a bag with a length, the member's index as a term. In one that is ``by_node``, the name of its node."""
+    position: Any = None  # the member's index as a term if the bag has a length, or else its key
+
+    def where(self, condition: Term) -> Generator:
+        """Return a generator of the members that satisfy a condition."""
+        return Generator(self.variables, self.guard & condition, self.value, self.position)
+
+    def simplified(self) -> Generator:
+        """Return a generator of the same members, without the variables that the guard fixes."""
+        variables, guard, values = terms.solve(self.variables, self.guard)
+        return Generator(variables, guard, *renamed((self.value, self.position), values))
 
 
 @frozen(eq=False)
-class Bag:
-    """A finite collection of the Python type ``kind``.
+class Bag(Value):
+    """A finite collection of the Python type ``kind``. Its order is unknown unless it has a ``length``.
 
-    Its order is unknown unless it has a ``length``. The members of a map are pairs with different keys. Only the
-    generators of a set may produce a member more often than it occurs.
+    The members of a map are pairs with different keys. The generators of a set may repeat a member.
     """
 
-    kind: type
+    kind: Any
     generators: tuple[Generator, ...]
     length: Term | None = None
     default: Any = None
-    """The value of a missing key, in a ``Map`` or a ``Counter``."""
-    by_node: bool = False
-    """Whether it has at most one member for each node, in the order of the world's nodes."""
-    is_sorted: bool = False
-    grouped: tuple[type, Any] | None = None
-    """For a dict filled with ``setdefault``: the type of its values, and the pairs added so far."""
+    is_keyed: bool = False  # whether it is ordered by keys: indexes in another list, or names of nodes
+
+    @property
+    def fixed(self) -> list[Any] | None:
+        """The members, if they and their order are the same in all executions of this path."""
+        is_ordered = self.length is not None
+        for k, one in enumerate(self.generators):
+            is_placed = one.position is terms.constant(k) if is_ordered else k == 0
+            if one.variables or one.guard is not TRUE or not is_placed:
+                return None
+        return [one.value for one in self.generators]
+
+    def each(self, change: Callable[[Any], Any]) -> Bag:
+        """Return the list of a function's results for the members. The function must not branch."""
+        return Bag(list, tuple(evolve(one, value=change(one.value)) for one in self.generators), self.length)
 
 
 @frozen(eq=False)
-class Count:
-    """The number of members that generators produce."""
-
-    generators: tuple[Generator, ...]
-    with_repeats: tuple[Generator, ...] | None = None
-    """If it is the size of a set: generators of the same members that may repeat them."""
-    term: Term | None = None
-    """The number, if it is the length of a sequence."""
-
-
-@frozen(eq=False)
-class Unknown:
+class Unknown(Value):
     """Any value at all. Every test of it goes both ways."""
 
     why: str
-    upper: Bag | None = None
-    """If it is known to be a collection: a bag that contains each of its members."""
 
 
 @frozen(eq=False)
 class Growing(Unknown):
-    """A variable within a loop over a collection of any size, with the additions of the current iteration."""
+    """A variable of the type ``kind`` in a loop, with the operands that this iteration has combined it with."""
 
-    before: Any = None
-    """Its value before the loop."""
-    identity: object = None
-    additions: tuple[tuple[str, Any], ...] = ()
-
-
-@frozen(eq=False)
-class Move:
-    """A ``Step``."""
-
-    state: Any
-    sends: Any
-    """A list of pairs of a receiver and a message."""
-    writes_last: bool = False
+    kind: Any
+    identity: str
+    operation: str
+    operands: Bag
 
 
-@define(eq=False)
-class Stream:
-    """An iterator, which may be consumed once, and only at the depth of nested explorations at which it was made."""
-
-    items: Any
-    depth: int
-    is_used: bool = False
-
-
-@frozen(eq=False)
-class Native:
-    """A function that the prover implements."""
-
-    call: Callable[..., Any]
-    name: str = ""
-    """The name of the function to which it passes its arguments on, if that is all it does."""
-
-
-@frozen(eq=False)
-class Facade:
-    """An object of the framework, such as the world, of which only these members are modelled."""
-
-    name: str
-    members: Mapping[str, Any]
-
-
-@frozen(eq=False)
-class Family:
-    """The nodes of one class whose number depends on the parameters. They are named by consecutive numbers."""
-
-    sort: str
-    parts: tuple[str, ...]
-    first: int
-
-    def index(self, node: Term) -> Term:
-        """Return a node's number, counted from 0."""
-        return terms.apply(f"index:{self.sort}", INT, node)
-
-    def text(self, node: Term) -> Text:
-        """Return a node's name."""
-        return Text(self.parts, (terms.add(self.index(node), terms.integer(self.first)),))
-
-
-@frozen
+@frozen(cache_hash=True)
 class Shape:
-    """A value with holes in place of its integers and node names. ``detail`` depends on the kind."""
+    """A value with holes in place of its integers and node names."""
 
     kind: str
-    """One of "hole" (with a sort), "atom" (a type and a value), "text" (parts), "tuple", "record" (a class), "any"."""
-    detail: Any = None
-    parts: tuple[Shape, ...] = ()
-    names: tuple[str, ...] = ()
-    """The names of a record's fields."""
+    detail: Any = None  # "hole": a sort; "atom": type and value; "text": parts; "record": a class; "any": why
+    parts: tuple[Shape, ...] = ()  # of a "text", a "record" or a "tuple"
+    names: tuple[str, ...] = ()  # of a record's fields
 
     @property
     def sorts(self) -> tuple[str, ...]:
@@ -208,54 +156,61 @@ class Shape:
         return (self.detail,) if self.kind == "hole" else tuple(s for part in self.parts for s in part.sorts)
 
     @property
-    def is_vague(self) -> bool:
-        """Whether a part of the value is not represented."""
-        return self.kind == "any" or any(part.is_vague for part in self.parts)
+    def doubt(self) -> str:
+        """Why a part of the value is not represented, if one is not."""
+        return self.detail if self.kind == "any" else next((one.doubt for one in self.parts if one.doubt), "")
 
     def filled(self, holes: Iterator[Term]) -> Any:
         """Return the value whose holes are the next terms."""
-        parts = [part.filled(holes) for part in self.parts]
-        match self.kind:
-            case "hole":
-                return scalar(next(holes))
-            case "atom":
-                return self.detail[1]
-            case "text":
-                return text(self.detail, [term_of(part) for part in parts])
-            case "tuple":
-                return tuple(parts)
-            case "record":
-                return Record(self.detail, dict(zip(self.names, parts, strict=True)))
-        return Unknown(self.detail)
+        if self.kind == "text":
+            return text(self.detail, [next(holes) for _ in self.parts])
+        parts = tuple(part.filled(holes) for part in self.parts)
+        if self.kind in ("tuple", "record"):
+            return Record(self.detail, dict(zip(self.names, parts, strict=True))) if self.detail else parts
+        if self.kind == "hole":
+            return scalar(next(holes))
+        return self.detail[1] if self.kind == "atom" else Unknown(self.detail)
+
+    def format(self, holes: Iterator[str]) -> str:
+        """Return the value as it would be written, with the next strings in its holes."""
+        parts = [part.format(holes) for part in self.parts]
+        if self.kind == "text":
+            parts = [one if one.lstrip("-").isdigit() else f"{{{one}}}" for one in parts]
+            return repr("".join(map(str.__add__, self.detail, [*parts, ""])))
+        if self.kind == "atom":
+            return str(self.detail[1].name) if isinstance(self.detail[1], Enum) else repr(self.detail[1])
+        written = f"{getattr(self.detail, '__name__', '')}({', '.join(parts)})"
+        return next(holes) if self.kind == "hole" else "?" if self.kind == "any" else written
+
+
+INTEGER, NOTHING = Shape("hole", INT), Shape("tuple")
+_ATOMS = (type(None), bool, int, float, str)
 
 
 def is_atom(value: Any) -> bool:
     """Return whether a value is concrete, immutable and without parts."""
-    return type(value) in (type(None), bool, int, float, str) or isinstance(value, (Enum, type))
+    return type(value) in _ATOMS or isinstance(value, (Enum, type))
 
 
-def is_concrete(value: Any) -> bool:
-    """Return whether a value is an atom, or a tuple or list of concrete values."""
-    return all(map(is_concrete, value)) if type(value) in SEQUENCES else is_atom(value)
+def is_concrete(*values: Any) -> bool:
+    """Return whether values are atoms, or tuples of concrete values."""
+    return all(is_concrete(*one) if type(one) is tuple else is_atom(one) for one in values)
 
 
 def is_number(value: Any) -> bool:
-    """Return whether a value is an integer; truth values are."""
-    return isinstance(value, (int, Count)) or (isinstance(value, Scalar) and value.term.sort in (INT, BOOL))
+    """Return whether a value is an integer that has a term. Truth values are integers."""
+    return isinstance(value, int) or (kind_of(value) in (int, bool) and not value.term.doubt)
 
 
-def kind_of(value: Any) -> type | None:
-    """Return the Python type of a value; None if it is not known."""
-    match value:
-        case Scalar():
-            return {INT: int, BOOL: bool}.get(value.term.sort, str)
-        case Record():
-            return value.cls
-        case Bag():
-            return value.kind
-        case Text() | Count():
-            return str if isinstance(value, Text) else int
-    return type(value) if is_atom(value) or type(value) in (tuple, list, dict) else None
+def kind_of(value: Any) -> Any:
+    """Return the Python type of a value, or an abstract base of it; None if it is not known."""
+    if isinstance(value, Scalar):
+        return {INT: int, BOOL: bool}.get(value.term.sort, str)
+    if isinstance(value, (Record, Bag)):
+        return value.cls if isinstance(value, Record) else value.kind
+    if isinstance(value, (Text, Ratio, Unknown, Stored)):
+        return {Text: str, Ratio: float}.get(type(value))
+    return type(value) if is_atom(value) or type(value) is tuple else Callable
 
 
 def scalar(term: Term) -> Any:
@@ -263,19 +218,24 @@ def scalar(term: Term) -> Any:
     return term.name if term.op == "const" else Scalar(term)
 
 
-def term_of(value: Scalar | int) -> Term:
+def term_of(number: Any) -> Term:
     """Return an integer or a truth value as an integer term."""
-    if not isinstance(value, Scalar):
-        return terms.integer(value)
-    return terms.ite(value.term, terms.ONE, terms.ZERO) if value.term.sort == BOOL else value.term
+    if not isinstance(number, Scalar):
+        return terms.constant(int(number))
+    return terms.ite(number.term, terms.ONE, terms.ZERO) if number.term.sort == BOOL else number.term
+
+
+def as_tuple(value: Any) -> Any:
+    """Return a named tuple as a plain one, and any other value as it is."""
+    is_named = isinstance(value, Record) and issubclass(value.cls, tuple)
+    return tuple(value.fields.values()) if is_named else value
 
 
 def text(parts: tuple[str, ...], holes: list[Term]) -> Any:
     """Return the string with these integers between its parts."""
-    for k, hole in enumerate(holes):
-        if hole.op == "const":
-            joined = (*parts[:k], f"{parts[k]}{hole.name}{parts[k + 1]}", *parts[k + 2 :])
-            return text(joined, holes[:k] + holes[k + 1 :])
+    for k in (k for k, hole in enumerate(holes) if hole.op == "const"):
+        joined = f"{parts[k]}{holes[k].name}{parts[k + 1]}"
+        return text((*parts[:k], joined, *parts[k + 2 :]), holes[:k] + holes[k + 1 :])
     if "" in parts[1:-1] or any(part[:1].isdigit() for part in parts[1:]):
         return Unknown("a string in which numbers adjoin")
     return Text(parts, tuple(holes)) if holes else parts[0]
@@ -287,44 +247,39 @@ def numbers_in(parts: tuple[str, ...], string: str) -> list[int] | None:
     return None if found is None else [int(group) for group in found.groups()]
 
 
-def listed(kind: type, members: Any) -> Bag:
-    """Return the bag of these members, in their order."""
-    made = tuple(Generator((), TRUE, one, terms.integer(k)) for k, one in enumerate(members))
-    return Bag(kind, made, terms.integer(len(made)))
+def listed(members: Iterable[Any]) -> Bag:
+    """Return the list of these members."""
+    made = tuple(Generator((), TRUE, one, terms.constant(k)) for k, one in enumerate(members))
+    return Bag(list, made, terms.constant(len(made)))
+
+
+def unordered(generators: Iterable[Generator], kind: Any = list) -> Bag:
+    """Return a collection whose order is not known."""
+    return Bag(kind, tuple(one for one in generators if one.guard is not terms.FALSE))
+
+
+def any_of(generators: Iterable[Generator]) -> Term:
+    """Return the condition that generators produce a member."""
+    guards: dict[tuple[Term, ...], list[Term]] = {}
+    for one in generators:
+        guards.setdefault(one.variables, []).append(one.guard)
+    return terms.disj(*(terms.exists(own, terms.factored(found)) for own, found in guards.items()))
 
 
 def renamed(value: Any, names: Mapping[Term, Term]) -> Any:
-    """Substitute terms for the variables in a value. Each generator's variables are unique, so none is captured."""
+    """Substitute terms for the variables in a value. Nested generators have other variables, so none is captured."""
     if not names or is_atom(value):
         return value
-    match value:
-        case Term():
-            return terms.substitute(value, names)
-        case Scalar():
-            return scalar(renamed(value.term, names))
-        case Text():
-            return text(value.parts, list(renamed(value.holes, names)))
-        case Ratio():
-            return evolve(value, term=renamed(value.term, names))
-        case Stored():
-            return evolve(value, me=renamed(value.me, names))
-        case Record():
-            return evolve(value, fields=renamed(value.fields, names))
-        case Generator():
-            return Generator(value.variables, *renamed((value.guard, value.value, value.position), names))
-        case Bag():
-            parts = renamed((value.generators, value.length, value.default), names)
-            return evolve(value, generators=parts[0], length=parts[1], default=parts[2], grouped=None)
-        case Count():
-            return Count(*renamed((value.generators, value.with_repeats, value.term), names))
-        case Move():
-            return Move(renamed(value.state, names), renamed(value.sends, names), value.writes_last)
-        case Unknown():
-            return Unknown(value.why, renamed(value.upper, names))
-        case Facade():
-            return Facade(value.name, renamed(value.members, names))
-        case dict():
-            return {key: renamed(one, names) for key, one in value.items()}
-        case tuple() | list():
-            return type(value)(renamed(one, names) for one in value)
+    if isinstance(value, Term):
+        return terms.substitute(value, names)
+    if isinstance(value, Scalar):
+        return scalar(terms.substitute(value.term, names))
+    if isinstance(value, dict):
+        return {key: renamed(one, names) for key, one in value.items()}
+    if isinstance(value, Text):
+        return text(value.parts, list(renamed(value.holes, names)))
+    if isinstance(value, Value):
+        return type(value)(*(renamed(getattr(value, name), names) for name in value.__match_args__))
+    if type(value) is tuple:
+        return tuple(renamed(one, names) for one in value)
     return Unknown("a function inside a collection")

@@ -1,0 +1,277 @@
+"""The builtins, the methods of collections and a few functions of everyway, as Python for the interpreter to run.
+
+``kernel`` is the interpreter, and a string names one of its methods. An iterator arrives here as a list. A function
+may return a value where the original raises an exception, but not the reverse.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import itertools
+import math
+import typing
+from collections import Counter
+from collections.abc import Iterator, KeysView, ValuesView
+from typing import Any
+
+from attrs import evolve, frozen
+
+from everyway.invariants import PropertyKind, always, broken, every_step, never
+from everyway.invariants.consistency import EverSeen
+from everyway.invariants.quantified import every, every_pair
+from everyway.language import Map, Node, Step
+from everyway.language.step import Send
+from everyway.support.naming import enumerated
+
+from .values import MAPS, SEQUENCES, SETS
+
+kernel: Any = object()
+
+
+def _extreme(beats: Any, values: Any, key: Any = None, default: Any = ValueError) -> Any:
+    xs, measure = tuple(values[0] if len(values) == 1 else values), key or (lambda x: x)
+    if not xs:
+        return kernel.fail() if default is ValueError else default
+    if kernel.is_fixed(xs):
+        best = xs[0]
+        for x in xs[1:]:
+            best = kernel.select(beats(measure(x), measure(best)), x, best)
+        return best
+    winners = [x for x in xs if not any(beats(measure(y), measure(x)) for y in xs)]
+    return kernel.the(winners, "the choice between equal keys") if key else kernel.the(set(winners))
+
+
+def _sum(xs: Any, start: Any = 0) -> Any:
+    if kernel.is_fixed(xs):
+        for x in xs:
+            start = start + x
+        return start
+    is_count = all(type(x) in (int, bool) and 0 <= x <= 1 for x in xs)
+    return start + len([0 for x in xs if x]) if is_count else kernel.unknown("a sum of many numbers")
+
+
+def _at(xs: Any, index: Any) -> Any:
+    k = index + len(xs) if kernel.decides(index < 0) else index
+    is_inside = kernel.decides(k >= 0) and kernel.decides(k < len(xs))
+    return kernel.the([x for i, x in enumerate(xs) if i == k]) if is_inside else kernel.fail()
+
+
+def _slice(xs: Any, start: Any, stop: Any) -> Any:
+    def clamped(k: Any) -> Any:
+        is_negative = kernel.decides(k < 0)
+        return max(k + len(xs), 0) if is_negative else k if kernel.decides(k <= len(xs)) else len(xs)
+
+    low, high = 0 if start is None else clamped(start), len(xs) if stop is None else clamped(stop)
+    pairs = [(i - low, x) for i, x in enumerate(xs) if low <= i and (stop is None or i < high)]
+    return type(xs)(kernel.ordered(pairs, max(high - low, 0)))
+
+
+def _zip(xs: Any, ys: Any, strict: bool = False) -> Any:
+    left, right = kernel.keyed(kernel.items(xs)), kernel.keyed(kernel.items(ys))
+    if left is not None and right is not None and {k for k, _ in left} == {k for k, _ in right}:
+        return ((x, y) for i, x in left for j, y in right if i == j)
+    pairs = [(i, (x, y)) for i, x in enumerate(xs) for j, y in enumerate(ys) if i == j]
+    return iter(kernel.ordered(pairs, min(len(xs), len(ys))))
+
+
+def _permutations(xs: Any, r: Any) -> Any:
+    if r not in (1, 2):
+        kernel.refuse("selections of more than two members")
+    if r == 1:
+        return ((x,) for x in xs)
+    return ((x, y) for x, rest in kernel.with_others(kernel.items(xs)) for y in rest)
+
+
+def _combinations(xs: Any, r: Any) -> Any:
+    numbered = list(enumerate(xs if kernel.is_fixed(xs) else kernel.shuffled(list(xs))))
+    return (tuple(x for _, x in own) for own in _permutations(numbered, r) if r == 1 or own[0][0] < own[1][0])
+
+
+def _dict(entries: Any = (), /, **named: Any) -> Any:
+    return kernel.merged(entries if kernel.kind(entries) in MAPS else {k: v for k, v in entries}, named)  # noqa: C416
+
+
+def _map(entries: Any = (), *, default: Any = None) -> Any:
+    pairs = kernel.shuffled(dict(entries).items())
+    return kernel.shuffled([pair for pair in pairs if pair[1] != default], Map, default)
+
+
+def _counter(xs: Any = ()) -> Any:
+    pairs = xs.items() if kernel.kind(xs) in MAPS else [(x, list(xs).count(x)) for x in set(xs)]
+    return kernel.shuffled(pairs, Counter, 0)
+
+
+def _get(table: Any, key: Any, default: Any = None) -> Any:
+    found = [value for other, value in kernel.shuffled(table.items()) if other == key]
+    return kernel.the(found) if found else default
+
+
+def _send(to: Any, message: Any) -> Any:
+    return Send((to,) if isinstance(to, str) else tuple(to), message, kernel.unknown("an order"))
+
+
+@frozen
+class Seen:
+    """An ``EverSeen``."""
+
+    of: Any
+    values: Any = frozenset()
+
+    def observe(self, event: Any) -> Seen:
+        """Return the values seen after a step."""
+        seen = frozenset(self.of(event))
+        return self if kernel.is_fixed(seen) and not seen else evolve(self, values=self.values | seen)
+
+
+@frozen
+class Claim:
+    """A safety promise."""
+
+    name: Any
+    kind: PropertyKind
+    predicate: Any
+    when: Any = None
+
+    def is_broken(self, *arguments: Any) -> Any:
+        """Return whether the promise is broken in a state or by a step."""
+        is_due = self.when is None or self.when(*arguments)
+        return bool(is_due) and self.predicate(*arguments) is not (self.kind is not PropertyKind.NEVER)
+
+
+def _claim(kind: PropertyKind, predicate: Any = None, *, name: Any = "", when: Any = None) -> Any:
+    if predicate is None:
+        return lambda later: _claim(kind, later, name=name, when=when)
+    return Claim(name or kernel.name_of(predicate), kind, predicate, when)
+
+
+def quantified(relation: Any, kind: Any, count: int) -> Any:
+    """Return the predicate of ``every`` or ``every_pair``."""
+    return lambda world: all(relation(*nodes) is True for nodes in _permutations(world.nodes(kind), count))
+
+
+def _every(kind: Any, count: int, name: Any) -> Any:
+    return lambda relation: always(quantified(relation, kind, count), name=name or kernel.name_of(relation))
+
+
+FUNCTIONS: dict[Any, Any] = {
+    bool: "as_bool",
+    type: "type_of",
+    isinstance: "is_instance",
+    hasattr: "has_attribute",
+    len: "size",
+    str: "string",
+    range: "range",
+    evolve: "evolved",
+    dataclasses.replace: "evolved",
+    broken: "broken",
+    **{kind: lambda xs=(), kind=kind: kernel.collected(kind, xs) for kind in (tuple, list, set, frozenset)},
+    **{how: lambda x, how=how: kernel.rounded(how, x) for how in (int, math.floor, math.ceil)},
+    **dict.fromkeys([repr, format, enumerated], lambda *_, **__: kernel.unknown("a formatted value")),
+    print: lambda *_, **__: None,
+    typing.cast: lambda _, value: value,
+    getattr: lambda x, name, *other: (
+        other[0] if other and not hasattr(x, name) else kernel.attribute(x, name)
+    ),
+    abs: lambda x: max(x, -x),
+    min: lambda *xs, **named: _extreme(lambda a, b: kernel.less(a, b), xs, **named),
+    max: lambda *xs, **named: _extreme(lambda a, b: kernel.less(b, a), xs, **named),
+    any: lambda xs: bool([0 for x in kernel.shuffled(xs) if x]),
+    all: lambda xs: not [0 for x in kernel.shuffled(xs) if not x],
+    sum: _sum,
+    sorted: lambda xs, *, key=None, reverse=False: kernel.sort(
+        kernel.items(xs), key and list(map(key, xs)), reverse
+    ),
+    iter: lambda xs: kernel.collected(Iterator, xs),
+    next: lambda xs, *default: _at(list(xs), 0) if xs or not default else default[0],
+    enumerate: lambda xs, start=0: ((i + start, x) for i, x in kernel.enumerated(kernel.items(xs))),
+    reversed: lambda xs: iter(kernel.ordered([(len(xs) - 1 - i, x) for i, x in enumerate(xs)], len(xs))),
+    zip: _zip,
+    map: lambda f, xs: (f(x) for x in xs),
+    filter: lambda f, xs: (x for x in xs if (f or bool)(x)),
+    itertools.chain: lambda *parts: (x for part in parts for x in part),
+    itertools.product: lambda xs, ys: ((x, y) for x in xs for y in ys),
+    itertools.pairwise: lambda xs: _zip(xs, list(xs)[1:]),
+    itertools.permutations: _permutations,
+    itertools.combinations: _combinations,
+    dict: _dict,
+    dict.fromkeys: lambda keys, value=None: {key: value for key in keys},  # noqa: C420
+    Counter: _counter,
+    Map: _map,
+    Node.become: lambda node, /, **changes: Step(evolve(node, **changes)),
+    Step.send: lambda step, to, message: evolve(step, sends=(*step.sends, _send(to, message))),
+    Step.named: lambda step, label: evolve(step, label=label),
+    Step.because: lambda step, note: evolve(step, note=note),
+    Step.weighted: lambda step, weight: evolve(step, weight=kernel.unknown("a weight")),
+    EverSeen: lambda of: Seen(of),
+    always: lambda *arguments, **named: _claim(PropertyKind.ALWAYS, *arguments, **named),
+    never: lambda *arguments, **named: _claim(PropertyKind.NEVER, *arguments, **named),
+    every_step: lambda *arguments, **named: _claim(PropertyKind.EVERY_STEP, *arguments, **named),
+    every: lambda kind, *, name="": _every(kind, 1, name),
+    every_pair: lambda kind, *, name="": _every(kind, 2, name),
+}
+
+_SETS, _LISTS = (set, frozenset), (tuple, list)
+METHODS: list[tuple[tuple[Any, ...], str, Any]] = [
+    (_LISTS, "__add__", lambda xs, ys: kernel.collected(type(xs), kernel.joined((xs, ys)))),
+    (_LISTS, "__mul__", lambda xs, n: type(xs)(x for _ in range(n) for x in xs)),
+    (_LISTS, "slice", _slice),
+    (SEQUENCES, "__getitem__", _at),
+    (SEQUENCES, "count", lambda xs, x: len([0 for y in xs if y == x])),
+    (SEQUENCES, "index", lambda xs, x: min(i for i, y in enumerate(xs) if y == x)),
+    ((list, dict, *_SETS), "copy", lambda xs: xs),
+    (_SETS, "__or__ union", lambda a, *others: type(a)(kernel.joined((a, *others)))),
+    (_SETS, "__and__ intersection", lambda a, b: type(a)(x for x in kernel.shuffled(a) if x in b)),
+    (_SETS, "__sub__ difference", lambda a, b: type(a)(x for x in kernel.shuffled(a) if x not in b)),
+    (_SETS, "__xor__", lambda a, b: (a - b) | (b - a)),
+    (_SETS, "issubset", lambda a, b: a <= set(b)),
+    (_SETS, "issuperset", lambda a, b: a >= set(b)),
+    (SETS, "isdisjoint", lambda a, b: not set(a) & set(b)),
+    (MAPS, "items", lambda table: kernel.pairs(table)),
+    (MAPS, "keys", lambda table: kernel.collected(KeysView, table)),
+    (MAPS, "values", lambda table: kernel.collected(ValuesView, [value for _, value in table.items()])),
+    (MAPS, "get", _get),
+    ((dict,), "__getitem__", lambda table, key: _get(table, key) if key in table else kernel.fail()),
+    ((dict,), "__or__", lambda old, new: kernel.merged(old, _dict(new))),
+    ((Map, Counter), "__getitem__", lambda table, key: _get(table, key, table.default)),
+    ((Map,), "put", lambda table, key, value: table.merged({key: value})),
+    ((Map,), "merged", lambda old, new: Map(kernel.merged(old, _dict(new)), default=old.default)),
+    (
+        (Map,),
+        "without",
+        lambda old, *keys: Map([p for p in old.items() if p[0] not in keys], default=old.default),
+    ),
+]
+
+CHANGES: dict[tuple[type, str], Any] = {
+    (list, "append"): lambda xs, x: xs + [x],  # noqa: RUF005
+    (list, "extend"): lambda xs, ys: xs + list(ys),
+    (list, "__setitem__"): lambda xs, k, x: [*xs[:k], x, *xs[k:][1:]],
+    (set, "add"): lambda xs, x: xs | {x},
+    (set, "update"): lambda xs, ys: xs | set(ys),
+    **dict.fromkeys([(set, "discard"), (set, "remove")], lambda xs, x: xs - {x}),
+    (dict, "update"): lambda table, other: table | dict(other),
+    (dict, "__setitem__"): lambda table, key, value: table | {key: value},
+    (dict, "__delitem__"): lambda table, key: {k: v for k, v in table.items() if k != key},
+}
+"""For each method that changes a collection in place, a function that returns the new collection."""
+
+
+def accumulated(old: Any, operation: str, parts: Any) -> Any:
+    """Return a variable after a loop has combined it with some operands."""
+    if operation == "send":
+        return evolve(old, sends=(*old.sends, *(_send(to, message) for to, message in parts)))
+    if operation == "__or__" and type(old) is dict:
+        return old | dict(pair for part in parts for pair in part.items())
+    if type(old) in (_SETS if operation == "__or__" else _LISTS):
+        return type(old)([*old, *(x for part in parts for x in part)])
+    return sum(parts, old) if (operation, type(old)) == ("__add__", int) else kernel.unknown("a loop")
+
+
+def grouped(pairs: Any, kind: Any) -> Any:
+    """Return the dict that ``setdefault(key, kind())`` makes of some pairs of a key and a member."""
+    return {key: kind(x for other, x in pairs if other == key) for key in {key for key, _ in pairs}}
+
+
+def receivers(sends: Any) -> Any:
+    """Return each ``Send`` of a step with each of its receivers."""
+    return [(to, send) for send in sends for to in send.to]
