@@ -106,7 +106,7 @@ def prove_protocol(
         if one.kind not in SAFETY:
             raise UsageError(f"'{one.name}' is not a safety promise: an always, a never or an every_step.")
         if one not in listed and one.name in [other.name for other in listed]:
-            raise UsageError(f"the protocol lists another promise called '{one.name}'. Rename yours.")
+            raise UsageError(f"the protocol lists another promise called '{one.name}'. Pass its name.")
     skipped = () if chosen else tuple(one.name for one in listed if one.kind not in SAFETY)
     if not (chosen := chosen or [one for one in listed if one.kind in SAFETY]):
         raise UsageError(f"{protocol.title()} has no safety promise to prove. List an @always in promises().")

@@ -11,6 +11,7 @@ import pytest
 from attrs import evolve, field, frozen
 
 from everyway import (
+    Map,
     Message,
     Node,
     Protocol,
@@ -370,6 +371,45 @@ def no_step_is_cut(world):
 def test_promises_about_messages_steps_and_observers(promise, guest, without, is_proved):
     protocol = party(guest_class=guest, observers=lambda self: {"crashes": Crashes()})
     assert attempt(protocol, promise, without=without).obstacle == ("" if is_proved else "reachable")
+
+
+@frozen
+class Tallying(Host):
+    total: int = durable(0)
+    table: Map = durable(Map())
+
+    @on(Hello)
+    def count(self, _, guest):
+        if guest not in self.seen:
+            return self.become(seen=self.seen | {guest}, total=self.total + 1, table=self.table.put(guest, 1))
+
+
+TALLIES = {
+    "a counter": lambda host: host.total < len(host.guests) or host.seen == host.guests,
+    "the size of a map": lambda host: len(host.table) < len(host.guests) or set(host.table) == host.guests,
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", TALLIES)
+def test_a_full_count_shows_that_everybody_was_heard(name):
+    promise = always(lambda world: TALLIES[name](world["host"]), name=name)
+    assert attempt(party(host_class=Tallying), promise).obstacle == ""
+
+
+def chained(self):
+    names = ["g%d" % k for k in range(self.guests)]  # noqa: UP031
+    links = list(zip(names, [*names[1:], None], strict=True))
+    return dict(host=self.host(names), **{name: Guest(has_greeted=after is None) for name, after in links})
+
+
+@pytest.mark.slow
+def test_the_start_is_read_exactly_for_every_size():
+    protocol = party(nodes=chained)
+    has_last = always(lambda world: world[f"g{len(world.nodes(Guest)) - 1}"].has_greeted, name="last")
+    has_first = always(lambda world: len(world.nodes(Guest)) < 9 or world["g0"].has_greeted, name="first")
+    assert attempt(protocol, has_last).obstacle == ""
+    assert attempt(protocol, has_first).obstacle == "undecided"
 
 
 @frozen

@@ -70,9 +70,10 @@ class Statements(Expressions):
             self._unmerged.add(closure.definition)
         if self.failures[failures:] or kinds not in ({bool}, {None, int}):
             return None
-        if bool in kinds:
-            return scalar(any_of(one.where(self.formula(one.value)) for one in paths))
-        return self.unknown("", *(one.value for one in paths))
+        if None in kinds:
+            return self.unknown("", *(one.value for one in paths))
+        is_picking = any(one.variables for one in paths)  # z3 may not know that such members exist
+        return None if is_picking else scalar(any_of(one.where(self.formula(one.value)) for one in paths))
 
     def _run(self, closure: Closure, names: dict[str, Any]) -> Any:
         definition, line, result = closure.definition, self.line, None

@@ -10,6 +10,7 @@ import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, KeysView, Mapping
 from enum import Enum
+from types import FunctionType
 from typing import Any
 
 from attrs import evolve, frozen
@@ -282,4 +283,4 @@ def renamed(value: Any, names: Mapping[Term, Term]) -> Any:
         return type(value)(*(renamed(getattr(value, name), names) for name in value.__match_args__))
     if type(value) is tuple:
         return tuple(renamed(one, names) for one in value)
-    return Unknown("a function inside a collection")
+    return value if isinstance(value, FunctionType) else Unknown("a local function inside a collection")
