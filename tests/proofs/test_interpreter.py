@@ -18,7 +18,8 @@ from everyway.proofs.protocols.trusted.values import Bag, Generator, Scalar
 
 NAMES = ["n8", "n9", "n10"]
 HEADER = "from collections import Counter\nfrom itertools import combinations, pairwise\nfrom everyway import Map\n"
-HEADER += "from math import ceil\n"
+HEADER += "from math import ceil\nfrom enum import Enum\n"
+HEADER += "class Color(Enum):\n RED = 1\nclass Pair(tuple, Enum):\n A = (1, 2)\n"
 SIGNATURE = "(a, b, me, nodes, numbers, log, table)"
 
 # Each $letter stands for an expression of that type: int, bool, set of ints, tuple of ints, set of names, or Map.
@@ -66,6 +67,7 @@ BODIES = [
     "for x in $s:\n if x == $i:\n  break\nelse:\n return 5\nreturn x",
     "groups = {}\nfor k, x in enumerate($t):\n groups.setdefault(x, set()).add(k)\n"
     "return any(len(v) > 1 for v in groups.values())",
+    "from math import floor as down\nreturn down($i / 2)",
     "first, *rest = $t\nreturn first + len(rest)",
     "match ($i, $b):\n case (0, True) | (1, _):\n  return $i\n case (k, False) if k > $i:\n  return k\nreturn 7",
     "def each():\n for x in $t:\n  yield $t[x]\nreturn any(y > $i for y in each())",
@@ -178,6 +180,25 @@ def test_random_programs_give_what_python_gives(seed, count, tmp_path):
     assert results.count("refused") < count // 10
 
 
+SUBTLE = [
+    "k = 1\nmatch (5, False):\n case (k, True):\n  return 0\nreturn k",
+    "return len(Counter(None))",
+    "return Color(value=1) is Color.RED",
+    "xs = []\nxs += numbers | numbers\nreturn len(xs)",
+    "d = {1: 2}\nd |= {3: 4}.items()\nreturn 3 in d",
+    "return len({'ab', 'c'}.difference('ab')) + len({'a'}.intersection('ab'))",
+    "return len(numbers.symmetric_difference(log)) + divmod(a, 2)[1]",
+    "def each():\n for x in (1, 2):\n  yield lambda: x\nreturn len([f for f in each()])",
+    "return a in range(2**64)",
+]
+
+
+def test_subtle_programs_give_what_python_gives(tmp_path):
+    chance, solver = random.Random(1), Solver()
+    for body, function in zip(SUBTLE, load(SUBTLE, tmp_path / "subtle_programs.py"), strict=True):
+        assert compare(body, function, solver, chance) != "refused", body
+
+
 ALIASED = "a change in place of xs, which is not a new list, set or dict with one name"
 STORED = "a stored iterator; make a list of it"
 LAZY = "a change of what an iterator reads"
@@ -202,6 +223,14 @@ REFUSED = {
     "while a > 0:\n a -= 1\nreturn a": "the statement `while a > 0:`",
     "global counter\ncounter = a": "the statement `global counter`",
     "return hash(me) % 2": "a call of hash",
+    "return sum(z for x, y, z in zip(log, log, log))": "a call with these arguments",
+    "return int('101', 2)": "a call with these arguments",
+    "xs = [1]\nxs[:] = [7]\nreturn 7 in xs": "a change in place of a member or a slice",
+    "for a in (y for y in (5, 4, 9, 6) if y > a):\n pass\nreturn a": LAZY,
+    "xs, ys = (), [1]\nfor x in log:\n xs += (1,)\n xs = ys\nreturn len(ys)": ALIASED,
+    "return Counter({1: 0}) == Counter()": "a Counter that is made from a map",
+    "return Pair.A == (1, 2)": "Pair, which derives from tuple",
+    "return list(map(lambda t: next(iter(t)), [(), (2,)]))": "map or filter with a function that may raise",
 }
 
 

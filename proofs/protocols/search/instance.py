@@ -24,6 +24,10 @@ MAX_CONSTANT, _MAX_SAMPLES, _MAX_CHOICES = 4000, 30_000, 100
 _OPERATORS: dict[str, Any] = {"and": np.logical_and, "or": np.logical_or, "eq": np.equal, "lt": np.less}
 
 
+def _number(constant: int) -> Any:
+    return np.int32(constant) if abs(constant) < 1 << 31 else float(constant)
+
+
 class Instance:
     """One finite instance. A *place* is a symbol with values for its arguments. Nodes are numbered from 0."""
 
@@ -98,9 +102,9 @@ class Instance:
             if term.op in ("const", "var"):
                 return term.name if term.op == "const" else tables[term]
             if term.op == "div":
-                return parts[0] // term.name
+                return parts[0] // _number(term.name)
             if term.op == "sum":
-                return sum(np.int32(k) * part for k, part in zip(term.name, (1, *parts), strict=True))
+                return sum(_number(k) * part for k, part in zip(term.name, (1, *parts), strict=True))
             if term.op in ("not", "ite"):
                 return np.logical_not(*parts) if term.op == "not" else np.where(*parts)
             return functools.reduce(_OPERATORS[term.op], parts)

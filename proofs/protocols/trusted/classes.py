@@ -43,8 +43,10 @@ def is_record(cls: type) -> bool:
 def check_class(cls: Any) -> None:
     """Raise ``Refusal`` if a record or an enum defines a special method that changes how its values behave."""
     is_enum = issubclass(cls, Enum)
+    if is_enum and issubclass(cls, tuple):
+        raise refusal_at(cls, f"{cls.__name__}, which derives from tuple")
     for base in (one for one in cls.__mro__ if one not in _FRAMEWORK and one.__module__ != "enum"):
-        if base.__module__ == "builtins" and not is_enum:
+        if base.__module__ == "builtins" and not (is_enum and base in (int, str)):
             raise refusal_at(cls, f"{cls.__name__}, which derives from {base.__name__}")
         for name, method in vars(base).items():
             is_method = isinstance(method, classmethod) or (callable(method) and not isinstance(method, type))

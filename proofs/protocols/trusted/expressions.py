@@ -9,18 +9,18 @@ from collections.abc import Callable, Iterable, Iterator
 from enum import Enum, EnumType
 from functools import cache, partial, reduce
 from types import FunctionType, ModuleType
-from typing import Any
+from typing import Any, NoReturn
 
 from attrs import evolve, frozen
 
 from everyway.inspection.factories import default_factories
 from everyway.inspection.references import defaults_of
-from everyway.language import Model, Step
+from everyway.language import Model, Step, World
 
 from . import prelude
 from .classes import CHECKS, fields_of, is_record
 from .operators import METHODS, OPERATORS, Operators
-from .paths import remembered
+from .paths import Raised, remembered
 from .source import Definition, definition_of
 from .terms import Term
 from .values import Bag, Growing, Record, Stored, Unknown, is_concrete, kind_of, listed, scalar
@@ -63,14 +63,15 @@ class Expressions(Operators):
         kind = kind_of(value)
         if value is self:
             return partial(getattr(self, name))
-        if name.startswith("__") and name not in ("__name__", *CHECKS):
+        is_special = name.startswith("__") and name not in ("__name__", *CHECKS)
+        if is_special or (kind is World and name not in value.fields):
             self.refuse(f"the attribute .{name}")
         if isinstance(value, Record) and name in value.fields and after is None:
             return self.read(found) if isinstance(found := value.fields[name], Stored) else found
         if isinstance(value, Record):
             bases = kind.__mro__[kind.__mro__.index(after) + 1 if after else 0 :]
             members = [vars(base)[name] for base in bases if name in vars(base)]
-            return self._bound(members[0], value, name) if members else self.fail()
+            return self._bound(members[0], value, name) if members else self._missing(value, name)
         if isinstance(value, Growing) and value.kind is Step and name == "send":
             return partial(lambda to, message: self.grown(value, name, [(to, message)]))
         if kind is None:
@@ -82,6 +83,12 @@ class Expressions(Operators):
         if after is None and (isinstance(value, (Enum, type, ModuleType)) or kind in (type(None), str)):
             return self.natively(getattr, "" if kind is str else value, name)
         self.refuse(f"the attribute .{name} of a {kind.__name__}")
+
+    def _missing(self, record: Record, name: str) -> NoReturn:
+        """Raise the model's exception, unless the record stands in for a class of everyway that has more fields."""
+        if record.cls.__module__ == prelude.__name__:
+            self.refuse(f"the attribute .{name}")
+        self.fail()
 
     def _bound(self, member: Any, record: Record, name: str) -> Any:
         if type(member) is property:
@@ -130,12 +137,20 @@ class Expressions(Operators):
             closure = function if isinstance(function, Closure) else self._closure(function)
             return self.run(closure, arguments, named)
         if isinstance(function, EnumType):
-            return self.natively(function, *arguments) if is_concrete(arguments) else self.unknown("a member")
+            is_known = is_concrete(arguments) and not named
+            return self.natively(function, *arguments) if is_known else self.unknown("a member")
         if isinstance(function, type) and is_record(function):
             return self._construct(function, arguments, named)
         if isinstance(function, Unknown):
             self.refuse(f"a call that depends on {function.why}")
         self.refuse(f"a call of {getattr(function, '__name__', 'this value')}")
+
+    def call_total(self, function: Any, argument: Any) -> Any:
+        """Like ``call``, but refuse an exception. A ``StopIteration`` would silently end ``map`` or ``filter``."""
+        try:
+            return self.call(function, argument)
+        except Raised:
+            self.refuse("map or filter with a function that may raise")
 
     @remembered
     def _closure(self, function: FunctionType) -> Closure:
@@ -157,8 +172,8 @@ class Expressions(Operators):
         """Return a record with other values in some fields, and run its checks, which cannot assign anything."""
         if not isinstance(record, Record):
             return self.unknown("a copy of such a value", record)
-        if not changes.keys() <= record.fields.keys():
-            self.fail()
+        for name in sorted(changes.keys() - record.fields.keys()):
+            self._missing(record, name)
         made = Record(record.cls, record.fields | changes)
         for name in (name for name in CHECKS if hasattr(record.cls, name)):
             self.call(self.attribute(made, name))

@@ -119,7 +119,8 @@ class Operators(Bags):
         if name == "__add__" and kind_of(a) is kind_of(b) is str:
             a, b = (Text((one,), ()) if type(one) is str else self.as_text(one) for one in (a, b))
             return values.text((*a.parts[:-1], a.parts[-1] + b.parts[0], *b.parts[1:]), [*a.holes, *b.holes])
-        a = evolve(a, kind=set) if KeysView in (kind_of(a), kind_of(b)) and isinstance(a, Bag) else a
+        if KeysView in (kind_of(a), kind_of(b)) and kind_of(a) in values.SETS:
+            a = evolve(a, kind=set)
         if (kind_of(a := values.as_tuple(a)), name) in METHODS and kind_of(b) is not None:
             return self.call(METHODS[kind_of(a), name], a, b)
         return self.unknown("this operator", a, b)
@@ -168,7 +169,7 @@ class Operators(Bags):
         low, high, step = (0, *bounds, 1) if len(bounds) == 1 else (*bounds, 1)[:3]
         if not is_number(low) or not is_number(high) or type(step) is not int or not step:
             return self.unknown("this range", *bounds)
-        if is_concrete(low, high) and len(range(low, high, step)) <= MAX_UNROLLED:
+        if is_concrete(low, high) and not range(low, high, step)[MAX_UNROLLED:]:
             return evolve(listed(range(low, high, step)), kind=range)
         index, extent = self.variable(INT), step // abs(step) * (term_of(high) - term_of(low))
         extent = extent if abs(step) == 1 else (extent + abs(step) - 1) // abs(step)

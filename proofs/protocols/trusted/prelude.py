@@ -66,7 +66,7 @@ def _slice(xs: Any, start: Any, stop: Any) -> Any:
     return type(xs)(kernel.ordered(pairs, max(high - low, 0)))
 
 
-def _zip(xs: Any, ys: Any, strict: bool = False) -> Any:
+def _zip(xs: Any, ys: Any, *, strict: bool = False) -> Any:
     left, right = kernel.keyed(kernel.items(xs)), kernel.keyed(kernel.items(ys))
     if left is not None and right is not None and {k for k, _ in left} == {k for k, _ in right}:
         return ((x, y) for i, x in left for j, y in right if i == j)
@@ -96,14 +96,19 @@ def _map(entries: Any = (), *, default: Any = None) -> Any:
     return kernel.shuffled([pair for pair in pairs if pair[1] != default], Map, default)
 
 
-def _counter(xs: Any = ()) -> Any:
-    pairs = xs.items() if kernel.kind(xs) in MAPS else [(x, list(xs).count(x)) for x in set(xs)]
-    return kernel.shuffled(pairs, Counter, 0)
+def _counter(xs: Any = None) -> Any:
+    if kernel.kind(xs := () if xs is None else xs) in MAPS:
+        kernel.refuse("a Counter that is made from a map")
+    return kernel.shuffled([(x, list(xs).count(x)) for x in set(xs)], Counter, 0)
 
 
 def _get(table: Any, key: Any, default: Any = None) -> Any:
     found = [value for other, value in kernel.shuffled(table.items()) if other == key]
     return kernel.the(found) if found else default
+
+
+def _selected(xs: Any, ys: Any, is_shared: bool) -> Any:
+    return type(xs)(x for x in kernel.shuffled(xs) if (x in ys if is_shared else x not in ys))
 
 
 def _send(to: Any, message: Any) -> Any:
@@ -164,14 +169,15 @@ FUNCTIONS: dict[Any, Any] = {
     evolve: "evolved",
     dataclasses.replace: "evolved",
     broken: "broken",
-    **{kind: lambda xs=(), kind=kind: kernel.collected(kind, xs) for kind in (tuple, list, set, frozenset)},
-    **{how: lambda x, how=how: kernel.rounded(how, x) for how in (int, math.floor, math.ceil)},
+    **{cls: lambda xs=(), *, cls=cls: kernel.collected(cls, xs) for cls in (tuple, list, set, frozenset)},
+    **{how: lambda x, *, how=how: kernel.rounded(how, x) for how in (int, math.floor, math.ceil)},
     **dict.fromkeys([repr, format, enumerated], lambda *_, **__: kernel.unknown("a formatted value")),
     print: lambda *_, **__: None,
     typing.cast: lambda _, value: value,
     getattr: lambda x, name, *other: (
         other[0] if other and not hasattr(x, name) else kernel.attribute(x, name)
     ),
+    divmod: lambda x, y: (x // y, x % y),
     abs: lambda x: max(x, -x),
     min: lambda *xs, **named: _extreme(lambda a, b: kernel.less(a, b), xs, **named),
     max: lambda *xs, **named: _extreme(lambda a, b: kernel.less(b, a), xs, **named),
@@ -186,8 +192,8 @@ FUNCTIONS: dict[Any, Any] = {
     enumerate: lambda xs, start=0: ((i + start, x) for i, x in kernel.enumerated(kernel.items(xs))),
     reversed: lambda xs: iter(kernel.ordered([(len(xs) - 1 - i, x) for i, x in enumerate(xs)], len(xs))),
     zip: _zip,
-    map: lambda f, xs: (f(x) for x in xs),
-    filter: lambda f, xs: (x for x in xs if (f or bool)(x)),
+    map: lambda f, xs: (kernel.call_total(f, x) for x in xs),
+    filter: lambda f, xs: (x for x in xs if kernel.call_total(f or bool, x)),
     itertools.chain: lambda *parts: (x for part in parts for x in part),
     itertools.product: lambda xs, ys: ((x, y) for x in xs for y in ys),
     itertools.pairwise: lambda xs: _zip(xs, list(xs)[1:]),
@@ -212,7 +218,7 @@ FUNCTIONS: dict[Any, Any] = {
 
 _SETS, _LISTS = (set, frozenset), (tuple, list)
 METHODS: list[tuple[tuple[Any, ...], str, Any]] = [
-    (_LISTS, "__add__", lambda xs, ys: kernel.collected(type(xs), kernel.joined((xs, ys)))),
+    (_LISTS, "__add__", lambda xs, ys: kernel.collected(type(xs), kernel.joined((xs, kernel.items(ys))))),
     (_LISTS, "__mul__", lambda xs, n: type(xs)(x for _ in range(n) for x in xs)),
     (_LISTS, "slice", _slice),
     (SEQUENCES, "__getitem__", _at),
@@ -220,9 +226,9 @@ METHODS: list[tuple[tuple[Any, ...], str, Any]] = [
     (SEQUENCES, "index", lambda xs, x: min(i for i, y in enumerate(xs) if y == x)),
     ((list, dict, *_SETS), "copy", lambda xs: xs),
     (_SETS, "__or__ union", lambda a, *others: type(a)(kernel.joined((a, *others)))),
-    (_SETS, "__and__ intersection", lambda a, b: type(a)(x for x in kernel.shuffled(a) if x in b)),
-    (_SETS, "__sub__ difference", lambda a, b: type(a)(x for x in kernel.shuffled(a) if x not in b)),
-    (_SETS, "__xor__", lambda a, b: (a - b) | (b - a)),
+    (_SETS, "__and__ intersection", lambda a, b: _selected(a, kernel.shuffled(b), True)),
+    (_SETS, "__sub__ difference", lambda a, b: _selected(a, kernel.shuffled(b), False)),
+    (_SETS, "__xor__ symmetric_difference", lambda a, b: (a - set(b)) | (set(b) - a)),
     (_SETS, "issubset", lambda a, b: a <= set(b)),
     (_SETS, "issuperset", lambda a, b: a >= set(b)),
     (SETS, "isdisjoint", lambda a, b: not set(a) & set(b)),

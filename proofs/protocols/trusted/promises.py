@@ -148,11 +148,13 @@ class Promises(State):
         return self.record(owner, ())
 
     def _in_flight(self, message: Any = object) -> Bag:
-        """Return the envelopes. Only a message that is counted as one is certainly there, and only once."""
+        """Return the envelopes. Only a message that is counted as one, under one shape, is certainly there."""
         self.is_known(self.reads, NETWORK)
         (once, twice), doubt, found = self.network(), self.maybe("the number of copies of a message"), []
-        for key, one in zip(once.keys, self.entries(once, ()), strict=True):
+        for key, one in zip(once.keys, entries := self.entries(once, ()), strict=True):
             if issubclass(one.value[0][2].cls, message):
-                several = TRUE if self.may_repeat(*one.value[0][:2]) else twice.has(key, None, *one.variables)
+                twins = (self.equal(one.value[0], other.value[0]) for other in entries if other is not one)
+                is_counted = not self.may_repeat(*one.value[0][:2]) and terms.disj(*twins) is terms.FALSE
+                several = twice.has(key, None, *one.variables) if is_counted else TRUE
                 found.append(evolve(one.where(~several | doubt), value=envelope_of(*one.value[0])))
         return Bag(tuple, tuple(found))

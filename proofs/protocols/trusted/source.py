@@ -94,9 +94,19 @@ def assigned_in(node: ast.AST) -> tuple[str, ...]:
             found.append(change.variable.id)
         elif isinstance(one, ast.Name) and not isinstance(one.ctx, ast.Load):
             found.append(one.id)
+        elif isinstance(one, ast.alias):
+            found.append(one.asname or one.name)
         elif isinstance(one, ast.MatchAs | ast.FunctionDef | ast.Yield | ast.YieldFrom):
             found.append(getattr(one, "name", YIELDED))
     return tuple(filter(None, dict.fromkeys(found)))
+
+
+def is_rebound(loop: ast.For, name: str) -> bool:
+    """Return whether a loop has an augmented assignment to a name, and also binds it in another way."""
+    augmented = {one.target for one in ast.walk(loop) if isinstance(one, ast.AugAssign)}
+    binders = (ast.Name, ast.MatchAs, ast.alias)
+    own = [one for one in ast.walk(loop) if isinstance(one, binders) and name in assigned_in(one)]
+    return len({one in augmented for one in own}) > 1
 
 
 @cache

@@ -74,12 +74,13 @@ class Start(Statements):
     def declared(self, method: str, convert: Callable[[Any], Any]) -> list[Generator]:
         """Return the results of a method of the protocol for all parameters, and point messages to the method."""
         self.point_to(getattr(type(self.protocol), method))
-        self.is_declaring = True
+        self.is_declaring, failures = True, len(self.failures)
         try:
             found = self.explore(lambda: convert(self._declare(method)))
         finally:
             self.is_declaring = False
-        if why := any_of(found).doubt or "an exception" * (not found):
+        may_raise = not found or (method != "nodes" and len(self.failures) > failures)
+        if why := any_of(found).doubt or "an exception" * may_raise:
             self.refuse(f"{method}(), whose result depends on {why}")
         return found
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import operator
+import sys
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any
@@ -14,11 +15,24 @@ from . import prelude
 from .expressions import Closure, Expressions, Frame
 from .operators import OPERATORS
 from .paths import Infeasible, Raised, remembered
-from .source import YIELDED, Change, Definition, assigned_in, callees_of, change_in, is_generator
-from .values import Bag, Growing, Unknown, any_of, as_tuple, is_atom, kind_of, listed, scalar, unordered
+from .source import YIELDED, Change, Definition, assigned_in, callees_of, change_in, is_generator, is_rebound
+from .terms import TRUE
+from .values import (
+    Bag,
+    Growing,
+    Unknown,
+    any_of,
+    as_tuple,
+    is_atom,
+    kind_of,
+    listed,
+    renamed,
+    scalar,
+    unordered,
+)
 
 MAX_RECURSION = 3
-UNFORESEEN = (AssertionError, AttributeError, LookupError, TypeError, ValueError)
+UNFORESEEN = (ArithmeticError, AssertionError, AttributeError, LookupError, TypeError, ValueError)
 """What the interpreter raises if an operation meets a kind of value that it does not expect."""
 _COPYING = (list, set, frozenset, tuple, dict, Counter, sorted, len, any, all, bool)
 
@@ -135,6 +149,7 @@ class Statements(Expressions):
             case ast.Expr(ast.Yield(ast.expr() as inner) | ast.YieldFrom(inner)):
                 found = self.value(inner, frame)
                 more = self.items([self.storable(found)] if isinstance(node.value, ast.Yield) else found)
+                more = renamed(more, {TRUE: TRUE})  # a local function would see later values of variables
                 frame.names[YIELDED] = self.binary("__add__", frame.names[YIELDED], more)
             case ast.Expr(inner):
                 self.value(inner, frame)
@@ -153,13 +168,18 @@ class Statements(Expressions):
                 found = self.value(inner, frame)
                 for target in node.targets if isinstance(node, ast.Assign) else [node.target]:
                     self.bind(target, found, frame)
+            case ast.ImportFrom(str() as module, aliases, 0) if module in sys.modules:
+                for one in aliases:
+                    frame.names[one.asname or one.name] = self.lift(getattr(sys.modules[module], one.name))
             case ast.FunctionDef(name, decorator_list=[]):
                 frame.names[name] = self.define(node, frame)
             case ast.Match(subject, cases):
                 found = self.storable(self.value(subject, frame))
-                for case in (case for case in cases if self._matches(case.pattern, found, frame)):
-                    if case.guard is None or self.truth(self.value(case.guard, frame)):
-                        return self._block(case.body, frame)
+                for case in cases:
+                    if self._matches(case.pattern, found, captured := Frame(frame.function, None, frame, {})):
+                        frame.names.update(captured.names)
+                        if case.guard is None or self.truth(self.value(case.guard, frame)):
+                            return self._block(case.body, frame)
             case ast.For():
                 self._block([] if self._loop(node, frame) else node.orelse, frame)
             case _:
@@ -206,8 +226,8 @@ class Statements(Expressions):
             self.refuse(shared)
         if change.op and not method:
             return self.binary(OPERATORS[change.op], old, *operands)
-        if change.op and not is_arithmetic:
-            self.refuse("a change in place of a member")
+        if (change.op and not is_arithmetic) or any(type(one) is slice for one in operands):
+            self.refuse("a change in place of a member or a slice")
         if change.op:
             operands[1] = self.binary(OPERATORS[change.op], self.subscript(old, operands[0]), operands[1])
         if method == "setdefault":
@@ -246,7 +266,7 @@ class Statements(Expressions):
 
     def _loop(self, node: ast.For, frame: Frame) -> bool:
         """Execute a loop, and return whether it ended with ``break``. Over any number of items, it may leave at any."""
-        changing = [name for one in node.body for name in assigned_in(one)]
+        changing = [name for one in (node.target, *node.body) for name in assigned_in(one)]
         items = self.items(self._iterable(node.iter, changing, frame))
         before, jump = dict(frame.names), tuple[Any, ...]()
         if items.fixed is not None:
@@ -274,7 +294,7 @@ class Statements(Expressions):
         marks, before = {}, dict(frame.names)
         for name in assigned_in(node):
             why, old = self.located(f"{name}, which a loop changes"), before.get(name)
-            kind = old.kind if isinstance(old, Growing) else kind_of(old)
+            kind = None if is_rebound(node, name) else old.kind if isinstance(old, Growing) else kind_of(old)
             marks[name] = Growing(why, kind, self.variable("mark").name, "", listed([]))
 
         def attempt(member: Any) -> Any:
