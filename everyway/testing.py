@@ -416,7 +416,10 @@ def _assert_protocol_proved(
     from everyway.proofs.protocols.saved import read_lemmas
     from everyway.reports.protocol_proof import advice, headline, reason, unlisted_reason
 
-    settings = Settings(fixed, timeout=6 * parse_duration(timeout, "timeout"))
+    options = {name: [one] if isinstance(one, str) else one for name, one in options.items()}
+    settings = Settings(
+        [fixed] if isinstance(fixed, str) else fixed, timeout=6 * parse_duration(timeout, "timeout")
+    )
     saved = None if lemmas is None else read_lemmas(Path(lemmas))
     proof = prove_protocol(protocol, properties, saved=saved, settings=settings, **options)
     if proof.is_interrupted:
@@ -425,8 +428,12 @@ def _assert_protocol_proved(
         if one.outcome is proof.outcome is not ProofOutcome.PROVED:
             lines = [f"'{one.promise.name}' is {headline(one)}."]
             lines += [reason(one)] * (one.outcome is ProofOutcome.UNKNOWN) + advice(protocol, one)
-            trace = one.violation.trace(one.violation.verdicts[0]) if one.violation else None
-            raise CounterexampleFound("\n".join(lines), trace)
+            if (report := one.violation) is None:
+                raise CounterexampleFound("\n".join(lines))
+            trace = report.trace(report.verdicts[0])
+            raise CounterexampleFound(
+                "\n".join(lines), trace, partial(report.explanation, report.verdicts[0], trace)
+            )
     if proof.unlisted:
         raise CounterexampleFound(unlisted_reason(proof))
     return proof

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from enum import Enum
@@ -25,8 +26,18 @@ from everyway.support.errors import UsageError, did_you_mean
 from .check import check
 from .report import Report
 
-_SIZES = ((0, 0), (-99, 2), (0, 1), (1, 0), (1, 1), (0, 2), (2, 0))
-"""For each small check, a number to add to the parameters, and the budget for each kind of fault."""
+Checks = Sequence[tuple[int, Mapping[str, int]]]
+"""For each small check, a number to add to the parameters, and the budgets of faults."""
+_ONE, _TWO = dict.fromkeys(COVERED, 1), dict.fromkeys(COVERED, 2)
+_EACH: Sequence[Mapping[str, int]] = (
+    {},
+    {"duplicates": 1},
+    {"crashes": 1, "restarts": 1},
+    {"premature": 2},
+    {"suspicions": 1},
+)
+_FIRST: Checks = ((0, {}), (-99, _TWO), (0, _ONE))
+_FURTHER: Checks = (*((extra, one) for extra in (0, 1) for one in _EACH), (0, _TWO), (2, {}))
 _FEW_STATES, _MORE_STATES, _MAX_CHECKED_PARAMETER = 2_000, 20_000, 64
 _QUICK_WORK = 25_000
 """The limit on the work of reading a model for a suggestion: about half a second."""
@@ -100,13 +111,7 @@ def prove_protocol(
         raise UsageError(f"there are no faults called '{kind}'.{known}")
     for name in {*settings.fixed} - {one.name for one in protocol.parameters()}:
         raise UsageError(f"{protocol.title()} has no parameter '{name}' to keep fixed.")
-    given = [find_property(one, listed) if isinstance(one, str) else one for one in (*properties, *hints)]
-    chosen, helpers = given[: len(properties)], given[len(properties) :]
-    for one in (*chosen, *helpers):
-        if one.kind not in SAFETY:
-            raise UsageError(f"'{one.name}' is not a safety promise: an always, a never or an every_step.")
-        if one not in listed and one.name in [other.name for other in listed]:
-            raise UsageError(f"the protocol lists another promise called '{one.name}'. Pass its name.")
+    chosen, helpers = ([_resolve(one, listed, protocol) for one in own] for own in (properties, hints))
     skipped = () if chosen else tuple(one.name for one in listed if one.kind not in SAFETY)
     if not (chosen := chosen or [one for one in listed if one.kind in SAFETY]):
         raise UsageError(f"{protocol.title()} has no safety promise to prove. List an @always in promises().")
@@ -119,6 +124,19 @@ def prove_protocol(
         return ProtocolProof(protocol, tuple(found), skipped, is_interrupted=True)
     unlisted = dict.fromkeys(name for one in found if not properties for name in one.attempt.unlisted)
     return ProtocolProof(protocol, tuple(found), skipped, unlisted=tuple(unlisted))
+
+
+def _resolve(given: Property | str, listed: list[Property], protocol: Protocol) -> Property:
+    """Return a safety promise. A name may also be that of another promise in the model's file."""
+    modules = filter(None, (sys.modules.get(one.__module__) for one in type(protocol).__mro__))
+    others = [one for module in modules for one in vars(module).values() if isinstance(one, Property)]
+    named = {one.name: one for one in reversed([*listed, *others])}
+    found = find_property(given, [*named.values()][::-1]) if isinstance(given, str) else given
+    if found.kind not in SAFETY:
+        raise UsageError(f"'{found.name}' is not a safety promise: an always, a never or an every_step.")
+    if found not in listed and found.name in [one.name for one in listed]:
+        raise UsageError(f"the protocol lists another promise called '{found.name}'. Pass its name.")
+    return found
 
 
 def is_readable(protocol: Any) -> bool:
@@ -137,42 +155,44 @@ def _answer(
     name, result = promises[0].name, evolve(result, hints=tuple(one.name for one in promises[1:]))
     settings = evolve(given, on_progress=lambda words: given.on_progress(f"{name}: {words}"))
 
-    def violation(sizes: Any, states: int, values: Any = ()) -> Report | None:
-        sizes = sizes if checks else ()
-        return find_violation(protocol, promises, result.coverage, settings, sizes, states, dict(values))
+    def violation(own: Checks, states: int, values: Any = ()) -> Report | None:
+        own = own if checks else ()
+        return find_violation(protocol, promises, result.coverage, settings, own, states, dict(values))
 
-    if entry is None and (found := violation([(0, 1)], _FEW_STATES)):
+    if entry is None and (found := violation([(0, _ONE)], _FEW_STATES)):
         return evolve(result, violation=found)
     if not (made := attempt(protocol, promises, result.coverage, settings, entry)).obstacle:
         return evolve(result, attempt=made)
-    found = violation(_SIZES if made.obstacle in ("reachable", "undecided") else _SIZES[:3], _MORE_STATES)
+    found, states = violation(_FIRST, _MORE_STATES), max(int(_MORE_STATES * settings.effort), _FEW_STATES)
     if not found and (values := [pair for pair in made.parameters if pair[1] <= _MAX_CHECKED_PARAMETER]):
-        found = violation([(0, 0), (0, 1), (1, 0)], _FEW_STATES, values)
+        found = violation([*((0, one) for one in _EACH), (0, _ONE), (1, {})], states // 4, values)
+    if not found and made.obstacle in ("reachable", "undecided"):
+        found = violation(_FURTHER, states)
     return evolve(result, attempt=made, violation=found)
 
 
 def find_violation(
     protocol: Protocol,
-    promises: Sequence[Property],
+    promises: Promises,
     coverage: Coverage,
     settings: Settings,
-    sizes: Sequence[tuple[int, int]] = _SIZES[:3],
+    checks: Checks = _FIRST,
     states: int = _MORE_STATES,
     values: Mapping[str, int] | None = None,
 ) -> Report | None:
     """Return a small check that breaks one of the promises under covered faults, of as few kinds as possible."""
     is_late, ranges = coverage.timeouts is Timeouts.LATE, ranges_of(protocol, settings.fixed).values()
     useful = {"cuts": False, "premature": is_late, "partitions": is_late and not coverage.has("premature")}
-    for extra, count in sizes:
-        kinds = [kind for kind in COVERED if coverage.has(kind) and useful.get(kind, True)]
-        budgets = {kind: min(count, dict(coverage.limits).get(kind, count)) for kind in kinds}
+    for extra, wanted in checks:
+        kinds = [kind for kind in wanted if coverage.has(kind) and useful.get(kind, True)]
+        budgets = {kind: min(wanted[kind], dict(coverage.limits).get(kind, 2)) for kind in kinds}
         for small, own in resized(protocol, promises, ranges, values or {}, extra):
             settings.on_progress(f"checking {small}")
             for found in filter(None, (_check(small, one, budgets, states) for one in own)):
                 for kind in reversed(budgets):
                     taken, promise = faults_in(found), found.verdicts[0].property
                     fewer = {one: budgets[one] for one in taken if one != kind and one in budgets}
-                    found = (kind in taken and _check(small, promise, fewer, states)) or found
+                    found = (kind in taken and _check(small, promise, fewer, _MORE_STATES)) or found
                 return found
     return None
 

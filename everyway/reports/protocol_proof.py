@@ -17,7 +17,8 @@ from .check_json import trace_as_json
 from .exit_codes import exit_code_of
 
 SCHEMA = "everyway-prove-protocol/1"
-_PREMISES = "The model is pure. A run ends where a handler raises an exception; that none does is not proved."
+_PREMISES = "The model is pure, and / does not round."
+_PREMISES += " A run ends where a handler raises an exception; that none does is not proved."
 _REASONS = ("a formatted value", "the method .join", "the order of a loop")
 """What is often not modelled, but seldom matters."""
 
@@ -38,9 +39,10 @@ def _fixed(protocol: Protocol, result: PromiseProof) -> dict[str, str]:
 def headline(result: PromiseProof) -> str:
     """Return the answer for one promise in a few words."""
     if result.outcome is ProofOutcome.PROVED:
-        lemmas = counted(len(result.attempt.lemmas), "saved " * result.attempt.is_repeated + "lemma")
+        number, noun = len(result.attempt.lemmas), "saved lemma" if result.attempt.is_repeated else "lemma"
+        lemmas = f"with {counted(number, noun)}" if number else "without lemmas"
         sizes = enumerated([one.name for one in result.attempt.ranges if one.most is None])
-        return f"proved for {f'every value of {sizes}' if sizes else 'runs of any length'}, with {lemmas}"
+        return f"proved for {f'every value of {sizes}' if sizes else 'runs of any length'}, {lemmas}"
     return reason(result) if result.outcome is ProofOutcome.VIOLATED else "not proved"
 
 
@@ -102,7 +104,7 @@ def advice(protocol: Protocol, result: PromiseProof) -> list[str]:
     ignored += ["within_boundary"] * hasattr(protocol, "within_boundary")
     found += [f"A proof cannot rely on {enumerated(ignored, 'or')}."] * bool(ignored)
     options = " ".join(_option(*pair) for pair in attempt.parameters)
-    where = f"with {options} --climb" if options else "at larger sizes"
+    where = f"with {options} --climb" if options else "at other sizes"
     found.append(f"The promise may be false: `everyway check` {where} looks for a counterexample.")
     words = "The hints are not proved either. If you know more of" if result.hints else "If you know"
     words += " why the promise holds, write that as an @always and pass --hint NAME. Or raise --effort."

@@ -30,7 +30,7 @@ from .wording import Wording
 
 Promises = Sequence[Property]
 STAGES = (Stage(3, 256, 700, 400_000), Stage(3, 1536, 2400, 2_000_000), Stage(4, 1024, 1200, 500_000))
-_REACHABLE = "A run of the translation breaks it, but no small check found a real one."
+_REACHABLE = "The prover's approximation of the model breaks it, but no small check found a real run."
 _NO_LEMMA = "No lemma was found that keeps it true <step>."
 
 _MAX_ACTIONS_AT_FIRST = 30
@@ -65,7 +65,7 @@ class Attempt:
     is_repeated: bool = False  # whether saved lemmas sufficed
     action: str = ""
     step: tuple[tuple[str, str, str], ...] = ()  # that was not excluded: each field, before and after
-    parameters: tuple[tuple[str, int], ...] = ()  # in that step, if z3 chose them
+    parameters: tuple[tuple[str, int], ...] = ()  # in that step, if they deserve a check
 
 
 def read(protocol: Protocol, promises: Promises, coverage: Coverage, settings: Settings) -> Translation:
@@ -123,7 +123,7 @@ class _Prover:
     def __init__(self, translation: Translation, promises: Promises, settings: Settings) -> None:
         self._translation, self._system, self._wording = translation, translation.system, Wording(translation)
         self._promises, self._settings, self._queries = promises, settings, list[tuple[str, str]]()
-        self._induction = Induction(self._system, translation.solver, self._on_query)
+        self._induction = Induction(self._system, translation.solver, self._on_query, settings.effort)
         scope = Attempt("", "", "", tuple(translation.ranges.values()), translation.rejects_parameters)
         self._scope = evolve(scope, unmodelled=(*translation.doubts,), unlisted=(*translation.unlisted,))
 
@@ -144,7 +144,10 @@ class _Prover:
         for stage in STAGES[is_large and len(STAGES) > 1 :]:
             if stage.nodes > STAGES[0].nodes and result.obstacle != "undecided":
                 break
-            limited = evolve(stage, work=stage.work * self._settings.effort)
+            turns = max(int(stage.turns * min(effort := self._settings.effort, 2)), STAGES[0].turns)
+            limited = Stage(
+                stage.nodes, stage.walks, turns, stage.work * effort, result.obstacle != "undecided"
+            )
             search = LemmaSearch(self._system, defaults, limited, self._on_lemmas)
             if not isinstance(found := search.run(list(old or ())), Stuck):
                 whole, failure = self._with_signs({goal: [] for goal in self._system.goals} | found)
@@ -198,7 +201,7 @@ class _Prover:
         step += [(name, before.get(name, "-"), after.get(name, "-")) for name in before | after]
         reason = reason.replace("<step>", f"after {action.name}" if action else "at the start")
         found = evolve(self._scope, obstacle=obstacle, reason=reason, action=action.name if action else "")
-        return evolve(found, step=tuple(step), parameters=sizes * (obstacle == "undecided"))
+        return evolve(found, step=tuple(step), parameters=() if obstacle == "no lemmas" else sizes)
 
 
 def audit(translation: Translation, promises: Promises) -> None:

@@ -28,7 +28,7 @@ def read_lemmas(path: Path) -> dict[str, Any]:
     except (LookupError, RecursionError, TypeError, ValueError):
         name = None
     if name != FORMAT:
-        raise UsageError(f"{path} is not a file of lemmas. Name one that --save-lemmas wrote, or a new one.")
+        raise UsageError(f"{path} is not a file of lemmas. Such a file is made by --save-lemmas NEW_FILE.")
     if version != VERSION:
         raise UsageError(f"{path} was written by a later version of everyway. Upgrade, or name a new file.")
     return promises

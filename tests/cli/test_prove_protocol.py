@@ -107,9 +107,9 @@ def test_a_violation_names_its_faults_and_how_to_assume_them_away(everyway, mode
 
 @pytest.mark.slow
 def test_a_refusal_shows_the_line(everyway, model):
-    result = everyway("prove", model("{client}", "{client if divmod(1, 1) else None}"))
+    result = everyway("prove", model("{client}", "{client if hash(1) else None}"))
     assert result.exit_code == 3
-    assert "The prover cannot read a call of divmod (pings.py, line 23)." in squeezed(result.stdout)
+    assert "The prover cannot read a call of hash (pings.py, line 23)." in squeezed(result.stdout)
 
 
 @pytest.mark.slow

@@ -18,7 +18,10 @@ _PROTOCOLS = "Proving a protocol"
 class ProofOptions(FormatOptions):
     """Options that apply to every theorem proved by induction."""
 
-    timeout: Annotated[float, typer.Option(help="Time limit for each z3 query, e.g. 90 or 5min.")] = 10.0
+    timeout: Annotated[
+        float,
+        typer.Option(help="Time limit for each z3 query, e.g. 90 or 5min; sixfold for a protocol."),
+    ] = 10.0
     bridge: Annotated[
         bool,
         typer.Option(
@@ -108,7 +111,7 @@ class ProofOptions(FormatOptions):
     diagram: Annotated[
         Path | None,
         typer.Option(
-            help="Save the counterexample to induction as .svg or .png.",
+            help="Save a protocol's violating run, or a theory's counterexample to induction, as .svg or .png.",
             rich_help_panel="Output",
             show_default=False,
         ),

@@ -16,9 +16,7 @@ from everyway.cli.parameters import build
 from everyway.cli.summary import ASCII_MARKS, COLUMN, MARKS, STYLES, print_section
 from everyway.cli.terminal import console, print_json, say
 from everyway.explorer import Outcome
-from everyway.explorer.check import find_property
-from everyway.invariants import Property
-from everyway.language import Protocol, UsageError
+from everyway.language import FAULT_KINDS, Protocol, UsageError
 from everyway.models.catalogue import PLACES
 from everyway.proofs.protocols.prover import Settings
 from everyway.proofs.protocols.saved import read_lemmas, write_lemmas
@@ -44,26 +42,16 @@ def prove_model(kind: type, name: str, words: list[str], options: ProofOptions, 
         read_lemmas(options.save_lemmas)  # refuses to overwrite another kind of file
     for path in (one for one in (options.save_lemmas, options.diagram) if one and not one.parent.is_dir()):
         raise UsageError(f"{path} cannot be written: there is no folder {path.parent}.")
-    protocol, queries = build(kind, words, (), known), list[tuple[str, str]]()
-    spaces = [vars(sys.modules[one.__module__]) for one in kind.__mro__ if one.__module__ in sys.modules]
-    named = {one.name: one for space in spaces[::-1] for one in space.values() if isinstance(one, Property)}
-    named = {one.name: one for one in protocol.promises()} | named | {x.name: x for x in protocol.promises()}
     given = [word[2:].partition("=")[0].replace("-", "_") for word in words if word.startswith("--")]
     fixed = [one.name for one in kind.parameters() if one.name in given]
-
-    def resolve(word: str) -> Property | str:
-        found = find_property(word, list(named.values()))
-        return found.name if found.name in [one.name for one in protocol.promises()] else found
-
-    try:
-        hints = list(map(resolve, options.hint))
-    except UsageError:
-        raise UsageError(f"--hint takes an @always of the model's file: {', '.join(named)}.") from None
+    for fault in (one for one in given if one in FAULT_KINDS and one not in fixed):
+        raise UsageError(f"a proof covers any number of faults, so it has no --{fault}. See --without.")
+    protocol, queries = build(kind, words, (), known), list[tuple[str, str]]()
     with _progress() as show:
         proof = prove_protocol(
             protocol,
-            list(map(resolve, options.property)),
-            hints=hints,
+            options.property,
+            hints=options.hint,
             without=[one for listed in options.without for one in listed.split(",")],
             saved=read_lemmas(options.lemmas) if options.lemmas else None,
             settings=Settings(fixed, options.effort, 6 * options.timeout, show, queries.append),
@@ -95,6 +83,8 @@ def _progress() -> Iterator[Callable[[str], None]]:
 
 def _save(proof: ProtocolProof, queries: list[tuple[str, str]], options: ProofOptions) -> None:
     notes, entries = [], {one.promise.name: one.attempt.entry for one in proof.promises if one.attempt.entry}
+    if options.lemmas and any(one.attempt.entry and not one.attempt.is_repeated for one in proof.promises):
+        notes.append(f"{options.lemmas} did not suffice, so lemmas were searched for. Save them again.")
     if options.save_lemmas is not None and entries:
         write_lemmas(options.save_lemmas, entries)
         notes.append(f"saved the lemmas; to repeat the proof, pass --lemmas {options.save_lemmas}")
@@ -109,7 +99,9 @@ def _save(proof: ProtocolProof, queries: list[tuple[str, str]], options: ProofOp
     if options.diagram is not None:
         if found := next((one.violation for one in proof.promises if one.violation), None):
             found.draw(options.diagram, theme="dark" if options.theme == "dark" else "light")
-        notes.append(f"saved {options.diagram}" if found else "there is no counterexample to draw.")
+        notes.append(
+            f"saved {options.diagram}" if found else "no diagram was saved: only a violating run is drawn."
+        )
     for note in notes:
         typer.echo(printable(note), err=True)
 
@@ -167,7 +159,7 @@ def _print_evidence(result: PromiseProof, ascii_only: bool) -> None:
         say(out, attempt.source, "bold", column=COLUMN + 2, ascii_only=ascii_only)
     elif attempt.step:
         words = f"{attempt.action} breaks it from this state, which may be unreachable:"
-        print_section(out, "step", [words if attempt.action else "It may be broken at this start:"])
+        print_section(out, "step", [words if attempt.action else "It may be broken in this state:"])
         heads = ["", "before", "after" if attempt.action else ""]
         table = Table(*heads, box=None, header_style="dim", pad_edge=False)
         for k, (name, old, new) in enumerate(attempt.step):

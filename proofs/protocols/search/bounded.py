@@ -168,15 +168,16 @@ class BoundedChecker:
         return self._state(reply.model)
 
     def check(self, lemma: Term, lemmas: Sequence[Term]) -> list[Term] | Counterexample:
-        """Return the lemmas that keep one of them true, or else a counterexample."""
-        for one in (one for one in lemmas if one not in self._lemmas):
+        """Return the lemmas that keep a formula true, or else a counterexample."""
+        for one in (one for one in (lemma, *lemmas) if one not in self._lemmas):
             k = self._lemmas[one] = len(self._lemmas)
             self._solver.from_string(
                 f"(declare-const l{k} Bool)(declare-const n{k} Bool)(assert (= l{k} {self._text(one)}))"
                 f"(assert (=> n{k} (not {self._text(one, 'n')})))"
             )
         flags = {one: self._flag(f"l{self._lemmas[one]}") for one in lemmas}
-        if (reply := self._ask(self._flag("start"), self.z3.Not(flags[lemma]))).answer is Answer.SAT:
+        is_false = self.z3.Not(self._flag(f"l{self._lemmas[lemma]}"))
+        if (reply := self._ask(self._flag("start"), is_false)).answer is Answer.SAT:
             return Counterexample(self.instance, None, self._state(reply.model))
         reply = self._ask(self._flag("step"), self._flag(f"n{self._lemmas[lemma]}"), *flags.values())
         if reply.answer is Answer.UNSAT:

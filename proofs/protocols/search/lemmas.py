@@ -37,22 +37,21 @@ class Stage:
     walks: int
     turns: int
     work: float
+    assumes_goals: bool = True  # else lemmas must replace the goals that have nested quantifiers
 
 
 @frozen(eq=False)
 class Stuck:
-    """The last step that broke a goal. If a random run broke one, it ``is_reached``, and no lemma can help."""
+    """The last step that broke a goal, or a state that breaks one and ``is_reached``, so that no lemma can help."""
 
     action: Action | None = None
     states: list[Structure] = Factory(list)
     is_reached: bool = False
 
     @classmethod
-    def at(cls, found: Counterexample | list[Term], is_reached: bool = False) -> Stuck:
-        """Return the step of a counterexample, if there is one."""
-        if isinstance(found, list):
-            return cls(None, [], is_reached)
-        return cls(found.action, list(map(found.instance.structure, found.states.T)), is_reached)
+    def at(cls, found: Counterexample) -> Stuck:
+        """Return the step of a counterexample."""
+        return cls(found.action, list(map(found.instance.structure, found.states.T)))
 
 
 class LemmaSearch:
@@ -76,8 +75,8 @@ class LemmaSearch:
         found |= {k * one for one in increments for k in (1, 2)}
         return sorted({*small, *sorted(one for one in found - {*small} if abs(one) < MAX_CONSTANT)[:3]})
 
-    def _sample(self) -> bool:
-        """Sample the instances, and return whether the goals hold in all samples."""
+    def _sample(self) -> Structure | None:
+        """Sample the instances. Return the simplest state of the first one in which a goal is broken, if any."""
         nodes, counted, samples = self._stage.nodes, self._clauses.atoms.counted, self._clauses.samples
         rigid = [name for name, one in self._system.symbols.items() if not one.cell and not one.sorts]
         sorts = [name.removeprefix("size:") for name in rigid if name.startswith("size:")]
@@ -101,16 +100,16 @@ class LemmaSearch:
                 share = 4 if samples else 1
                 states = instance.sample(np.hstack(starts), self._stage.walks, self._stage.turns // share)
                 samples.append(Samples(checker, states, 512 // share))
-                if not instance.holds(terms.conj(*self._system.goals), states).all():
-                    return False
-        return True
+                if (broken := states[:, ~instance.holds(terms.conj(*self._system.goals), states)]).size:
+                    return instance.structure(broken[:, np.abs(broken).sum(0).argmin()])
+        return None
 
     def run(self, suggested: Sequence[Term] = ()) -> Invariant | Stuck:
         """Return lemmas that make the goals inductive on the instances. Suggested lemmas are kept if they help."""
         goals, samples = self._system.goals, self._clauses.samples
         try:
-            if not self._sample():
-                return Stuck.at(samples[-1].checker.check(goals[0], goals), is_reached=True)
+            if (broken := self._sample()) is not None:
+                return Stuck(None, [broken], is_reached=True)
             kept = [x for x in suggested if all(one.instance.holds(x, one.states).all() for one in samples)]
             return self._strengthen(list(dict.fromkeys([*goals, *kept]))) if samples else Stuck()
         except OutOfWork:
@@ -126,8 +125,9 @@ class LemmaSearch:
                 return {one: needs[one] for one in used}
             self._on_progress(len(lemmas) - len(goals))
             needed: list[Term] = []
+            premises = [x for x in lemmas if self._stage.assumes_goals or x not in goals or x.height < 2]
             for samples in self._clauses.samples:
-                if isinstance(found := samples.checker.check(lemma, lemmas), Counterexample):
+                if isinstance(found := samples.checker.check(lemma, premises), Counterexample):
                     break
                 needed += found
             if not isinstance(found, Counterexample):

@@ -22,15 +22,23 @@ def step_in(query: str, action: Action | None, translation: Translation) -> list
     solver = translation.solver.load(query, _EFFORT_PER_QUERY)
     if not query or (model := check(solver).model) is None:
         return []
-    bounds: list[Any] = []
+
+    def named(sort: str) -> list[Any]:
+        own = [model[x] for x in model if x.name().startswith(".!") and x.name().endswith(f":{sort}")]
+        return list({one.get_id(): one for one in own}.values())
+
+    sizes = {sort: z3.Int(quote(f".size:{sort}")[1:-1], solver.ctx) for sort in translation.families}
+    bounds = [size >= len(named(sort)) for sort, size in sizes.items()]
     for name in sorted(re.findall(r"declare-fun \|([^|]*)\| \(\) Int", query), reverse=True)[:_MAX_BOUNDED]:
         for bound in (z3.And((x := z3.Int(name, solver.ctx)) >= 0, x <= most) for most in _BOUNDS):
             if (found := check(solver, assumptions=[*bounds, bound]).model) is not None:
                 model, bounds = found, [*bounds, bound]
                 break
-    declared = {f"|{one.name()}|": one for one in model}
+    declared, nodes = {f"|{one.name()}|": one for one in model}, dict[str, list[Any]]()
     universes = {f"|{one.name()}|": list(model.get_universe(one)) for one in model.sorts()}
-    nodes = {sort: universes.get(quote(f"${sort}"), []) for sort in translation.families}
+    for sort, size in sizes.items():  # z3's universe need not have the size that it counts
+        own = {one.get_id(): one for one in (*named(sort), *universes.get(quote(f"${sort}"), ()))}
+        nodes[sort] = [*own.values()][: max(len(named(sort)), min(model.eval(size, True).as_long(), 3))]
 
     def value(name: str, sorts: Any, result: str, at: Any) -> int:
         if (function := declared.get(quote(f".{name}"))) is None:
@@ -41,8 +49,7 @@ def step_in(query: str, action: Action | None, translation: Translation) -> list
             return next((k for k, one in enumerate(nodes[result]) if found.eq(one)), 0)
         return int(z3.is_true(found) if result == BOOL else found.as_long())
 
-    named = [model[one] for one in model if one.name().startswith(".!")]
-    domains = {INT: sorted({0, 1, *(one.as_long() for one in named if z3.is_int_value(one))})}
+    domains = {INT: sorted({0, 1, *(one.as_long() for one in named(INT))})}
     domains |= {sort: list(range(len(own) or 1)) for sort, own in nodes.items()}
     tables = {}
     for name, one in system.symbols.items():

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from functools import partial
+from typing import Any
 
 from . import terms
 from .cells import Action, TransitionSystem
@@ -13,14 +14,15 @@ from .terms import Term
 
 Terms = list[Term]
 MAX_INSTANCES = 400
-_ATTEMPTS = ((200_000, False), (200_000, False), (2_000_000, True), (2_000_000, True))
-"""The limit on z3's work in each attempt at a query, and whether more facts about counting are given."""
+_QUICK, _THOROUGH = 200_000, 2_000_000
+"""The limits on z3's work in the first attempts at a query, and in those with more facts about counting."""
 
 
 class Induction:
     """Checks invariants of one system. ``on_query`` gets the title and the SMT-LIB text of each refuted query."""
 
-    def __init__(self, system: TransitionSystem, solver: Solver, on_query: Callable[..., None]) -> None:
+    def __init__(self, system: TransitionSystem, solver: Solver, on_query: Any, effort: float) -> None:
+        self._efforts = [_QUICK, _QUICK, *[max(int(_THOROUGH * effort), _QUICK)] * 2]
         self._system, self._solver, self._on_query = system, solver, on_query
         self.satisfied = ""  # the query of the last failure, if z3 has satisfied it
         self._proved: dict[tuple[Term, Action | None], set[Term]] = {}  # with the premises that sufficed
@@ -46,7 +48,8 @@ class Induction:
         if action is not None:
             focus = [_named(witnesses, one) for one in (self._system.after(focus[0], action), action.guard)]
         self.satisfied, strongest = "", options[-1]
-        for attempt, (effort, is_thorough) in enumerate(_ATTEMPTS):
+        for attempt, effort in enumerate(self._efforts):
+            is_thorough = attempt > 1
             for premises in list(options):
                 known = [_instances(witnesses, one) for one in (*self._system.facts, *premises)]
                 query = Query(focus, known, is_thorough=is_thorough).text
