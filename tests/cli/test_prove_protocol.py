@@ -92,6 +92,14 @@ def test_a_proof_states_its_theorem_and_is_repeated_without_a_search(everyway, m
     assert everyway("prove", model("durable(False)", "volatile(False)"), "--lemmas", lemmas).exit_code == 1
 
 
+def test_saved_lemmas_that_do_not_suffice_are_reported(everyway, model, tmp_path):
+    lemmas = tmp_path / "lemmas.json"
+    everyway("prove", model(), "--save-lemmas", lemmas)
+    result = everyway("prove", model("is_done", "has_sent"), "--lemmas", lemmas)
+    assert result.exit_code == 0
+    assert "did not suffice" in result.stderr
+
+
 @pytest.mark.slow
 def test_a_violation_names_its_faults_and_how_to_assume_them_away(everyway, model):
     path = model("durable(False)", "volatile(False)")
@@ -140,6 +148,7 @@ def test_bad_input_is_explained_and_overwrites_nothing(everyway, model):
     assert "is not a file of lemmas" in squeezed(everyway.complaint("prove", path, "--save-lemmas", path))
     assert path.read_text() == MODEL
     assert "Did you mean 'crashes'?" in squeezed(everyway.complaint("prove", path, "--without", "crash"))
+    assert "has no --crashes" in squeezed(everyway.complaint("prove", path, "--crashes", "1"))
     assert "--model 3pc" in squeezed(everyway.complaint("prove", "3pc"))
     assert "are for protocols" in squeezed(everyway.complaint("prove", "2pc", "-p", "agreement"))
 

@@ -212,7 +212,13 @@ def two_starts(self):
     return [first, first | {"host": Host(first["host"].guests, is_broken=self.guests > 50)}]
 
 
+def described_when_large(self):
+    return [whole if self.guests < 50 else evolve(always(lambda world: False, name="whole"), promise="No.")]
+
+
 LARGE_DECLARATIONS = {
+    "an evolved promise": {"promises": described_when_large},
+    "a failing list of promises": {"promises": lambda self: [whole][: 1 if self.guests < 50 else [][0]]},
     "a second start": {"nodes": two_starts},
     "a field": {"host": lambda self, names: Host(frozenset(names), is_broken=self.guests > 50)},
     "a cap": {"host": lambda self, names: Host(frozenset(names[:50]))},
@@ -373,6 +379,10 @@ def test_promises_about_messages_steps_and_observers(promise, guest, without, is
     assert attempt(protocol, promise, without=without).obstacle == ("" if is_proved else "reachable")
 
 
+def test_large_constants_do_not_overflow_in_the_search():
+    assert not attempt(with_host(breaks=lambda self, seen, _: len(seen) % 65536 > 2**53)).obstacle
+
+
 @frozen
 class Tallying(Host):
     total: int = durable(0)
@@ -459,6 +469,8 @@ def test_assert_proved_raises_with_the_counterexample():
     with pytest.raises(CounterexampleFound, match="'whole' is violated with 1 duplicate") as failure:
         assert_proved(party(host_class=Counting))
     assert len(failure.value.trace.steps) == 4
+    with pytest.raises(CounterexampleFound, match="'nobody greets' is violated"):
+        assert_proved(Party, "nobody-greets", without="crashes")
     with pytest.raises(UsageError, match="lists another promise called 'whole'"):
         assert_proved(Party, false)
 
