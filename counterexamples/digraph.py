@@ -23,7 +23,7 @@ def to_graphviz(trace: Trace, theme: ThemeName = "light") -> graphviz.Digraph:
 
     layout, colours = lay_out(trace, is_folded=False), THEMES["light" if theme == "auto" else theme]
     graph = graphviz.Digraph(name="counterexample", engine="neato")
-    graph.attr(label=_escaped(trace.sentence), labelloc="t", splines="line")
+    graph.attr(label=escaped(trace.sentence), labelloc="t", splines="line")
     graph.attr(bgcolor=colours.background, fontcolor=colours.ink, fontname="Helvetica")
     graph.attr("node", shape="box", style="rounded,filled", fontname="Helvetica", fontsize="11")
     graph.attr("edge", fontname="Helvetica", fontsize="10", color=colours.arrow, fontcolor=colours.ink)
@@ -32,7 +32,7 @@ def to_graphviz(trace: Trace, theme: ThemeName = "light") -> graphviz.Digraph:
         shade = next(shade for known, shade in colours.tones.items() if known == tone)
         place = f"{x:.0f},{layout.height - layout.y(row):.0f}!"
         colour = {"fillcolor": shade.fill, "fontcolor": shade.ink, "color": edge or shade.edge}
-        graph.node(name, _escaped(words), pos=place, **colour)
+        graph.node(name, escaped(words), pos=place, **colour)
 
     for number, lifeline in enumerate(trace.lifelines, 1):
         words = f"{lifeline.node}, {lifeline.role}: {trace.initial[lifeline.node]}"
@@ -47,14 +47,14 @@ def to_graphviz(trace: Trace, theme: ThemeName = "light") -> graphviz.Digraph:
         message = trace.messages[step.message] if step.message is not None else None
         for cause in step.causes:
             label = message.label if message is not None and message.sent_by == cause else ""
-            graph.edge(f"step {cause}", f"step {step.number}", label=_escaped(label))
+            graph.edge(f"step {cause}", f"step {step.number}", label=escaped(label))
     return graph
 
 
-def _escaped(text: str) -> str:
+def escaped(text: str) -> str:
     """Escape text so that Graphviz does not interpret HTML-like labels, backslashes or entities in it."""
     import graphviz
 
     # The result is a str subclass that keeps "<idle>" from being parsed as an HTML-like label; str() would lose that.
-    escaped: str = graphviz.escape(printable(text).replace("&", "&amp;"))
-    return escaped
+    found: str = graphviz.escape(printable(text).replace("&", "&amp;"))
+    return found

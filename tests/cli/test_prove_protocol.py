@@ -121,11 +121,12 @@ def test_a_refusal_shows_the_line(everyway, model):
 
 
 @pytest.mark.slow
-def test_a_hint_replaces_the_search_and_a_false_one_is_refuted(everyway, model, monkeypatch):
+def test_a_hint_replaces_the_search_and_a_false_one_is_refuted(everyway, model, monkeypatch, tmp_path):
     monkeypatch.setattr(prover.LemmaSearch, "_excluding", lambda *_: None)
     monkeypatch.setattr(prover, "STAGES", prover.STAGES[:1])
-    result = everyway("prove", model())
+    result = everyway("prove", model(), "--diagram", tmp_path / "step.svg")
     assert result.exit_code == 3
+    assert all(words in (tmp_path / "step.svg").read_text() for words in ("Server.hear", "server.heard"))
     assert "Server.hear breaks it from this state, which may be unreachable" in squeezed(result.stdout)
     assert everyway("prove", model(), "--hint", "senders-are-done").exit_code == 0
     result = everyway("prove", model(), "--hint", "deaf")

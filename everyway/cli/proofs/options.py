@@ -111,7 +111,7 @@ class ProofOptions(FormatOptions):
     diagram: Annotated[
         Path | None,
         typer.Option(
-            help="Save a protocol's violating run, or a theory's counterexample to induction, as .svg or .png.",
+            help="Save the violating run, or the step that was not excluded, as .svg or .png.",
             rich_help_panel="Output",
             show_default=False,
         ),

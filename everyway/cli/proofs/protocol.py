@@ -8,6 +8,8 @@ import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
+from pathlib import Path
+from typing import Literal
 
 import typer
 
@@ -97,13 +99,23 @@ def _save(proof: ProtocolProof, queries: list[tuple[str, str]], options: ProofOp
         except OSError as error:
             raise UsageError(f"the queries cannot be saved in {folder}: {error.strerror}.") from None
     if options.diagram is not None:
-        if found := next((one.violation for one in proof.promises if one.violation), None):
-            found.draw(options.diagram, theme="dark" if options.theme == "dark" else "light")
-        notes.append(
-            f"saved {options.diagram}" if found else "no diagram was saved: only a violating run is drawn."
-        )
+        notes.append(_draw(proof, options.diagram, "dark" if options.theme == "dark" else "light"))
     for note in notes:
         typer.echo(printable(note), err=True)
+
+
+def _draw(proof: ProtocolProof, path: Path, theme: Literal["light", "dark"]) -> str:
+    """Draw the first violating run, or else the first step that was not excluded, and return a note."""
+    from everyway.counterexamples.theme import THEMES
+    from everyway.proofs.protocols.picture import save_step
+
+    if found := next((one.violation for one in proof.promises if one.violation), None):
+        found.draw(path, theme=theme)
+    elif unproved := next((one for one in proof.promises if one.attempt.step), None):
+        save_step(unproved.attempt, unproved.promise.name, path, THEMES[theme])
+    else:
+        return "no diagram was saved: there is no run or step to draw."
+    return f"saved {path}"
 
 
 def _print_proof(proof: ProtocolProof, options: ProofOptions) -> None:
