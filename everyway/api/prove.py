@@ -25,6 +25,7 @@ from everyway.support.errors import UsageError, did_you_mean
 
 from .check import check
 from .report import Report
+from .signals import last_signal_time
 
 Checks = Sequence[tuple[int, Mapping[str, int]]]
 """For each small check, a number to add to the parameters, and the budgets of faults."""
@@ -37,7 +38,7 @@ _EACH: Sequence[Mapping[str, int]] = (
     {"suspicions": 1},
 )
 _FIRST: Checks = ((0, {}), (-99, _TWO), (0, _ONE))
-_FURTHER: Checks = (*((extra, one) for extra in (0, 1) for one in _EACH), (0, _TWO), (2, {}))
+_FURTHER: Checks = (*((extra, one) for extra in (0, 1) for one in _EACH), (0, _TWO), (2, {}), (8, {}))
 _FEW_STATES, _MORE_STATES, _MAX_CHECKED_PARAMETER = 2_000, 20_000, 64
 _QUICK_WORK = 25_000
 """The limit on the work of reading a model for a suggestion: about half a second."""
@@ -116,6 +117,14 @@ def prove_protocol(
     if not (chosen := chosen or [one for one in listed if one.kind in SAFETY]):
         raise UsageError(f"{protocol.title()} has no safety promise to prove. List an @always in promises().")
     found = [PromiseProof(one, Coverage.of(protocol, one.name, without)) for one in chosen]
+    show, signalled = settings.on_progress, last_signal_time()
+
+    def on_progress(words: str) -> None:
+        if last_signal_time() != signalled:
+            raise KeyboardInterrupt
+        show(words)
+
+    settings = evolve(settings, on_progress=on_progress)
     try:
         for k, result in enumerate(found):
             own = [result.promise, *(one for one in helpers if one.name != result.promise.name)]
@@ -164,8 +173,8 @@ def _answer(
     if not (made := attempt(protocol, promises, result.coverage, settings, entry)).obstacle:
         return evolve(result, attempt=made)
     found, states = violation(_FIRST, _MORE_STATES), max(int(_MORE_STATES * settings.effort), _FEW_STATES)
-    if not found and (values := [pair for pair in made.parameters if pair[1] <= _MAX_CHECKED_PARAMETER]):
-        found = violation([*((0, one) for one in _EACH), (0, _ONE), (1, {})], states // 4, values)
+    for values in (one for one in made.sizes_to_check() if max(one.values()) <= _MAX_CHECKED_PARAMETER):
+        found = found or violation([*((0, one) for one in _EACH), (0, _ONE), (1, {})], states // 4, values)
     if not found and made.obstacle in ("reachable", "undecided"):
         found = violation(_FURTHER, states)
     return evolve(result, attempt=made, violation=found)

@@ -58,6 +58,11 @@ def _is_duplicate_signal() -> bool:
     return _last_signal_time - before < SIGNAL_DEBOUNCE_SECONDS
 
 
+def last_signal_time() -> float:
+    """Return when a signal was last handled. A short search or a finalizer may have swallowed its exception."""
+    return _last_signal_time
+
+
 @contextmanager
 def interruptible() -> Iterator[Callable[[ProgressCallback | None], ProgressCallback | None]]:
     """Yield a function that wraps a progress callback so that it stops the search after Ctrl-C or SIGTERM.

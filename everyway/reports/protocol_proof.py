@@ -103,9 +103,10 @@ def advice(protocol: Protocol, result: PromiseProof) -> list[str]:
     ignored += ["late timeouts"] * (coverage.timeouts is Timeouts.LATE and not coverage.has("premature"))
     ignored += ["within_boundary"] * hasattr(protocol, "within_boundary")
     found += [f"A proof cannot rely on {enumerated(ignored, 'or')}."] * bool(ignored)
-    options = " ".join(_option(*pair) for pair in attempt.parameters)
-    where = f"with {options} --climb" if options else "at other sizes"
-    found.append(f"The promise may be false: `everyway check` {where} looks for a counterexample.")
+    options = [" ".join(_option(*pair) for pair in one.items()) for one in attempt.sizes_to_check()]
+    where = f"with {enumerated(options, 'or')}, and at larger sizes" if options else "at other sizes"
+    where += ", with the model's other options as here" * bool(_fixed(protocol, result))
+    found.append(f"The promise may be false. Try `everyway check --climb` {where}.")
     words = "The hints are not proved either. If you know more of" if result.hints else "If you know"
     words += " why the promise holds, write that as an @always and pass --hint NAME. Or raise --effort."
     return found + [words] * (attempt.obstacle != "reachable")

@@ -67,6 +67,13 @@ class Attempt:
     step: tuple[tuple[str, str, str], ...] = ()  # that was not excluded: each field, before and after
     parameters: tuple[tuple[str, int], ...] = ()  # in that step, if they deserve a check
 
+    def sizes_to_check(self) -> list[dict[str, int]]:
+        """Return the step's parameters. If a field exceeds them all, also those with one raised above that field."""
+        own = dict(self.parameters)
+        largest = max((int(x) for _, *values in self.step for x in values if x.isdecimal()), default=0)
+        is_exceeded = all(value < largest for value in own.values())
+        return [own] * bool(own) + [own | {name: largest + 1} for name in own if is_exceeded]
+
 
 def read(protocol: Protocol, promises: Promises, coverage: Coverage, settings: Settings) -> Translation:
     """Translate a protocol. Raises ``Refusal`` if it cannot be read, or if nothing is left of the first promise."""

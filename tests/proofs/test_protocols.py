@@ -253,6 +253,11 @@ def test_a_bug_of_a_large_size_is_also_checked_with_faults():
     assert (result.outcome, faults_in(result.violation)) == (ProofOutcome.VIOLATED, {"crashes": 1})
 
 
+def test_a_parameter_is_raised_to_the_numbers_in_the_step():
+    found = prover.Attempt(step=(("n", "1", "1"), ("P.seq", "15", "16")), parameters=(("n", 1), ("k", 2)))
+    assert found.sizes_to_check() == [{"n": 1, "k": 2}, {"n": 17, "k": 2}, {"n": 1, "k": 17}]
+
+
 def test_a_hint_that_is_not_proved_is_named():
     hint = always(lambda world: len(world.nodes(Guest)) < 30, name="small")
     assert attempt(Party(), hints=[hint]).reason.endswith("that the hint 'small' holds at the start.")

@@ -171,7 +171,8 @@ def _print_evidence(result: PromiseProof, ascii_only: bool) -> None:
         say(out, attempt.source, "bold", column=COLUMN + 2, ascii_only=ascii_only)
     elif attempt.step:
         words = f"{attempt.action} breaks it from this state, which may be unreachable:"
-        print_section(out, "step", [words if attempt.action else "It may be broken in this state:"])
+        partly = ["Not every node of a large instance is shown."] * any(k > 3 for _, k in attempt.parameters)
+        print_section(out, "step", [*partly, words if attempt.action else "It may be broken in this state:"])
         heads = ["", "before", "after" if attempt.action else ""]
         table = Table(*heads, box=None, header_style="dim", pad_edge=False)
         for k, (name, old, new) in enumerate(attempt.step):

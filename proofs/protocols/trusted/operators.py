@@ -137,7 +137,7 @@ class Operators(Bags):
         if name == "__mod__" and self.holds(terms.within(x + y, 3 * y), asks=True):
             turns = self.holds(x < 0, asks=True) or -self.holds(x >= y, asks=True)
             return scalar(x + int(turns) * y)
-        return self.unknown("arithmetic that is not linear")
+        return self.unknown("this arithmetic")
 
     def subscript(self, value: Any, index: Any) -> Any:
         """Return ``value[index]``."""

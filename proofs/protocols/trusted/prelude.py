@@ -172,6 +172,7 @@ FUNCTIONS: dict[Any, Any] = {
     **{cls: lambda xs=(), *, cls=cls: kernel.collected(cls, xs) for cls in (tuple, list, set, frozenset)},
     **{how: lambda x, *, how=how: kernel.rounded(how, x) for how in (int, math.floor, math.ceil)},
     **dict.fromkeys([repr, format, enumerated], lambda *_, **__: kernel.unknown("a formatted value")),
+    round: lambda *_: kernel.unknown("round()"),
     print: lambda *_, **__: None,
     typing.cast: lambda _, value: value,
     getattr: lambda x, name, *other: (
