@@ -188,7 +188,6 @@ SUBTLE = [
     "d = {1: 2}\nd |= {3: 4}.items()\nreturn 3 in d",
     "return len({'ab', 'c'}.difference('ab')) + len({'a'}.intersection('ab'))",
     "return len(numbers.symmetric_difference(log)) + divmod(a, 2)[1]",
-    "def each():\n for x in (1, 2):\n  yield lambda: x\nreturn len([f for f in each()])",
     "return a in range(2**64)",
 ]
 
@@ -202,6 +201,7 @@ def test_subtle_programs_give_what_python_gives(tmp_path):
 ALIASED = "a change in place of xs, which is not a new list, set or dict with one name"
 STORED = "a stored iterator; make a list of it"
 LAZY = "a change of what an iterator reads"
+YIELDS_CLOSURE = "a call that depends on a local function inside a collection"
 MIXED = "a dict that is filled with .setdefault and in another way"
 REFUSED = {
     "xs = []\nys = xs\nxs.append(a)\nreturn len(ys)": ALIASED,
@@ -229,6 +229,7 @@ REFUSED = {
     "for a in (y for y in (5, 4, 9, 6) if y > a):\n pass\nreturn a": LAZY,
     "xs, ys = (), [1]\nfor x in log:\n xs += (1,)\n xs = ys\nreturn len(ys)": ALIASED,
     "return Counter({1: 0}) == Counter()": "a Counter that is made from a map",
+    "def each():\n for x in (1, 2):\n  yield lambda: x\nreturn [f() for f in each()]": YIELDS_CLOSURE,
     "return Pair.A == (1, 2)": "Pair, which derives from tuple",
     "return list(map(lambda t: next(iter(t)), [(), (2,)]))": "map or filter with a function that may raise",
 }
