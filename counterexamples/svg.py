@@ -27,7 +27,6 @@ from .layout import (
     writes_heading,
 )
 from .metrics import text_width, wrapped
-from .request_svg import requests_to_svg
 from .theme import THEMES, ThemeName
 from .trace import Trace
 
@@ -44,8 +43,8 @@ def to_svg(trace: Trace, theme: ThemeName = "light") -> str:
         trace: the run to draw.
         theme: ``"light"``, ``"dark"``, or ``"auto"`` to follow the reader's browser.
     """
-    if trace.requests is not None:
-        return requests_to_svg(trace, trace.requests, theme)
+    if trace.painter is not None:
+        return trace.painter(trace, theme)
     return _Painter(lay_out(trace), theme).paint()
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import builtins
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from enum import Enum
 from fractions import Fraction
 from typing import Any
@@ -18,8 +18,6 @@ from attrs import field, frozen
 from everyway.language.action import Kind
 from everyway.language.protocol import Tone
 from everyway.support.deprecation import Call, accept_old_keywords, deprecated, warn, with_old_arguments
-
-from .requests import RequestLog
 
 __all__ = [
     "Cause",
@@ -278,8 +276,10 @@ class Trace:
     """The names of the fields and variables that the property read."""
     lead: str = field(default="", kw_only=True)
     """If ``sentence`` only lists values: the words that make it a sentence, e.g. "Agreement is violated"."""
-    requests: RequestLog | None = field(default=None, kw_only=True)
-    """For a run against real servers: what each step read and wrote there."""
+    requests: Any = field(default=None, kw_only=True)
+    """For a run against real servers: what each step read and wrote there, as a ``RequestLog`` of ``everyway.live``."""
+    painter: Callable[[Trace, Any], str] | None = field(default=None, kw_only=True, eq=False, repr=False)
+    """Returns the SVG document of this trace in a theme, where a space-time diagram does not suit the run."""
 
     @builtins.property
     def notes(self) -> tuple[str, ...]:

@@ -7,6 +7,7 @@ The scheduler is a proxy in front of the servers, and a step forwards one reques
 ``execution.py``, whose actors are processes (``actors/``) and whose connections are links (``postgres/``, ``redis/``,
 ``http/``). ``shim.c`` supplies the virtual clock and redirects connections. ``serial/`` is the oracle that needs no
 check, and ``races/`` applies it to the requests of existing tests.
+``explanation/`` finds the cause of a failure, and ``pictures/`` draws it.
 """
 
 from .errors import UnsupportedError

@@ -6,12 +6,13 @@ import re
 from collections.abc import Sequence
 from fractions import Fraction
 
-from everyway.counterexamples.requests import RequestLog
 from everyway.counterexamples.trace import Cause, Kind, Lifeline, RootCause, Tone, Trace, TraceStep
 from everyway.support.naming import counted, truncate
 
 from .events import LiveEvent, ScheduleFailure
 from .explanation.request_log import PHRASES
+from .pictures.log import RequestLog
+from .pictures.svg import paint_trace
 from .scenario import Scenario
 from .search.schedule import CLOCK, FAULTS, TICK, Move
 from .shim import SECOND
@@ -92,6 +93,7 @@ def make_trace(
         states=tuple(range(len(steps) + 1)),
         tones=tones,
         requests=log,
+        painter=paint_trace,
         root_causes=(RootCause(log.culprit, log.description),) if log.culprit else (),
         blame=tuple(
             sorted((Cause(last_steps.get(one, 0), one) for one in failure.actors), key=lambda one: one.step)

@@ -8,8 +8,9 @@ from collections.abc import Iterator
 
 from attrs import evolve
 
-from everyway.counterexamples.requests import RequestLog, RequestStep, StepFold
 from everyway.support.naming import counted
+
+from .pictures.log import RequestLog, RequestStep, StepFold
 
 WIDTH = 70
 """pytest indents the message of an exception by 10 columns."""

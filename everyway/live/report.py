@@ -25,8 +25,9 @@ from .search.schedule import Move
 from .shim import SECOND
 
 if TYPE_CHECKING:
-    from everyway.counterexamples.requests import RequestLog
     from everyway.counterexamples.trace import Trace
+
+    from .pictures.log import RequestLog
 
 SCHEMA = "everyway-live/1"
 SCHEDULE_HEADER = "# everyway-schedule/1"
@@ -242,7 +243,7 @@ class LiveReport:
         elif path.suffix == ".schedule":
             text = "\n".join([SCHEDULE_HEADER, *self.schedule])
         elif path.suffix == ".html":
-            from everyway.counterexamples.page.requests import requests_page
+            from .pictures.page import requests_page
 
             text = requests_page(trace, self._log)
         else:

@@ -6,7 +6,7 @@ import itertools
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
-from everyway.counterexamples.requests import DataAccess, RequestLog, RequestStep, StepFold
+from everyway.live.pictures.log import DataAccess, RequestLog, RequestStep, StepFold
 from everyway.support.naming import counted, enumerated, truncate
 
 from ..events import LiveEvent

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Sequence
 from importlib import resources
 
 from everyway.counterexamples.canvas import escaped
-from everyway.counterexamples.request_svg import requests_to_svg
 from everyway.counterexamples.theme import page_colours
+from everyway.live.pictures.svg import requests_to_svg
 
 from ..counterexample import make_trace
 from ..events import ScheduleFailure

@@ -11,7 +11,7 @@ from typing import Any
 
 from attrs import frozen
 
-from everyway.counterexamples.requests import RequestLog
+from everyway.live.pictures.log import RequestLog
 from everyway.support.naming import counted, enumerated
 
 from ..explanation.request_log import make_request_log

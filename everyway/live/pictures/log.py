@@ -1,4 +1,4 @@
-"""``RequestLog``: what the steps of a run against real servers read and wrote. It is drawn by ``request_svg.py``."""
+"""``RequestLog``: what the steps of a run against real servers read and wrote. It is drawn by ``svg.py``."""
 
 from __future__ import annotations
 

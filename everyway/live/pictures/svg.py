@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import itertools
 
+from everyway.counterexamples.canvas import Canvas, escaped
+from everyway.counterexamples.layout import LINE_HEIGHT, PAD, SMALL_SIZE, STORY_SIZE
+from everyway.counterexamples.metrics import text_width, wrapped
+from everyway.counterexamples.theme import THEMES, ThemeName
+from everyway.counterexamples.trace import Kind, Trace
 from everyway.support.duration import fitting_unit, format_time
 
-from .canvas import Canvas, escaped
-from .layout import LINE_HEIGHT, PAD, SMALL_SIZE, STORY_SIZE
-from .metrics import text_width, wrapped
-from .requests import DataAccess, RequestLog, RequestStep, StepFold
-from .theme import THEMES, ThemeName
-from .trace import Kind, Trace
+from .log import DataAccess, RequestLog, RequestStep, StepFold
 
 TEXT_WIDTH = 370.0
 """The width of the column of statements."""
@@ -23,6 +23,11 @@ BRACKET_ROOM = 42.0
 MAX_ACCESSES = 4
 """The number of rows and keys that are drawn for one step."""
 _TEXT_LEFT = PAD + 34
+
+
+def paint_trace(trace: Trace, theme: ThemeName) -> str:
+    """Return the SVG document of a trace that has ``requests``. This is the ``painter`` of such a trace."""
+    return requests_to_svg(trace, trace.requests, theme)
 
 
 def requests_to_svg(

@@ -6,15 +6,16 @@ import re
 from importlib import resources
 
 from everyway.counterexamples.canvas import escaped
-from everyway.counterexamples.request_svg import requests_to_svg
-from everyway.counterexamples.requests import RequestLog, RequestStep
 from everyway.counterexamples.theme import page_colours
 from everyway.counterexamples.trace import Trace
+
+from .log import RequestLog, RequestStep
+from .svg import requests_to_svg
 
 
 def requests_page(trace: Trace, log: RequestLog) -> str:
     """Return the page as self-contained HTML."""
-    folder = resources.files(__package__)
+    style = resources.files("everyway.counterexamples.page").joinpath("style.css").read_text(encoding="utf-8")
 
     def picture(*, is_folded: bool) -> str:
         svg = requests_to_svg(trace, log, "auto", is_folded=is_folded, has_heading=False)
@@ -23,7 +24,7 @@ def requests_page(trace: Trace, log: RequestLog) -> str:
     notes = (trace.title if log.conflict else "", *log.notes)
     parts = {
         "TITLE": escaped(log.conflict or trace.title),
-        "STYLE": f"{page_colours()}\n{folder.joinpath('style.css').read_text(encoding='utf-8')}",
+        "STYLE": f"{page_colours()}\n{style}",
         "DESCRIPTION": escaped(log.description or trace.promise),
         "NOTES": "".join(f'<p class="note">{escaped(note)}</p>' for note in notes if note),
         "SUMMARY": escaped(f"{trace.subject} · {trace.summary}"),
@@ -32,7 +33,7 @@ def requests_page(trace: Trace, log: RequestLog) -> str:
         "PANELS": "\n".join(_panel(step, log) for step in log.steps),
         "SELECTED": str(log.culprit or max(log.conflicting, default=len(log.steps))),
     }
-    page = folder.joinpath("requests.html").read_text(encoding="utf-8")
+    page = resources.files(__package__).joinpath("page.html").read_text(encoding="utf-8")
     return re.sub(rf"\b({'|'.join(parts)})\b", lambda name: parts[name[0]], page)
 
 
