@@ -19,14 +19,14 @@ import time
 from typing import Any
 
 from everyway import check
-from everyway.explorer.frontier.climb import Climb
-from everyway.explorer.frontier.configurations import Configuration, is_below
-from everyway.explorer.frontier.extent import Extent
-from everyway.explorer.frontier.frontier import combination
-from everyway.explorer.frontier.novelty_tasks import BUDGET_SHARE
-from everyway.explorer.frontier.targets import Tier, standard_targets
-from everyway.explorer.frontier.tasks import CheckTemplate, clear_cache
-from everyway.explorer.frontier.work import DEFAULT_WORK
+from everyway.automatic.frontier.climb import Climb
+from everyway.automatic.frontier.configurations import Configuration, is_below
+from everyway.automatic.frontier.extent import Extent
+from everyway.automatic.frontier.frontier import combination
+from everyway.automatic.frontier.novelty_tasks import BUDGET_SHARE
+from everyway.automatic.frontier.targets import Tier, standard_targets
+from everyway.automatic.frontier.tasks import CheckTemplate, clear_cache
+from everyway.automatic.frontier.work import DEFAULT_WORK
 from everyway.language import EverywayError
 from everyway.models.catalogue import PLACES, model
 

@@ -16,7 +16,7 @@ from deep_mutants import MUTANTS
 from famous_bugs import BUGS
 
 from everyway import Outcome, check, climb
-from everyway.explorer.frontier.work import DEFAULT_WORK
+from everyway.automatic.frontier.work import DEFAULT_WORK
 from everyway.models.raft import Raft
 
 RAFT = "correct Raft, 4 terms"

@@ -5,7 +5,6 @@
 ``causes/`` and ``explanation.py`` find the cause of the violation; ``labels.py``, ``story.py`` and ``narration.py``
 write the text.
 
-``layout.py`` positions the elements of a space-time diagram, and ``folding.py`` collapses unrelated steps.
-``svg.py`` and ``terminal.py`` draw the diagram, ``render.py`` saves it, and ``page/`` is the interactive HTML page.
-``stategraph.py`` and ``digraph.py`` draw graphs with Graphviz.
+``folding.py`` collapses unrelated steps. ``drawing/`` lays out and draws the diagram, ``terminal.py`` shows it as text,
+``render.py`` saves it, and ``page/`` is the interactive HTML page.
 """

@@ -6,10 +6,10 @@ from pathlib import Path
 
 from everyway.support.errors import UsageError
 
-from .digraph import to_graphviz
-from .engines import svg_to_pdf, svg_to_png
-from .svg import to_svg
-from .theme import ThemeName
+from .drawing.converters import svg_to_pdf, svg_to_png
+from .drawing.digraph import to_graphviz
+from .drawing.svg import to_svg
+from .drawing.theme import ThemeName
 from .trace import Trace
 
 FORMATS = (".svg", ".png", ".pdf", ".gv", ".dot")

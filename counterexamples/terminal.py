@@ -21,11 +21,11 @@ from everyway.support.deprecation import accept_old_keywords, alias_attribute, d
 from everyway.support.naming import enumerated
 from everyway.support.printable import printable
 
+from .drawing.layout import WRITES_HEADING, Mark, Route, lay_out, start_values
+from .drawing.metrics import cut, pieces
 from .explanation import HEADINGS, Explanation, cause_sections, innocent_writers
 from .folding import describe_fold
 from .labels import repeats_label
-from .layout import WRITES_HEADING, Mark, Route, lay_out, start_values
-from .metrics import cut, pieces
 from .narration import format_steps
 from .story import calm
 from .trace import Kind, Tone, Trace, TraceStep

@@ -352,7 +352,7 @@ class Trace:
 
     def _repr_html_(self) -> str:
         """Return the picture of the run, for notebooks."""
-        from .svg import to_svg
+        from .drawing.svg import to_svg
 
         return to_svg(self, "auto")
 

@@ -21,13 +21,13 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from everyway import Limits, check, climb
+from everyway.automatic.frontier.climb import stop_after
+from everyway.automatic.frontier.work import DEFAULT_WORK
 from everyway.claims import CLAIMS, SYSTEMS, Calculation, Case, Claim
 from everyway.claims.deciding import bounds_of, format_value, name_of
 from everyway.claims.references import REFERENCES
 from everyway.claims.statement import describe_model, statement
 from everyway.explorer.check import as_system
-from everyway.explorer.frontier.climb import stop_after
-from everyway.explorer.frontier.work import DEFAULT_WORK
 from everyway.language import Model, Network, Protocol, Timeouts
 from everyway.models.catalogue import PLACES, SUMMARIES, model
 from everyway.reports.frontier_wording import describe_standing

@@ -102,7 +102,7 @@ else:
         return sorted({*globals(), *__all__})
 
 
-_sys.meta_path.append(_MovedModuleFinder())
+_sys.meta_path.insert(0, _MovedModuleFinder())
 
 __version__ = "0.5.0"
 

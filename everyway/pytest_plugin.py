@@ -65,7 +65,7 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
 def _attach_counterexample(
     item: pytest.Item, report: pytest.TestReport, trace: Trace, explanation: Explanation | None
 ) -> None:
-    from everyway.counterexamples.svg import to_svg
+    from everyway.counterexamples.drawing.svg import to_svg
 
     if trace.requests is None:  # the message of a live test lists its schedule
         report.sections.append(("counterexample", _render_trace(item.config, trace, explanation)))

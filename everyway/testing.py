@@ -38,9 +38,9 @@ from everyway.support.quantity import Count, Duration, parse_count, parse_durati
 if TYPE_CHECKING:
     from everyway.api.prove import ProtocolProof
     from everyway.api.trace_validation import LogReport
+    from everyway.automatic.frontier.frontier import Frontier
     from everyway.counterexamples.explanation import Explanation
     from everyway.counterexamples.trace import Trace
-    from everyway.explorer.frontier.frontier import Frontier
     from everyway.proofs.induction.prover import Proof
     from everyway.proofs.language import Theory
 

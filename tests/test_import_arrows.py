@@ -18,7 +18,7 @@ TOP_FOLDERS = ("language", "invariants", "explorer", "counterexamples", "models"
 
 _SUPPORT = {"support", "inspection"}
 _BASE = {*_SUPPORT, "language", "invariants"}
-_ENGINE = {*_BASE, "explorer", "counterexamples"}
+_ENGINE = {*_BASE, "explorer", "executors", "automatic", "counterexamples"}
 _API = {*_ENGINE, "api", "deprecated"}
 _REPORTS = {*_API, "reports", "models", "proofs", "proofs.language", "claims"}
 MAY_IMPORT = {
@@ -28,6 +28,8 @@ MAY_IMPORT = {
     "language": _SUPPORT,
     "invariants": {*_SUPPORT, "language"},
     "explorer": _BASE,
+    "executors": {*_BASE, "explorer"},
+    "automatic": {*_BASE, "explorer", "executors"},
     "counterexamples": _BASE,
     "models.claims": {"claims"},  # a released path, which only re-exports
     "models": _BASE,
@@ -54,7 +56,7 @@ MAY_IMPORT = {
 
 LAZY_BACK_EDGES = {
     ("everyway.api.report", "everyway.reports.run_page"),  # Report.draw and Report._repr_html_
-    ("everyway.counterexamples.trace", "everyway.counterexamples.svg"),  # Trace._repr_svg_
+    ("everyway.counterexamples.trace", "everyway.counterexamples.drawing.svg"),  # Trace._repr_svg_
     ("everyway.invariants.property", "everyway.invariants.temporal"),  # the operators &, | and ~
 }
 """Imports inside methods of public classes, which are exempt from both rules."""

@@ -13,8 +13,8 @@ from collections.abc import Mapping
 from importlib import resources
 from typing import Any
 
-from everyway.counterexamples.canvas import escaped
-from everyway.counterexamples.theme import page_colours
+from everyway.counterexamples.drawing.canvas import escaped
+from everyway.counterexamples.drawing.theme import page_colours
 from everyway.support.printable import printable_lines
 
 from .space import Space

@@ -23,9 +23,9 @@ from .check import check
 from .frontier import ClimbOptions, climb
 
 if TYPE_CHECKING:
-    from everyway.explorer.executors.pool import Place
-    from everyway.explorer.frontier.climb import Climb
-    from everyway.explorer.frontier.frontier import Break, Combination, Frontier
+    from everyway.automatic.frontier.climb import Climb
+    from everyway.automatic.frontier.frontier import Break, Combination, Frontier
+    from everyway.executors.pool import Place
 
 SEARCH_TIME_SHARE = 0.3
 """The share of the time limit for each of the two automatic searches."""

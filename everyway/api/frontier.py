@@ -23,12 +23,12 @@ from everyway.support.quantity import Duration, Size, parse_count, parse_duratio
 from .signals import interruptible
 
 if TYPE_CHECKING:
+    from everyway.automatic.frontier.climb import Climb
+    from everyway.automatic.frontier.frontier import Break, Frontier
+    from everyway.automatic.frontier.tasks import CheckTemplate
+    from everyway.automatic.mutation.strength import MutationRun, Strength
     from everyway.counterexamples.trace import Trace
-    from everyway.explorer.executors.pool import Place
-    from everyway.explorer.frontier.climb import Climb
-    from everyway.explorer.frontier.frontier import Break, Frontier
-    from everyway.explorer.frontier.tasks import CheckTemplate
-    from everyway.explorer.mutation.strength import MutationRun, Strength
+    from everyway.executors.pool import Place
 
 
 class ClimbOptions(FaultKeywords, total=False):
@@ -91,9 +91,9 @@ def climb(
         ModelError: if the model is invalid or raises an exception.
         UsageError: if the arguments are invalid or incompatible.
     """
-    from everyway.explorer.frontier.climb import Climb
-    from everyway.explorer.frontier.frontier import frontier_of
-    from everyway.explorer.frontier.journal import Journal
+    from everyway.automatic.frontier.climb import Climb
+    from everyway.automatic.frontier.frontier import frontier_of
+    from everyway.automatic.frontier.journal import Journal
 
     started, budget = time.monotonic(), math.inf if max_work is None else validate_work(max_work, "max_work")
     if not isinstance(seed, int) or isinstance(seed, bool) or seed < 0:
@@ -138,7 +138,7 @@ def strength(
         ModelError: if the model is invalid or raises an exception.
         UsageError: if the arguments are invalid or incompatible.
     """
-    from everyway.explorer.mutation.strength import MutationRun
+    from everyway.automatic.mutation.strength import MutationRun
 
     started = time.monotonic()
     broken = None if frontier is None else {one.verdict.property.name: None for one in frontier.mistakes}
@@ -161,10 +161,10 @@ def survival(
 
     It runs in this process, because tests often run in parallel themselves.
     """
-    from everyway.explorer.frontier.axes import fault_axes, highest_configurations
-    from everyway.explorer.frontier.climb import Climb
-    from everyway.explorer.frontier.extent import Extent
-    from everyway.explorer.frontier.frontier import frontier_of
+    from everyway.automatic.frontier.axes import fault_axes, highest_configurations
+    from everyway.automatic.frontier.climb import Climb
+    from everyway.automatic.frontier.extent import Extent
+    from everyway.automatic.frontier.frontier import frontier_of
 
     with _prepared(subject, properties, options, within, 1, None, None) as ((model, template, _), settings):
         axes = fault_axes(as_system(model), max_faults)
@@ -225,8 +225,8 @@ def _prepared(
 
     The cached transition tables are discarded at the end.
     """
-    from everyway.explorer.executors.pool import executor_at, plan_workers
-    from everyway.explorer.frontier.tasks import CheckTemplate, clear_cache
+    from everyway.automatic.frontier.tasks import CheckTemplate, clear_cache
+    from everyway.executors.pool import executor_at, plan_workers
 
     model = subject() if isinstance(subject, type) else subject
     if not isinstance(model, Model):

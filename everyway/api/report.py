@@ -28,8 +28,8 @@ from everyway.language import UsageError
 from everyway.support.printable import printable
 
 if TYPE_CHECKING:
+    from everyway.counterexamples.drawing.theme import ThemeName
     from everyway.counterexamples.explanation import Explanation
-    from everyway.counterexamples.theme import ThemeName
     from everyway.counterexamples.trace import Trace
     from everyway.explorer.distance import ViolationDistances
 

@@ -11,12 +11,12 @@ from pathlib import Path
 
 from attrs import evolve, field, frozen
 
+from everyway.automatic.frontier.axes import axes_of
 from everyway.counterexamples.recording import record
 from everyway.counterexamples.story import calm
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check, Outcome, Statistics, Verdict, Visit
 from everyway.explorer.control.memory import reduced_gc
-from everyway.explorer.frontier.axes import axes_of
 from everyway.explorer.implementations.log_search import Line, LogSearch, Obstacle
 from everyway.invariants.property import possible
 from everyway.language import Action, Message, Network, NodeId, Protocol, System, UsageError, World

@@ -11,10 +11,10 @@ from attrs import frozen
 
 from everyway.api.check import check
 from everyway.claims import CLAIMS, Calculation, Case, Claim, Expected
+from everyway.executors.cluster import connect
+from everyway.executors.local import cores, processes
 from everyway.explorer import Outcome, Verdict
 from everyway.explorer.check import as_system
-from everyway.explorer.executors.cluster import connect
-from everyway.explorer.executors.local import cores, processes
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import Protocol, System
 from everyway.language.fairness import describe_fairness
@@ -112,7 +112,7 @@ def decide(case: Case | Calculation, *, pictures: bool = False) -> Decision:
     trace = report.trace(verdict) if verdict.path is not None else None
     picture = ""
     if pictures and trace is not None:
-        from everyway.counterexamples.svg import to_svg
+        from everyway.counterexamples.drawing.svg import to_svg
 
         picture = to_svg(trace, "auto")
     return Decision(

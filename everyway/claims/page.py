@@ -9,8 +9,8 @@ from typing import Any
 import attrs
 
 from everyway.claims import SYSTEMS, Ruling
-from everyway.counterexamples.canvas import escaped as escape
-from everyway.counterexamples.document import document
+from everyway.counterexamples.drawing.canvas import escaped as escape
+from everyway.counterexamples.drawing.document import document
 from everyway.support.naming import counted
 
 from .deciding import Decision, Judgement

@@ -12,12 +12,12 @@ import typer
 from attrs import evolve, frozen
 
 from everyway.api.frontier import climb, strength, trace_of, validate_work
+from everyway.automatic.frontier.axes import axes_of
+from everyway.automatic.frontier.work import DEFAULT_WORK
 from everyway.explorer import Limits, Outcome
 from everyway.explorer.control.deadline import overtime, try_until
 from everyway.explorer.control.limits import DEFAULT_MAX_STATES
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.frontier.axes import axes_of
-from everyway.explorer.frontier.work import DEFAULT_WORK
 from everyway.invariants.property import PropertyKind
 from everyway.language import FAULT_KINDS, Model, Protocol, UsageError
 from everyway.support.printable import printable
@@ -30,7 +30,7 @@ from .terminal import results
 
 if TYPE_CHECKING:
     from everyway.api.report import Report
-    from everyway.explorer.frontier.frontier import Frontier
+    from everyway.automatic.frontier.frontier import Frontier
 
 SEARCH_SHARE = 0.75
 """The share of ``--within`` for the search and the base check. Mutation testing gets the rest."""

@@ -19,8 +19,8 @@ if TYPE_CHECKING:
     from rich.live import Live
     from rich.text import Text
 
-    from everyway.explorer.frontier.climb import Climb
-    from everyway.explorer.frontier.frontier import Frontier
+    from everyway.automatic.frontier.climb import Climb
+    from everyway.automatic.frontier.frontier import Frontier
 
 TABLE_SECONDS = 0.25
 """The minimum interval between updates of the table, after its first results."""
@@ -44,7 +44,7 @@ class SearchProgress:
 
     def show_search(self, climb: Climb) -> None:
         """The progress callback of a search."""
-        from everyway.explorer.frontier.frontier import preview_of
+        from everyway.automatic.frontier.frontier import preview_of
 
         if self._live is None:
             return
@@ -91,7 +91,7 @@ class SearchProgress:
 
 def describe_progress(climb: Climb) -> str:
     """Return how much of its budget a search has used, and what it is checking."""
-    from everyway.explorer.frontier.frontier import combination
+    from everyway.automatic.frontier.frontier import combination
 
     parts = [counted(climb.checks, "check"), f"trying {combination(climb, climb.current).describe()}"]
     if climb.within < math.inf:

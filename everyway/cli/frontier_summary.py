@@ -11,8 +11,8 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from everyway.api.frontier import trace_of
+from everyway.automatic.frontier.frontier import Break, Frontier, Standing
 from everyway.explorer import Outcome
-from everyway.explorer.frontier.frontier import Break, Frontier, Standing
 from everyway.reports.frontier_brief_json import frontier_in_brief
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_table import cell, columns, footnote, heading, legend, rows
@@ -40,7 +40,7 @@ from .terminal import TO_ASCII, console, print_json, say, supports_unicode
 if TYPE_CHECKING:
     from rich.console import Console
 
-    from everyway.explorer.mutation.strength import Strength
+    from everyway.automatic.mutation.strength import Strength
 
 KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE = "!", "magenta"
 _LINE_STYLES = {

@@ -43,7 +43,7 @@ def validate_picture_paths(options: PictureOptions) -> None:
     """
     paths = [path for path in (options.diagram, options.graph) if path is not None]
     if paths:
-        from everyway.counterexamples.engines import require_pdf
+        from everyway.counterexamples.drawing.converters import require_pdf
         from everyway.counterexamples.render import checked_suffix
 
         if ".pdf" in [checked_suffix(path) for path in paths]:
@@ -109,8 +109,8 @@ def save_pictures(report: Report, options: PictureOptions, *, silent: bool) -> N
 
 def save_trace_pictures(system: Any, verdict: Verdict, trace: Trace, options: PictureOptions) -> list[str]:
     """Save the requested pictures of one run; return the lines that announce them."""
+    from everyway.counterexamples.drawing.stategraph import around, save_graph
     from everyway.counterexamples.render import save
-    from everyway.counterexamples.stategraph import around, save_graph
 
     if options.diagram is not None:
         save(trace, options.diagram, _theme(options))

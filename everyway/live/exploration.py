@@ -12,8 +12,8 @@ from typing import Any, cast
 from attrs import evolve
 
 from everyway.api.signals import interruptible
-from everyway.explorer.executors.local import processes
-from everyway.explorer.executors.pool import Job, Workers
+from everyway.executors.local import processes
+from everyway.executors.pool import Job, Workers
 from everyway.support.naming import counted, truncate
 
 from .audits.divergence import explain_divergence

@@ -12,8 +12,8 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any, Unpack
 
+from everyway.executors.local import cores
 from everyway.explorer import Outcome
-from everyway.explorer.executors.local import cores
 from everyway.language import EverywayError, UsageError
 from everyway.testing import CounterexampleFound, NoticeWarning
 

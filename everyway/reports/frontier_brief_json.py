@@ -31,8 +31,8 @@ from .frontier_wording import (
 from .wording import subject
 
 if TYPE_CHECKING:
-    from everyway.explorer.frontier.frontier import Break, Frontier
-    from everyway.explorer.mutation.strength import Strength
+    from everyway.automatic.frontier.frontier import Break, Frontier
+    from everyway.automatic.mutation.strength import Strength
 
 
 def frontier_in_brief(frontier: Frontier, model: Sequence[str], strength: Strength | None) -> dict[str, Any]:

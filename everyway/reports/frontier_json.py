@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any
 from attrs import asdict
 
 from everyway.api.frontier import trace_of
-from everyway.explorer.frontier.frontier import Break, Combination, Frontier, Standing
-from everyway.explorer.mutation.strength import MutantResult, Strength
+from everyway.automatic.frontier.frontier import Break, Combination, Frontier, Standing
+from everyway.automatic.mutation.strength import MutantResult, Strength
 from everyway.invariants.property import PropertyKind
 from everyway.language import Budget
 

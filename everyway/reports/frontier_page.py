@@ -9,14 +9,14 @@ from functools import partial
 from typing import Any
 
 from everyway.api.frontier import trace_of
-from everyway.counterexamples.canvas import escaped
-from everyway.counterexamples.document import document
-from everyway.counterexamples.svg import to_svg
+from everyway.automatic.frontier.axes import ANY
+from everyway.automatic.frontier.budgets import only
+from everyway.automatic.frontier.frontier import Break, Combination, Frontier, Standing, plural
+from everyway.counterexamples.drawing.canvas import escaped
+from everyway.counterexamples.drawing.document import document
+from everyway.counterexamples.drawing.svg import to_svg
 from everyway.explorer import Outcome
 from everyway.explorer.control.deadline import try_until
-from everyway.explorer.frontier.axes import ANY
-from everyway.explorer.frontier.budgets import only
-from everyway.explorer.frontier.frontier import Break, Combination, Frontier, Standing, plural
 from everyway.invariants.property import PropertyKind
 from everyway.support.naming import counted, enumerated
 

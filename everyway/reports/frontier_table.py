@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from everyway.explorer.frontier.axes import ANY
-from everyway.explorer.frontier.budgets import is_within, only
-from everyway.explorer.frontier.frontier import Break, Frontier, Standing
+from everyway.automatic.frontier.axes import ANY
+from everyway.automatic.frontier.budgets import is_within, only
+from everyway.automatic.frontier.frontier import Break, Frontier, Standing
 from everyway.invariants.property import PropertyKind
 from everyway.language.faults import FAULTS
 

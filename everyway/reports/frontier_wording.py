@@ -11,14 +11,11 @@ from typing import TYPE_CHECKING, Any
 import attrs
 
 from everyway.api.frontier import trace_of
-from everyway.explorer import Outcome
-from everyway.explorer.audit import AUDIT_FAILED
-from everyway.explorer.control.limits import DEFAULT_MAX_STATES
-from everyway.explorer.frontier.axes import ANY
-from everyway.explorer.frontier.budgets import Counts, only
-from everyway.explorer.frontier.climb import Ending
-from everyway.explorer.frontier.extent import is_single
-from everyway.explorer.frontier.frontier import (
+from everyway.automatic.frontier.axes import ANY
+from everyway.automatic.frontier.budgets import Counts, only
+from everyway.automatic.frontier.climb import Ending
+from everyway.automatic.frontier.extent import is_single
+from everyway.automatic.frontier.frontier import (
     Break,
     Combination,
     Frontier,
@@ -26,7 +23,10 @@ from everyway.explorer.frontier.frontier import (
     counted_faults,
     plural,
 )
-from everyway.explorer.frontier.work import DEFAULT_WORK
+from everyway.automatic.frontier.work import DEFAULT_WORK
+from everyway.explorer import Outcome
+from everyway.explorer.audit import AUDIT_FAILED
+from everyway.explorer.control.limits import DEFAULT_MAX_STATES
 from everyway.explorer.vacuity import cannot_occur
 from everyway.invariants.property import PropertyKind
 from everyway.language import FAULT_KINDS, Model, Network, System
@@ -36,7 +36,7 @@ from everyway.support.naming import counted, enumerated
 from .wording import fairness_arguments, subject
 
 if TYPE_CHECKING:
-    from everyway.explorer.mutation.strength import Strength
+    from everyway.automatic.mutation.strength import Strength
 
 MAX_LISTED = 4
 """How many combinations that break a promise are listed."""

@@ -7,8 +7,8 @@ from typing import Any
 from everyway.api.histories.check import HistoryReport
 from everyway.api.histories.edn import to_edn
 from everyway.api.histories.specifications import READS, RETURN_A_VALUE, TAKE_A_VALUE, process_of
-from everyway.counterexamples.metrics import common_prefix
-from everyway.counterexamples.timeline import Interval
+from everyway.counterexamples.drawing.metrics import common_prefix
+from everyway.counterexamples.drawing.timeline import Interval
 from everyway.explorer import Outcome
 from everyway.invariants.consistency import Operation
 from everyway.support.naming import counted

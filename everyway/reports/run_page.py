@@ -15,9 +15,9 @@ from attrs import frozen
 from everyway.api.explanation import fault_margins
 from everyway.api.report import Report
 from everyway.counterexamples.abbreviations import abbreviate
+from everyway.counterexamples.drawing.layout import writes_heading
 from everyway.counterexamples.explanation import Explanation, Need, causes_and_writes, innocent_writers
 from everyway.counterexamples.folding import describe_fold, folds
-from everyway.counterexamples.layout import writes_heading
 from everyway.counterexamples.page import Space, as_html
 from everyway.counterexamples.recording import messages_of
 from everyway.counterexamples.story import capitalized, told

@@ -20,27 +20,41 @@ _MOVES = {
     ("language", "language.time"): "clocks timed_system timing",
     ("explorer", "explorer.control"): "limits stop_reason",
     ("code", "code.databases"): "database",
+    ("explorer", "automatic"): "frontier mutation",
+    ("counterexamples", "counterexamples.drawing"): "svg theme",
 }
 CURRENT_PATHS = {
     f"everyway.{old}.{module}": f"everyway.{new}.{module}"
     for (old, new), modules in _MOVES.items()
     for module in modules.split()
 } | {"everyway.explorer.tables.checkpoint": "everyway.explorer.tables.checkpoints.checkpoint"}
-"""The current path of each module, by its former path."""
+"""The current path of each module or package, by its former path."""
+
+
+def current_path(name: str) -> str | None:
+    """Return the current path of a module that has moved, alone or with a package. Return None for other names."""
+    former = name
+    while former and former not in CURRENT_PATHS:
+        former = former.rpartition(".")[0]
+    return CURRENT_PATHS[former] + name.removeprefix(former) if former else None
 
 
 class MovedModuleFinder:
-    """A finder and loader for ``sys.meta_path``, which makes a former path an alias of the current module."""
+    """A finder and loader for ``sys.meta_path``, which makes a former path an alias of the current module.
+
+    It must precede Python's own finder, which would load a second copy of a module in a moved package.
+    """
 
     def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
         """Return a specification if ``name`` is a former path."""
-        return ModuleSpec(name, self) if name in CURRENT_PATHS else None  # type: ignore[arg-type]
+        return ModuleSpec(name, self) if current_path(name) else None  # type: ignore[arg-type]
 
     def create_module(self, spec: ModuleSpec) -> None:
         """Use the default placeholder, which ``exec_module`` replaces."""
 
     def exec_module(self, module: ModuleType) -> None:
         """Register the current module under the former path."""
-        current = CURRENT_PATHS[module.__name__]
+        current = current_path(module.__name__)
+        assert current is not None
         warn(f"{module.__name__} is deprecated: import from {current}.")
         sys.modules[module.__name__] = importlib.import_module(current)

@@ -25,7 +25,18 @@ from everyway.invariants.property import Property
 from everyway.language.shared import Shared
 from everyway.language.system import System
 
-_OWN_FOLDERS = ("support", "inspection", "postgres", "language", "invariants", "explorer", "models", "code")
+_OWN_FOLDERS = (
+    "support",
+    "inspection",
+    "postgres",
+    "language",
+    "invariants",
+    "explorer",
+    "automatic",
+    "executors",
+    "models",
+    "code",
+)
 _SUPPORT = frozenset({"everyway", "attr", "attrs", "numpy", "pytest", "_pytest", "typing_extensions"})
 """Packages that are upgraded together with everyway, and so are not part of the user's model."""
 

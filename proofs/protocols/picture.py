@@ -6,9 +6,9 @@ from pathlib import Path
 
 import graphviz
 
-from everyway.counterexamples.digraph import escaped
-from everyway.counterexamples.engines import graphviz_svg, svg_to_png
-from everyway.counterexamples.theme import Theme
+from everyway.counterexamples.drawing.converters import graphviz_svg, svg_to_png
+from everyway.counterexamples.drawing.digraph import escaped
+from everyway.counterexamples.drawing.theme import Theme
 from everyway.proofs.reports.picture import validate_suffix
 
 from .prover import Attempt

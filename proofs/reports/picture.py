@@ -10,11 +10,11 @@ from pathlib import Path
 
 from attrs import frozen
 
-from everyway.counterexamples.canvas import PAD, Canvas
-from everyway.counterexamples.engines import svg_to_png
-from everyway.counterexamples.metrics import text_width, wrapped
+from everyway.counterexamples.drawing.canvas import PAD, Canvas
+from everyway.counterexamples.drawing.converters import svg_to_png
+from everyway.counterexamples.drawing.metrics import text_width, wrapped
+from everyway.counterexamples.drawing.theme import THEMES, ThemeName
 from everyway.counterexamples.render import UnknownFormat
-from everyway.counterexamples.theme import THEMES, ThemeName
 from everyway.proofs.induction.counterexample import CounterexampleToInduction
 from everyway.proofs.induction.prover import Obligation, Part, Proof
 from everyway.proofs.language import Theory

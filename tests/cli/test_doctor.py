@@ -5,11 +5,11 @@ from __future__ import annotations
 import shutil
 import sys
 
-from everyway.counterexamples import engines
+from everyway.counterexamples.drawing import converters
 
 
 def test_a_missing_package_is_reported_before_the_search(everyway, tmp_path, monkeypatch):
-    monkeypatch.setattr(engines.importlib.util, "find_spec", lambda _: None)
+    monkeypatch.setattr(converters.importlib.util, "find_spec", lambda _: None)
     error = everyway.complaint("check", "2pc", "--crashes", "1", "--diagram", tmp_path / "x.pdf")
     assert "PDF needs the package typst" in error
 

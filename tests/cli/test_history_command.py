@@ -14,7 +14,7 @@ from everyway.api.histories.edn import from_json, read_value, to_edn
 from everyway.api.histories.operations import read_history
 from everyway.api.histories.specifications import OBJECTS
 from everyway.api.logs.sources import decode
-from everyway.counterexamples.timeline import timeline_lines
+from everyway.counterexamples.drawing.timeline import timeline_lines
 from everyway.reports.history import history_as_json, intervals
 
 

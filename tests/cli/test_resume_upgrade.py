@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 
 from everyway import Limits, Outcome, check, climb
+from everyway.automatic.frontier import climb as climbing
+from everyway.automatic.frontier.axes import axes_of
+from everyway.automatic.frontier.journal import Journal
 from everyway.cli.target import find_target
 from everyway.explorer import Check
-from everyway.explorer.frontier import climb as climbing
-from everyway.explorer.frontier.axes import axes_of
-from everyway.explorer.frontier.journal import Journal
 from everyway.explorer.provenance import provenance
 from everyway.explorer.tables.checkpoints import checkpoint
 from everyway.explorer.tables.states import MemoryStore

@@ -190,3 +190,12 @@ def test_a_moved_module_is_importable_from_its_former_path(former, current, monk
     monkeypatch.delitem(sys.modules, former, raising=False)
     with pytest.warns(DeprecationWarning, match=f"import from {current}"):
         assert importlib.import_module(former) is importlib.import_module(current)
+
+
+def test_a_module_of_a_moved_package_is_not_loaded_twice(monkeypatch):
+    former = "everyway.explorer.frontier.frontier"
+    monkeypatch.delitem(sys.modules, former, raising=False)
+    with pytest.warns(DeprecationWarning, match="import from everyway.automatic.frontier"):
+        assert importlib.import_module(former) is importlib.import_module(
+            "everyway.automatic.frontier.frontier"
+        )

@@ -14,7 +14,7 @@ from everyway import Protocol, always, every_step
 from everyway.code import client, process, service
 from everyway.code.messages import Request, Result, encode_value
 from everyway.counterexamples.abbreviations import abbreviate
-from everyway.counterexamples.svg import to_svg
+from everyway.counterexamples.drawing.svg import to_svg
 from everyway.counterexamples.terminal import to_text
 
 

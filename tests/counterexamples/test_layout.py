@@ -17,9 +17,16 @@ from sample_traces import (
 )
 from script import Script
 
-from everyway.counterexamples.layout import CHIP_HEIGHT, LINE_HEIGHT, ROW_HEIGHT, Route, lay_out, routes
-from everyway.counterexamples.metrics import text_width
-from everyway.counterexamples.svg import to_svg
+from everyway.counterexamples.drawing.layout import (
+    CHIP_HEIGHT,
+    LINE_HEIGHT,
+    ROW_HEIGHT,
+    Route,
+    lay_out,
+    routes,
+)
+from everyway.counterexamples.drawing.metrics import text_width
+from everyway.counterexamples.drawing.svg import to_svg
 from everyway.counterexamples.trace import Trace
 
 SVG = "{http://www.w3.org/2000/svg}"

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from everyway import check
+from everyway.counterexamples.drawing.layout import lay_out
 from everyway.counterexamples.explanation import causes_and_writes
-from everyway.counterexamples.layout import lay_out
 from everyway.counterexamples.terminal import to_text
 
 FOLDER = Path(__file__).with_name("outside_models")

@@ -11,10 +11,10 @@ from xml.etree import ElementTree
 import pytest
 from sample_traces import SAMPLES, election, jugs, long_words, three_phase_commit
 
-from everyway.counterexamples.digraph import to_graphviz
-from everyway.counterexamples.engines import MissingProgram, available, graphviz_svg, svg_to_png
+from everyway.counterexamples.drawing.converters import MissingProgram, available, graphviz_svg, svg_to_png
+from everyway.counterexamples.drawing.digraph import to_graphviz
+from everyway.counterexamples.drawing.svg import to_svg
 from everyway.counterexamples.render import save
-from everyway.counterexamples.svg import to_svg
 
 PNG = b"\x89PNG\r\n\x1a\n"
 

@@ -20,8 +20,8 @@ from everyway import (
     on,
     timeout,
 )
+from everyway.counterexamples.drawing.layout import LINE_HEIGHT, lay_out
 from everyway.counterexamples.explanation import innocent_writers
-from everyway.counterexamples.layout import LINE_HEIGHT, lay_out
 from everyway.counterexamples.terminal import to_text
 
 DOCTORS = ("cardiologist_on_nights", "anaesthetist_on_nights")

@@ -7,7 +7,7 @@ import shutil
 import pytest
 from attrs import evolve
 
-from everyway.counterexamples.stategraph import (
+from everyway.counterexamples.drawing.stategraph import (
     GraphEdge,
     GraphState,
     StateGraph,

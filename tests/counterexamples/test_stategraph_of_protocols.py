@@ -3,7 +3,7 @@
 import pytest
 
 from everyway import Faults, System
-from everyway.counterexamples.stategraph import around, save_graph, to_graphviz
+from everyway.counterexamples.drawing.stategraph import around, save_graph, to_graphviz
 from everyway.explorer import Exploration
 from everyway.invariants.atomic_commit import non_blocking
 from everyway.models.two_phase_commit import TwoPhaseCommit

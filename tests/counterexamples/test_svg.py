@@ -16,8 +16,8 @@ from sample_traces import (
     witness,
 )
 
-from everyway.counterexamples.svg import to_svg
-from everyway.counterexamples.theme import DARK, LIGHT, ThemeName
+from everyway.counterexamples.drawing.svg import to_svg
+from everyway.counterexamples.drawing.theme import DARK, LIGHT, ThemeName
 
 SVG = "{http://www.w3.org/2000/svg}"
 THEMES: tuple[ThemeName, ...] = ("light", "dark", "auto")

@@ -22,9 +22,9 @@ from everyway import (
     recoverable,
 )
 from everyway.api.frontier import trace_of
+from everyway.automatic.frontier import cached_checker, tasks
 from everyway.explorer import Check, audit, explore
 from everyway.explorer.diagrams.space import StateSpace
-from everyway.explorer.frontier import cached_checker, tasks
 from everyway.explorer.reduction.dead_messages import DeadMessages
 from everyway.explorer.sample import MAX_FIRST_STATES, Sample
 from everyway.explorer.tables.elements import recording

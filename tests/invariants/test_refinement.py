@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from random_cases import tried
 
 from everyway import Faults, ModelError, Outcome, check
-from everyway.counterexamples.svg import to_svg
+from everyway.counterexamples.drawing.svg import to_svg
 from everyway.counterexamples.terminal import to_text
 from everyway.explorer import Exploration
 from everyway.invariants.refinement import implements

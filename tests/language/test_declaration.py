@@ -7,7 +7,7 @@ from enum import Enum
 from attrs import frozen
 
 from everyway import Node, Protocol, always, check, choice, volatile
-from everyway.counterexamples.svg import to_svg
+from everyway.counterexamples.drawing.svg import to_svg
 
 
 class Role(Enum):

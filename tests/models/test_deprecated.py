@@ -12,7 +12,7 @@ import pytest
 from attrs import frozen
 
 from everyway import System, parameter
-from everyway.explorer.frontier.axes import axes_of
+from everyway.automatic.frontier.axes import axes_of
 from everyway.models import cap_policies, cluster, crdt, leader_workers, raft, split_brain
 from everyway.models.acid import Acid, NoTimeOut
 from everyway.models.catalogue import model

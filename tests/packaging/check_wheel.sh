@@ -71,7 +71,7 @@ in_wheel, in_source = (
     set(glob("**/*.py", root_dir=folder, recursive=True)) for folder in (resources.files("everyway"), sys.argv[1] + "/everyway")
 )
 assert in_wheel == in_source, in_wheel ^ in_source
-fonts = [f.name for f in resources.files("everyway.counterexamples").joinpath("fonts").iterdir()]
+fonts = [f.name for f in resources.files("everyway.counterexamples.drawing").joinpath("fonts").iterdir()]
 assert sum(name.endswith(".ttf") for name in fonts) == 3 and "OFL.txt" in fonts, fonts
 PYTHON
 "$work/.venv/bin/everyway" list

@@ -8,7 +8,7 @@ import xml.etree.ElementTree as ElementTree
 import pytest
 from proved import proof, refuted
 
-from everyway.counterexamples.theme import DARK, LIGHT
+from everyway.counterexamples.drawing.theme import DARK, LIGHT
 from everyway.proofs.catalogue import THEOREMS
 from everyway.proofs.reports.picture import save, to_svg
 from everyway.proofs.reports.state_table import Mark, state_tables

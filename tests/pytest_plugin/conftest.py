@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 import everyway.api.explanation
+import everyway.counterexamples.drawing.svg
 
 # Import these once here, because each in-process run unloads the modules that it imported.
 import everyway.counterexamples.replay
-import everyway.counterexamples.svg
 import everyway.counterexamples.terminal
 import everyway.models.two_phase_commit
 import everyway.testing  # noqa: F401

@@ -12,7 +12,7 @@ from faulty_models import Link, Migration, Webhooks
 from patience import patience  # noqa: F401
 
 from everyway import Node, Protocol, Report, Steps, always, check, choice
-from everyway.counterexamples.layout import routes
+from everyway.counterexamples.drawing.layout import routes
 from everyway.models.catalogue import model
 from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.reports.run_page import run_page

@@ -10,7 +10,7 @@ from importlib import metadata
 from everyway import __version__
 from everyway.cli.command import command
 from everyway.cli.terminal import console, say
-from everyway.counterexamples.engines import available
+from everyway.counterexamples.drawing.converters import available
 
 
 @command("doctor", examples=["everyway doctor"])

@@ -20,8 +20,8 @@ from everyway.cli.options import FormatOptions, ThemeOption
 from everyway.cli.pictures import NOTHING_TO_DRAW
 from everyway.cli.summary import STYLES, mark_of
 from everyway.cli.terminal import console, print_json, say, supports_unicode, to_ascii
-from everyway.counterexamples.engines import svg_to_png
-from everyway.counterexamples.timeline import timeline_lines, timeline_svg
+from everyway.counterexamples.drawing.converters import svg_to_png
+from everyway.counterexamples.drawing.timeline import timeline_lines, timeline_svg
 from everyway.explorer import Outcome
 from everyway.language import UsageError
 from everyway.reports.history import (

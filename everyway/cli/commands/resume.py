@@ -8,6 +8,7 @@ from typing import Annotated
 import attrs
 import typer
 
+from everyway.automatic.frontier import journal
 from everyway.cli.automatic_search import MaxWorkOption, OnOption, WithinOption
 from everyway.cli.command import command
 from everyway.cli.options import (
@@ -24,7 +25,6 @@ from everyway.cli.options import (
 )
 from everyway.cli.preparation import ThreadsOption, warn_of_threads
 from everyway.cli.trust import Resumption
-from everyway.explorer.frontier import journal
 from everyway.explorer.tables.checkpoints.checkpoint import POINTER, stored_request
 from everyway.language import UsageError
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from everyway.api.frontier import strength as run
+from everyway.automatic.mutation.strength import MutantResult, Strength
 from everyway.cli.automatic_search import ClimbOptions, parse_workers
 from everyway.cli.command import command
 from everyway.cli.frontier_progress import status
@@ -25,7 +26,6 @@ from everyway.cli.preparation import ModelCommand, environment_of, memory_of, su
 from everyway.cli.summary import print_section
 from everyway.cli.terminal import console, print_json, say
 from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
-from everyway.explorer.mutation.strength import MutantResult, Strength
 from everyway.reports.exit_codes import INTERRUPTED
 from everyway.reports.frontier_brief_json import strength_in_brief
 from everyway.reports.frontier_json import strength_as_json
@@ -34,7 +34,7 @@ from everyway.support.naming import counted
 from everyway.support.quantity import parse_duration
 
 if TYPE_CHECKING:
-    from everyway.explorer.mutation.strength import MutationRun
+    from everyway.automatic.mutation.strength import MutationRun
 
 
 @command(

@@ -10,7 +10,7 @@ from typing import cast
 import typer
 
 from everyway.cli.terminal import console, print_json, results, supports_unicode
-from everyway.counterexamples.theme import ThemeName
+from everyway.counterexamples.drawing.theme import ThemeName
 from everyway.models.catalogue import model as find_model
 from everyway.proofs.bridge.refinement_check import RefinementResult
 from everyway.proofs.induction.prover import Outcome, Proof, prove

@@ -106,7 +106,7 @@ def _save(proof: ProtocolProof, queries: list[tuple[str, str]], options: ProofOp
 
 def _draw(proof: ProtocolProof, path: Path, theme: Literal["light", "dark"]) -> str:
     """Draw the first violating run, or else the first step that was not excluded, and return a note."""
-    from everyway.counterexamples.theme import THEMES
+    from everyway.counterexamples.drawing.theme import THEMES
     from everyway.proofs.protocols.picture import save_step
 
     if found := next((one.violation for one in proof.promises if one.violation), None):

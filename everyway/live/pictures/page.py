@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from importlib import resources
 
-from everyway.counterexamples.canvas import escaped
-from everyway.counterexamples.theme import page_colours
+from everyway.counterexamples.drawing.canvas import escaped
+from everyway.counterexamples.drawing.theme import page_colours
 from everyway.counterexamples.trace import Trace
 
 from .log import RequestLog, RequestStep

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import itertools
 
-from everyway.counterexamples.canvas import Canvas, escaped
-from everyway.counterexamples.layout import LINE_HEIGHT, PAD, SMALL_SIZE, STORY_SIZE
-from everyway.counterexamples.metrics import text_width, wrapped
-from everyway.counterexamples.theme import THEMES, ThemeName
+from everyway.counterexamples.drawing.canvas import Canvas, escaped
+from everyway.counterexamples.drawing.layout import LINE_HEIGHT, PAD, SMALL_SIZE, STORY_SIZE
+from everyway.counterexamples.drawing.metrics import text_width, wrapped
+from everyway.counterexamples.drawing.theme import THEMES, ThemeName
 from everyway.counterexamples.trace import Kind, Trace
 from everyway.support.duration import fitting_unit, format_time
 

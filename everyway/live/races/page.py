@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterable, Sequence
 from importlib import resources
 
-from everyway.counterexamples.canvas import escaped
-from everyway.counterexamples.theme import page_colours
+from everyway.counterexamples.drawing.canvas import escaped
+from everyway.counterexamples.drawing.theme import page_colours
 from everyway.live.pictures.svg import requests_to_svg
 
 from ..counterexample import make_trace

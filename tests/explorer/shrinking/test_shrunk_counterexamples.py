@@ -5,13 +5,13 @@ import math
 import pytest
 
 from everyway import Shared, System, action, eventually, simulate
+from everyway.automatic.frontier.climb import Climb
+from everyway.automatic.frontier.frontier import frontier_of
+from everyway.automatic.frontier.novelty_schedule import STRATEGIES
+from everyway.automatic.frontier.shrunk_violations import add_sample
+from everyway.automatic.frontier.tasks import CheckTemplate
+from everyway.automatic.novelty.search import NoveltySearch
 from everyway.explorer import Check
-from everyway.explorer.frontier.climb import Climb
-from everyway.explorer.frontier.frontier import frontier_of
-from everyway.explorer.frontier.novelty_schedule import STRATEGIES
-from everyway.explorer.frontier.shrunk_violations import add_sample
-from everyway.explorer.frontier.tasks import CheckTemplate
-from everyway.explorer.novelty.search import NoveltySearch
 from everyway.explorer.shrinking.bounds import Counterexample, lower_bounds
 from everyway.explorer.shrinking.steps import shrink_path
 from everyway.explorer.shrinking.violations import ViolationTest

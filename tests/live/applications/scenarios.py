@@ -13,7 +13,7 @@ from shop.models import Order, Product, Redemption
 from sqlalchemy import create_engine
 from sqlalchemy.orm import Session
 
-from everyway.counterexamples.svg import to_svg
+from everyway.counterexamples.drawing.svg import to_svg
 
 
 @pytest.fixture

@@ -11,9 +11,9 @@ import psutil
 import pytest
 from transfer import Transfer
 
-from everyway.explorer.executors import pool as workers
-from everyway.explorer.executors.cancellation import is_cancelled
-from everyway.explorer.executors.local import cores, processes
+from everyway.executors import pool as workers
+from everyway.executors.cancellation import is_cancelled
+from everyway.executors.local import cores, processes
 
 needs_fork = pytest.mark.skipif(not hasattr(os, "fork"), reason="workers are forked")
 V1 = "4:memory:/other\n3:cpu,cpuacct:/jobs/one\n"
@@ -82,7 +82,7 @@ def test_cancellation_reaches_running_tasks_but_not_later_ones():
 
 PARENT = """
 import time
-from everyway.explorer.executors.local import processes
+from everyway.executors.local import processes
 
 with processes(2, (None,)) as pool:
     pool.submit(time.sleep, 10_000)

@@ -16,10 +16,10 @@ from typing import NamedTuple
 
 from attrs import evolve
 
+from everyway.executors.pool import Job, Workers
 from everyway.explorer.control.deadline import AbortedError
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.executors.pool import Job, Workers
 from everyway.language import EverywayError, Faults, Model
 
 from .axes import Axis

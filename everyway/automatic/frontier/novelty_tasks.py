@@ -15,17 +15,17 @@ from typing import NamedTuple
 
 from attrs import evolve
 
+from everyway.executors.pool import Job, Workers
 from everyway.explorer.control.deadline import AbortedError
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.executors.pool import Job, Workers
-from everyway.explorer.frontier.novelty_bounds import Bounds, choose_bounds
-from everyway.explorer.frontier.novelty_schedule import FIRST_WORK, Attempt, Schedule
 from everyway.explorer.shrinking.violations import SAFETY
 
 from .cached_checker import AttemptResult, CheckResult
 from .configurations import Configuration
 from .evidence import Evidence
 from .journal import Journal
+from .novelty_bounds import Bounds, choose_bounds
+from .novelty_schedule import FIRST_WORK, Attempt, Schedule
 from .shrunk_violations import add_sample
 from .tasks import ABORT_AFTER_SECONDS, Task, TaskFailure
 from .work import WorkBudget

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from random_cases import tried
 
 from everyway import Faults, Network, Timeouts
-from everyway.explorer.frontier.inference import can_relax, delaying_faults
+from everyway.automatic.frontier.inference import can_relax, delaying_faults
 
 MAX_STATES = 200
 NODE_FAULTS = st.sampled_from(

@@ -17,16 +17,16 @@ from typing import Literal
 
 from attrs import evolve, field, frozen
 
+from everyway.counterexamples.explanation import HEADINGS, cause_sections
+from everyway.counterexamples.folding import folds
+from everyway.counterexamples.labels import describe_change
+from everyway.counterexamples.parts import parts_of
+from everyway.counterexamples.story import calm
+from everyway.counterexamples.trace import Fate, Kind, Tone, Trace, TraceMessage, TraceStep
 from everyway.support.duration import fitting_unit, format_time
 from everyway.support.naming import enumerated
 
-from .explanation import HEADINGS, cause_sections
-from .folding import folds
-from .labels import describe_change
 from .metrics import common_prefix, shorten, text_width, without_fields, wrapped
-from .parts import parts_of
-from .story import calm
-from .trace import Fate, Kind, Tone, Trace, TraceMessage, TraceStep
 
 PAD = 24.0
 ROW_HEIGHT = 44.0

@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping
 
 from attrs import define, field, frozen
 
-from everyway.explorer.novelty.strategy import Strategy
+from everyway.automatic.novelty.strategy import Strategy
 
 from .novelty_bounds import Bounds
 

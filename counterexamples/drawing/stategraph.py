@@ -15,12 +15,12 @@ from typing import TYPE_CHECKING, Any
 import attrs
 from attrs import define, field, frozen
 
+from everyway.counterexamples.parts import Parts, parts_of
+from everyway.counterexamples.render import checked_suffix
 from everyway.support.naming import counted, truncate
 from everyway.support.printable import printable
 
-from .engines import graphviz_svg, svg_to_pdf, svg_to_png
-from .parts import Parts, parts_of
-from .render import checked_suffix
+from .converters import graphviz_svg, svg_to_pdf, svg_to_png
 from .theme import THEMES, Theme, ThemeName
 
 if TYPE_CHECKING:

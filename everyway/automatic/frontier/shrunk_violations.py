@@ -10,9 +10,9 @@ from typing import Any
 
 from attrs import evolve
 
+from everyway.automatic.novelty.search import Sample
 from everyway.explorer.check import Check
 from everyway.explorer.control.deadline import try_until
-from everyway.explorer.novelty.search import Sample
 from everyway.explorer.shrinking.bounds import (
     Counterexample,
     describe_lower_bounds,

@@ -9,10 +9,10 @@ from attrs import evolve
 from transfer import Transfer
 
 from everyway import Faults, Limits, Outcome, climb
+from everyway.automatic.frontier import diagram_checks, plan
+from everyway.automatic.frontier.cached_checker import CachedChecker, CheckResult
+from everyway.automatic.frontier.diagram_checks import DiagramPolicy, check_with_diagrams
 from everyway.explorer import Check
-from everyway.explorer.frontier import diagram_checks, plan
-from everyway.explorer.frontier.cached_checker import CachedChecker, CheckResult
-from everyway.explorer.frontier.diagram_checks import DiagramPolicy, check_with_diagrams
 from everyway.models.duel import Duel
 from everyway.models.two_phase_commit import TwoPhaseCommit
 

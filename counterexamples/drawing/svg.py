@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import itertools
 
+from everyway.counterexamples.explanation import innocent_writers
+from everyway.counterexamples.folding import describe_fold
+from everyway.counterexamples.trace import Trace
+
 from .canvas import Anchor, Canvas, escaped
-from .explanation import innocent_writers
-from .folding import describe_fold
 from .layout import (
     CHIP_HEIGHT,
     CHIP_SIZE,
@@ -28,7 +30,6 @@ from .layout import (
 )
 from .metrics import text_width, wrapped
 from .theme import THEMES, ThemeName
-from .trace import Trace
 
 _HANGING_INDENT = 12.0
 """The indentation of the further lines of a change."""

@@ -28,11 +28,11 @@ from everyway import (
     strength,
     timeout,
 )
+from everyway.automatic.frontier.cached_checker import CachedChecker, CheckResult
+from everyway.automatic.frontier.climb import stop_after
+from everyway.automatic.mutation import strength as mutation
 from everyway.code import client, process, service
 from everyway.explorer import Check
-from everyway.explorer.frontier.cached_checker import CachedChecker, CheckResult
-from everyway.explorer.frontier.climb import stop_after
-from everyway.explorer.mutation import strength as mutation
 from everyway.reports.frontier_json import exit_code
 from everyway.reports.frontier_page import cell_state, frontier_page
 from everyway.reports.frontier_wording import describe_standing, extent_sections

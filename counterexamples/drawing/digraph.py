@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from everyway.counterexamples.trace import Trace
 from everyway.support.printable import printable
 
 from .layout import PAD, STORY_WIDTH, lay_out
 from .theme import THEMES, ThemeName
-from .trace import Trace
 
 if TYPE_CHECKING:
     import graphviz

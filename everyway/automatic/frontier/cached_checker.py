@@ -16,14 +16,13 @@ from typing import Any
 import numpy as np
 from attrs import evolve, field, frozen
 
+from everyway.automatic.novelty.search import NoveltySearch, Sample
+from everyway.automatic.novelty.strategy import Strategy
 from everyway.explorer.audit import Audit, audit
 from everyway.explorer.check import Check
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.memory import reduced_gc
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.frontier.novelty_schedule import Attempt
-from everyway.explorer.novelty.search import NoveltySearch, Sample
-from everyway.explorer.novelty.strategy import Strategy
 from everyway.explorer.purity import Purity
 from everyway.explorer.reduction.applicability import reducible_networks
 from everyway.explorer.reduction.search import ReducedSearch
@@ -42,6 +41,7 @@ from everyway.language.faults import FAULTS, NO_FAULTS
 
 from .coverage import Coverage, measure_coverage, with_budgets
 from .inference import delaying_faults, is_node_invariant
+from .novelty_schedule import Attempt
 from .work import WORK_AFTER_BUG, Effort, work_of
 
 UNLIMITED_WIDTH = 1 << 40

@@ -18,18 +18,18 @@ from typing import Any
 import attrs
 from attrs import evolve, frozen
 
+from everyway.automatic.frontier.axes import axes_of
+from everyway.automatic.frontier.cached_checker import CachedChecker
+from everyway.automatic.frontier.climb import Climb, stop_after
+from everyway.automatic.frontier.frontier import Break, Combination, Frontier, frontier_of
+from everyway.automatic.frontier.tasks import CheckTemplate, clear_cache
+from everyway.executors.cancellation import abort_condition, raise_if_cancelled, seconds_left
+from everyway.executors.pool import Job, Workers
 from everyway.explorer.check import Check
 from everyway.explorer.control.deadline import AbortedError, run_until
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.memory import release_freed_memory
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.executors.cancellation import abort_condition, raise_if_cancelled, seconds_left
-from everyway.explorer.executors.pool import Job, Workers
-from everyway.explorer.frontier.axes import axes_of
-from everyway.explorer.frontier.cached_checker import CachedChecker
-from everyway.explorer.frontier.climb import Climb, stop_after
-from everyway.explorer.frontier.frontier import Break, Combination, Frontier, frontier_of
-from everyway.explorer.frontier.tasks import CheckTemplate, clear_cache
 from everyway.explorer.implicit import is_implicit
 from everyway.language import Budget, EverywayError, Faults, Model, System
 from everyway.language.world import World

@@ -9,18 +9,17 @@ from typing import Any
 
 from attrs import evolve, field, frozen
 
-from everyway.explorer.check import Check
-from everyway.explorer.control.deadline import AbortedError, run_until
-from everyway.explorer.control.limits import Limits
-from everyway.explorer.control.memory import release_freed_memory
-from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.executors.cancellation import (
+from everyway.executors.cancellation import (
     abort_condition,
     is_cancelled,
     raise_if_cancelled,
     seconds_left,
 )
-from everyway.explorer.frontier.novelty_schedule import Attempt
+from everyway.explorer.check import Check
+from everyway.explorer.control.deadline import AbortedError, run_until
+from everyway.explorer.control.limits import Limits
+from everyway.explorer.control.memory import release_freed_memory
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.provenance.inputs import recording_inputs
 from everyway.explorer.tables.symmetry.symmetry import NotSymmetricError
 from everyway.explorer.time_limit import ProgressCallback
@@ -31,6 +30,7 @@ from everyway.support.errors import UndeclaredFieldError
 from .cached_checker import CachedChecker, CheckResult
 from .diagram_checks import check_with_diagrams
 from .inference import RELAXED_FAULTS
+from .novelty_schedule import Attempt
 
 MAX_CACHED_CHECKERS = 12
 """How many combinations of parameters keep their transition tables in each process."""

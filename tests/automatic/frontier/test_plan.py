@@ -24,8 +24,8 @@ from everyway import (
     timeout,
 )
 from everyway.api.frontier import trace_of
-from everyway.explorer.frontier import plan
-from everyway.explorer.frontier.frontier import combination
+from everyway.automatic.frontier import plan
+from everyway.automatic.frontier.frontier import combination
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_wording import deciding_commands, describe_outcome, describe_standing

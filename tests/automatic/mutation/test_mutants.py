@@ -8,8 +8,8 @@ import pytest
 from transfer import Careful, Transfer
 
 from everyway import Node, Protocol, System, strength
+from everyway.automatic.mutation.mutants import mutants_of
 from everyway.code import client, process, service
-from everyway.explorer.mutation.mutants import mutants_of
 from everyway.models.job_table import JobTable
 
 CHANGES = {

@@ -1,0 +1,6 @@
+"""Searches that choose their own checks, and run them with the engines of ``explorer/``.
+
+- ``frontier/``: the automatic choice of bounds, which plain ``everyway check`` and ``climb`` use.
+- ``novelty/``: a heuristic search for violations that lie too deep for an exhaustive one.
+- ``mutation/``: mutation testing, which ``strength`` uses.
+"""
