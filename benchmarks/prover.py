@@ -20,15 +20,15 @@ from deep_mutants import MUTANTS
 from famous_bugs import BUGS
 from mistakes import MISTAKES
 
-from everyway.api.prove import ProofOutcome, find_violation, prove_protocol
 from everyway.cli.target import find_target
 from everyway.language import Protocol
 from everyway.models.catalogue import PLACES, model
+from everyway.proofs.api import ProofOutcome, find_violation, prove_protocol
 from everyway.proofs.protocols.prover import Settings, read
 from everyway.proofs.protocols.trusted.faults import Coverage
 from everyway.proofs.protocols.trusted.paths import Refusal
 from everyway.proofs.protocols.trusted.promises import SAFETY
-from everyway.reports.protocol_proof import headline, reason
+from everyway.proofs.reports.protocol_proof import headline, reason
 
 ROOT = Path(__file__).resolve().parent.parent
 EFFORT_ON_WRONG_MODELS = 0.1

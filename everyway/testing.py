@@ -12,11 +12,12 @@ to the test report and saves its diagram.
 from __future__ import annotations
 
 import warnings
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
+from importlib import import_module
 from pathlib import Path
 from types import ModuleType
-from typing import TYPE_CHECKING, Any, Unpack, overload
+from typing import TYPE_CHECKING, Any, Unpack
 
 from everyway import conforms
 from everyway.api.check import run
@@ -29,20 +30,31 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.vacuity import assumptions, notices
 from everyway.inspection.places import forbid_exit
-from everyway.invariants.property import Property, PropertyKind
+from everyway.invariants.property import PropertyKind
 from everyway.language import Budget, EverywayError, Faults, Protocol, UsageError
 from everyway.support.naming import counted
 from everyway.support.printable import printable_lines
 from everyway.support.quantity import Count, Duration, parse_count, parse_duration
 
 if TYPE_CHECKING:
-    from everyway.api.prove import ProtocolProof
     from everyway.api.trace_validation import LogReport
     from everyway.automatic.frontier.frontier import Frontier
     from everyway.counterexamples.explanation import Explanation
     from everyway.counterexamples.trace import Trace
-    from everyway.proofs.induction.prover import Proof
-    from everyway.proofs.language import Theory
+    from everyway.proofs.testing import assert_proved
+else:
+
+    def __getattr__(name):
+        if name not in _IN_PARTS:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        return getattr(import_module(_IN_PARTS[name]), name)
+
+    def __dir__():
+        return sorted({*globals(), *__all__})
+
+
+_IN_PARTS = {"assert_proved": "everyway.proofs.testing"}
+"""The modules of the assertions that are defined outside the core. They are imported at their first use."""
 
 __all__ = [
     "AssumptionWarning",
@@ -324,119 +336,6 @@ def assert_explained(
         trace = account.trace()
         raise CounterexampleFound(f"{trace.sentence}: {account.obstacle.line.text}", trace)
     return account
-
-
-@overload
-def assert_proved(theory: type[Theory], *, timeout: Duration = 10.0) -> Proof: ...
-@overload
-def assert_proved(
-    theory: Protocol | type[Protocol],
-    *properties: Property | str,
-    timeout: Duration = 10.0,
-    hints: Sequence[Property | str] = (),
-    without: Collection[str] = (),
-    fixed: Collection[str] = (),
-    lemmas: Path | str | None = None,
-) -> ProtocolProof: ...
-def assert_proved(
-    theory: Any,
-    *properties: Property | str,
-    timeout: Duration = 10.0,
-    hints: Sequence[Property | str] = (),
-    without: Collection[str] = (),
-    fixed: Collection[str] = (),
-    lemmas: Path | str | None = None,
-) -> Proof | ProtocolProof:
-    """Assert that a protocol's safety promises, or a theory's goals, hold at every size, and return the proof.
-
-    >>> from everyway.proofs.theories.fencing import Fencing
-    >>> len(assert_proved(Fencing).obligations)
-    11
-
-    Args:
-        theory: a protocol or its class, or a theory.
-        properties: the protocol's promises or their names; by default all its safety promises.
-        timeout: seconds that z3 may take for one query; six times as many for a protocol, whose limit is on work.
-        hints: ``always`` promises that are proved with the others, and serve as lemmas.
-        without: kinds of fault to assume away, besides those in the protocol's ``assumes``.
-        fixed: the integer parameters that keep their values. The others range over all values.
-        lemmas: a file that ``everyway prove --save-lemmas`` wrote. There is no search if its lemmas suffice.
-
-    Raises:
-        CounterexampleFound: if something is not proved. It has a trace only if a run of a protocol breaks a promise.
-        EverywayError: if the protocol or the theory is wrong.
-    """
-    __tracebackhide__ = True
-    if issubclass(theory if isinstance(theory, type) else type(theory), Protocol):
-        protocol = theory() if isinstance(theory, type) else theory
-        return _assert_protocol_proved(
-            protocol, properties, timeout, fixed, lemmas, hints=hints, without=without
-        )
-    if not isinstance(theory, type) or not hasattr(theory, "specification"):
-        raise UsageError(
-            f"assert_proved takes a protocol with nodes and messages, or a theory, not {theory!r}."
-        )
-    if properties or hints or without or fixed or lemmas:
-        raise UsageError(
-            "promises, hints, without, fixed and lemmas are for protocols, but this is a theory."
-        )
-    from everyway.proofs.induction.prover import Outcome, prove
-    from everyway.proofs.reports.wording import headline, title
-    from everyway.proofs.solver import SolverLimits
-
-    try:
-        proof = prove(theory.specification(), SolverLimits(parse_duration(timeout, "timeout")))
-    except EverywayError as error:
-        raise error.with_traceback(None)  # noqa: B904
-    if proof.outcome is Outcome.PROVED:
-        return proof
-    first = next(one for one in proof.obligations if one.outcome is proof.outcome)
-    if proof.refuted:
-        first = proof.refuted[0]
-    found = first.counterexample
-    how = f"{first.name} fails"
-    if found is not None and found.step:
-        how = f"{found.step} breaks {first.conjunct.name}"
-    elif first.why:
-        how = f"{first.name}: {first.why}"
-    raise CounterexampleFound(f"{title(theory)} {headline(proof)}; {how}")
-
-
-def _assert_protocol_proved(
-    protocol: Protocol,
-    properties: Sequence[Property | str],
-    timeout: Duration,
-    fixed: Collection[str],
-    lemmas: Path | str | None,
-    **options: Any,
-) -> ProtocolProof:
-    __tracebackhide__ = True
-    from everyway.api.prove import ProofOutcome, prove_protocol
-    from everyway.proofs.protocols.prover import Settings
-    from everyway.proofs.protocols.saved import read_lemmas
-    from everyway.reports.protocol_proof import advice, headline, reason, unlisted_reason
-
-    options = {name: [one] if isinstance(one, str) else one for name, one in options.items()}
-    settings = Settings(
-        [fixed] if isinstance(fixed, str) else fixed, timeout=6 * parse_duration(timeout, "timeout")
-    )
-    saved = None if lemmas is None else read_lemmas(Path(lemmas))
-    proof = prove_protocol(protocol, properties, saved=saved, settings=settings, **options)
-    if proof.is_interrupted:
-        raise KeyboardInterrupt
-    for one in proof.promises:
-        if one.outcome is proof.outcome is not ProofOutcome.PROVED:
-            lines = [f"'{one.promise.name}' is {headline(one)}."]
-            lines += [reason(one)] * (one.outcome is ProofOutcome.UNKNOWN) + advice(protocol, one)
-            if (report := one.violation) is None:
-                raise CounterexampleFound("\n".join(lines))
-            trace = report.trace(report.verdicts[0])
-            raise CounterexampleFound(
-                "\n".join(lines), trace, partial(report.explanation, report.verdicts[0], trace)
-            )
-    if proof.unlisted:
-        raise CounterexampleFound(unlisted_reason(proof))
-    return proof
 
 
 def load_module(path: Path | str) -> ModuleType:

@@ -20,7 +20,8 @@ _SUPPORT = {"support", "inspection"}
 _BASE = {*_SUPPORT, "language", "invariants"}
 _ENGINE = {*_BASE, "explorer", "executors", "automatic", "counterexamples"}
 _API = {*_ENGINE, "api", "deprecated"}
-_REPORTS = {*_API, "reports", "models", "proofs", "proofs.language", "claims"}
+_REPORTS = {*_API, "reports", "models", "claims"}
+_PROOFS_FRONT = ("proofs.api", "proofs.cli", "proofs.commands", "proofs.reports", "proofs.testing")
 MAY_IMPORT = {
     "support": set(),
     "inspection": {"support"},
@@ -34,10 +35,14 @@ MAY_IMPORT = {
     "models.claims": {"claims"},  # a released path, which only re-exports
     "models": _BASE,
     "proofs.language": {*_SUPPORT, "language"},
+    **{
+        layer: {*_REPORTS, *_PROOFS_FRONT, "cli", "testing", "proofs", "proofs.language"}
+        for layer in _PROOFS_FRONT
+    },
     "proofs": {*_ENGINE, "models", "proofs.language"},
     "code": {*_BASE, "explorer", "postgres"},
     "deprecated": _ENGINE,
-    "api": {*_API, "proofs"},
+    "api": _API,
     "claims": {*_API, "models"},
     "reports": _REPORTS,
     "live": {*_REPORTS, "postgres", "code", "testing"},
@@ -50,7 +55,7 @@ MAY_IMPORT = {
     "": _API,
     "cli": {*_REPORTS, "", "postgres", "code", "conforms", "live"},
     "__main__": {"cli"},
-    "docs": {*_REPORTS, "", "cli"},
+    "docs": {*_REPORTS, "proofs", "proofs.language", "", "cli"},
 }
 """For each layer below ``everyway``, the other layers that it may import. "" is ``everyway/__init__.py``."""
 
@@ -58,6 +63,7 @@ LAZY_BACK_EDGES = {
     ("everyway.api.report", "everyway.reports.run_page"),  # Report.draw and Report._repr_html_
     ("everyway.counterexamples.trace", "everyway.counterexamples.drawing.svg"),  # Trace._repr_svg_
     ("everyway.invariants.property", "everyway.invariants.temporal"),  # the operators &, | and ~
+    ("everyway.testing", "everyway.proofs.testing"),  # the type of the lazy name assert_proved
 }
 """Imports inside methods of public classes, which are exempt from both rules."""
 

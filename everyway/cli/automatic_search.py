@@ -26,6 +26,7 @@ from everyway.support.quantity import parse_duration
 from .options import ModelOptions, PictureOptions, ReportOptions
 from .pictures import NOTHING_TO_DRAW, save_as_page, save_trace_pictures
 from .preparation import WORDS, memory_of, request_of, words_of
+from .program import SUGGESTIONS, load
 from .terminal import results
 
 if TYPE_CHECKING:
@@ -265,9 +266,7 @@ def run_automatic_search(
     if found.outcome is Outcome.HOLDS and not (
         report.json or report.quiet or report.brief or found.is_interrupted
     ):
-        from .proofs.protocol import proof_suggestion
-
-        proof = proof_suggestion(subject, words_of(context, model))
+        proof = load(SUGGESTIONS["proof"])(subject, words_of(context, model))
     print_frontier(found, report, words_of(context, model), mutants, timing, base, proof)
     silent = report.json or report.quiet
     for line in () if silent else saved:
@@ -343,9 +342,7 @@ def _timing_condition(found: Frontier, seconds: float) -> tuple[str, tuple[str, 
         return None
 
     def solve() -> tuple[str, ...]:
-        from everyway.proofs.timing.condition import condition
-
-        return condition(timed.check.system, timed.verdict.property, seconds)
+        return tuple(load(SUGGESTIONS["timing"])(timed.check.system, timed.verdict.property, seconds))
 
     alternatives = try_until(time.monotonic() + seconds, solve)
     return (timed.verdict.property.name, alternatives) if alternatives else None

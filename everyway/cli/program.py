@@ -21,17 +21,29 @@ COMMANDS = {
     "simulate": "everyway.cli.commands.simulate:simulate",
     "resume": "everyway.cli.commands.resume:resume",
     "claims": "everyway.cli.commands.claims:claims",
-    "prove": "everyway.cli.commands.prove:prove",
-    "prove-cap": "everyway.cli.commands.prove_cap:prove_cap",
-    "bridge": "everyway.cli.commands.bridge:bridge",
-    "symbolic": "everyway.cli.commands.symbolic:symbolic",
-    "timing": "everyway.cli.commands.timing:timing",
+    "prove": "everyway.proofs.commands.prove:prove",
+    "prove-cap": "everyway.proofs.commands.prove_cap:prove_cap",
+    "bridge": "everyway.proofs.commands.bridge:bridge",
+    "symbolic": "everyway.proofs.commands.symbolic:symbolic",
+    "timing": "everyway.proofs.commands.timing:timing",
     "learn": "everyway.cli.commands.learn:learn",
     "mcp": "everyway.cli.commands.mcp:mcp",
     "exercises": "everyway.cli.commands.exercises:exercises_command",
     "doctor": "everyway.cli.commands.doctor:doctor",
 }
 """The module and function of each command, by name. Modules are imported on demand."""
+
+SUGGESTIONS = {
+    "proof": "everyway.proofs.cli.protocol:proof_suggestion",
+    "timing": "everyway.proofs.timing.condition:condition",
+}
+"""The functions with which ``check`` finds out whether to suggest a command from outside the core."""
+
+
+def load(place: str) -> Any:
+    """Import and return the function at ``module:name``."""
+    module, _, name = place.partition(":")
+    return getattr(import_module(module), name)
 
 
 class Program(TyperGroup):
@@ -43,8 +55,7 @@ class Program(TyperGroup):
 
     def get_command(self, ctx: Any, cmd_name: str) -> Any:
         """Return a command; None if there is none of that name."""
-        place, _, function = COMMANDS.get(cmd_name, "").partition(":")
-        return getattr(import_module(place), function) if place else None
+        return load(COMMANDS[cmd_name]) if cmd_name in COMMANDS else None
 
 
 app = typer.Typer(

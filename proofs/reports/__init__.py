@@ -1,1 +1,1 @@
-"""Output formats for proofs: shared wording, state tables and pictures."""
+"""Output formats for proofs: wording, JSON, state tables and pictures. They print nothing."""

@@ -7,7 +7,6 @@ from functools import cache
 import pytest
 
 from everyway import check
-from everyway.cli.proofs.refinement_report import as_report
 from everyway.explorer import Limits, Outcome
 from everyway.language import Faults, System
 from everyway.models.gray_lamport import TwoPhase
@@ -21,6 +20,7 @@ from everyway.proofs.bridges.gray_lamport import GrayLamportBridge
 from everyway.proofs.bridges.paxos import PaxosBridge
 from everyway.proofs.bridges.raft import RaftBridge
 from everyway.proofs.bridges.two_phase_commit import TwoPhaseCommitBridge
+from everyway.proofs.cli.refinement_report import as_report
 from everyway.proofs.theories.two_phase_commit import TwoPhaseCommit as TwoPhaseCommitTheory
 
 FAILING = {"crashes": 1, "restarts": 1}

@@ -25,10 +25,10 @@ from everyway import (
     restart,
     volatile,
 )
-from everyway.api.prove import ProofOutcome, faults_in, prove_protocol
 from everyway.cli.target import find_target
 from everyway.invariants.quantified import every
 from everyway.language import Network, Observer, UsageError, suspect
+from everyway.proofs.api import ProofOutcome, faults_in, prove_protocol
 from everyway.proofs.protocols import prover
 from everyway.proofs.protocols.prover import Settings
 from everyway.proofs.protocols.trusted import terms

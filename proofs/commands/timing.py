@@ -27,13 +27,13 @@ from everyway.explorer.check import as_system, find_property, promised
 from everyway.explorer.timed.search import DECIDED
 from everyway.language import UsageError
 from everyway.language.time.timing import Bounds, Timing
+from everyway.proofs.reports.timing_json import timing_as_json
 from everyway.proofs.timing.boundary import Sides, borders
 from everyway.proofs.timing.condition import format_cell
 from everyway.proofs.timing.inequality import Cell
 from everyway.proofs.timing.parameters import parameters_of
 from everyway.proofs.timing.region import Region, region
 from everyway.reports.exit_codes import UNKNOWN
-from everyway.reports.timing_json import timing_as_json
 from everyway.support.naming import counted
 
 _MAX_PRINTED_INEQUALITIES = 4

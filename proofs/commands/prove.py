@@ -13,14 +13,14 @@ from everyway.api.loading import file_module, named_module
 from everyway.cli.command import command
 from everyway.cli.options import FormatOptions
 from everyway.cli.preparation import options_of
-from everyway.cli.proofs.induction import prove_by_induction
-from everyway.cli.proofs.invariant import find_lemmas
-from everyway.cli.proofs.options import ProofOptions
 from everyway.cli.target import find_target, target_in
 from everyway.cli.terminal import console, print_json, say
 from everyway.language import Model, UsageError, did_you_mean
 from everyway.models.catalogue import PLACES
 from everyway.proofs.catalogue import THEOREMS, theorem, theory_variant
+from everyway.proofs.cli.induction import prove_by_induction
+from everyway.proofs.cli.invariant import find_lemmas
+from everyway.proofs.cli.options import ProofOptions
 from everyway.proofs.language import Theory
 from everyway.proofs.reports.picture import validate_suffix
 from everyway.reports.exit_codes import INTERRUPTED
@@ -151,7 +151,7 @@ def _validate_options(options: ProofOptions) -> None:
 def _prove_model(
     context: typer.Context, kind: type, name: str, words: list[str], options: ProofOptions
 ) -> int:
-    from everyway.cli.proofs.protocol import prove_model  # it loads NumPy
+    from everyway.proofs.cli.protocol import prove_model  # it loads NumPy
 
     return prove_model(kind, name, words, options, options_of(context.command))
 

@@ -11,11 +11,11 @@ from everyway.cli.command import command
 from everyway.cli.options import FormatOptions
 from everyway.cli.terminal import TO_ASCII, console, print_json, say, supports_unicode
 from everyway.language import UsageError
+from everyway.proofs.reports.cap_json import cap_as_json, covered
 from everyway.proofs.synthesis import CapReport, TableAnswer, as_python
 from everyway.proofs.synthesis import prove_cap as decide_cap
 from everyway.proofs.synthesis.model import does_something
 from everyway.proofs.synthesis.strategy import describe_reply, describe_trigger, format_sends, name_of
-from everyway.reports.cap_json import cap_as_json, covered
 from everyway.support.naming import counted
 
 if TYPE_CHECKING:

@@ -25,13 +25,13 @@ from everyway.cli.options import (
 from everyway.cli.pictures import save_pictures, validate_picture_paths
 from everyway.cli.preparation import ThreadsOption, environment_of, subject_with_words, warn_of_threads
 from everyway.cli.progress import progress
-from everyway.cli.proofs.refinement_report import as_report, print_refinement
 from everyway.cli.target import variant_of
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
 from everyway.language import UsageError
 from everyway.proofs.bridge.mapping import Bridge
 from everyway.proofs.bridge.refinement_check import check_refinement
 from everyway.proofs.bridges import bridge_from, protocol_of
+from everyway.proofs.cli.refinement_report import as_report, print_refinement
 from everyway.reports.check_json import exit_code
 from everyway.support.spelling import is_python_file, match_case
 

@@ -15,9 +15,9 @@ from everyway.counterexamples.replay import replayed
 from everyway.explorer.check import as_system, find_property, promised
 from everyway.invariants.property import PropertyKind
 from everyway.language import UsageError
+from everyway.proofs.reports.symbolic_json import verdict_as_json
 from everyway.proofs.symbolic import decide
 from everyway.reports.exit_codes import exit_code_of
-from everyway.reports.symbolic_json import verdict_as_json
 from everyway.support.naming import counted
 
 if TYPE_CHECKING:

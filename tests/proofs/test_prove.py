@@ -15,7 +15,7 @@ import pytest
 
 from everyway.proofs.catalogue import THEOREMS, Theorem
 
-ENDLESS = (Path(__file__).parent.parent / "proofs" / "endless.py").read_text(encoding="utf-8")
+ENDLESS = (Path(__file__).parent / "endless.py").read_text(encoding="utf-8")
 
 LONG_TIMEOUT = ("--timeout", "60")
 """z3's timeout uses wall-clock time, so even a short query needs a generous one on a loaded machine."""

@@ -9,8 +9,7 @@ from everyway.proofs.induction.fragment import leaves_fragment
 from everyway.proofs.induction.prover import Obligation, Proof
 from everyway.proofs.language import Conjunct, Structure, Theory, format_formula
 from everyway.proofs.reports.wording import covers, title
-
-from .exit_codes import exit_code_of
+from everyway.reports.exit_codes import exit_code_of
 
 SCHEMA = "everyway-prove/1"
 

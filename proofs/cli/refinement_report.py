@@ -12,8 +12,8 @@ from everyway.counterexamples.terminal import to_terminal
 from everyway.explorer import Check, Finding, Limits, Outcome
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.proofs.bridge.refinement_check import RefinementResult
+from everyway.proofs.reports.refinement_json import refinement_as_json
 from everyway.reports.check_json import as_json
-from everyway.reports.refinement_json import refinement_as_json
 
 if TYPE_CHECKING:
     from rich.console import Console

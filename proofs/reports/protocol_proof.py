@@ -7,14 +7,13 @@ from typing import Any
 
 import attrs
 
-from everyway.api.prove import PromiseProof, ProofOutcome, ProtocolProof, faults_in
 from everyway.language import Protocol, Timeouts
 from everyway.language.faults import FAULTS
+from everyway.proofs.api import PromiseProof, ProofOutcome, ProtocolProof, faults_in
 from everyway.proofs.protocols.trusted.faults import COVERED, UNCOVERED
+from everyway.reports.check_json import trace_as_json
+from everyway.reports.exit_codes import exit_code_of
 from everyway.support.naming import counted, enumerated, shown
-
-from .check_json import trace_as_json
-from .exit_codes import exit_code_of
 
 SCHEMA = "everyway-prove-protocol/1"
 _PREMISES = "The model is pure, and / does not round."

@@ -17,9 +17,9 @@ from everyway.proofs.houdini.search import find_invariant
 from everyway.proofs.houdini.template import Template
 from everyway.proofs.induction.prover import Outcome, prove
 from everyway.proofs.language import Theory, format_formula
+from everyway.proofs.reports.invariant_json import invariant_as_json
 from everyway.proofs.reports.wording import title
 from everyway.reports.exit_codes import exit_code_of
-from everyway.reports.invariant_json import invariant_as_json
 from everyway.support.naming import counted
 
 from .induction import show_progress

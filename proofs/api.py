@@ -10,6 +10,9 @@ from typing import Any
 
 from attrs import evolve, frozen
 
+from everyway.api.check import check
+from everyway.api.report import Report
+from everyway.api.signals import last_signal_time
 from everyway.explorer import Limits, Outcome
 from everyway.explorer.check import find_property
 from everyway.invariants import Property
@@ -22,10 +25,6 @@ from everyway.proofs.protocols.trusted.paths import Refusal
 from everyway.proofs.protocols.trusted.promises import SAFETY
 from everyway.proofs.protocols.trusted.start import ranges_of
 from everyway.support.errors import UsageError, did_you_mean
-
-from .check import check
-from .report import Report
-from .signals import last_signal_time
 
 Checks = Sequence[tuple[int, Mapping[str, int]]]
 """For each small check, a number to add to the parameters, and the budgets of faults."""

@@ -15,9 +15,9 @@ from everyway.models.catalogue import model as find_model
 from everyway.proofs.bridge.refinement_check import RefinementResult
 from everyway.proofs.induction.prover import Outcome, Proof, prove
 from everyway.proofs.language import Theory
+from everyway.proofs.reports.proof_json import as_json
 from everyway.proofs.solver import SolverLimits
 from everyway.reports.exit_codes import exit_code_of
-from everyway.reports.proof_json import as_json
 
 from .explored_models import check_bridges, exit_code, print_bridge_results, values
 from .options import ProofOptions

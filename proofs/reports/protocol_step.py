@@ -9,9 +9,8 @@ import graphviz
 from everyway.counterexamples.drawing.converters import graphviz_svg, svg_to_png
 from everyway.counterexamples.drawing.digraph import escaped
 from everyway.counterexamples.drawing.theme import Theme
+from everyway.proofs.protocols.prover import Attempt
 from everyway.proofs.reports.picture import validate_suffix
-
-from .prover import Attempt
 
 
 def save_step(attempt: Attempt, promise: str, path: Path, colours: Theme) -> None:

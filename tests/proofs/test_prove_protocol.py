@@ -6,8 +6,8 @@ import pytest
 import z3
 
 from everyway.api import signals
-from everyway.cli.proofs.protocol import proof_suggestion
 from everyway.cli.target import find_target
+from everyway.proofs.cli.protocol import proof_suggestion
 from everyway.proofs.protocols import prover
 
 MODEL = """
@@ -147,7 +147,7 @@ def test_ctrl_c_proves_nothing(everyway, model, monkeypatch):
 
 def test_a_signal_whose_exception_is_swallowed_still_stops_the_proof(everyway, model, monkeypatch):
     monkeypatch.setattr("everyway.api.signals._last_signal_time", -2.0)
-    monkeypatch.setattr("everyway.api.prove._check", lambda *_: setattr(signals, "_last_signal_time", -1.0))
+    monkeypatch.setattr("everyway.proofs.api._check", lambda *_: setattr(signals, "_last_signal_time", -1.0))
     assert everyway("prove", model()).exit_code == 130
 
 

@@ -5,8 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from everyway.proofs.symbolic import SymbolicVerdict
-
-from .exit_codes import exit_code_of
+from everyway.reports.exit_codes import exit_code_of
 
 
 def verdict_as_json(verdict: SymbolicVerdict) -> dict[str, Any]:

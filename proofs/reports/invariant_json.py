@@ -8,8 +8,7 @@ from typing import Any
 from everyway.proofs.houdini.invariant import Invariant, Stage
 from everyway.proofs.induction.prover import Outcome
 from everyway.proofs.language import Conjunct, Theory, format_formula
-
-from .exit_codes import exit_code_of
+from everyway.reports.exit_codes import exit_code_of
 
 SCHEMA = "everyway-invariant/1"
 

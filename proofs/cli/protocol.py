@@ -13,17 +13,17 @@ from typing import Literal
 
 import typer
 
-from everyway.api.prove import PromiseProof, ProofOutcome, ProtocolProof, is_readable, prove_protocol
 from everyway.cli.parameters import build
 from everyway.cli.summary import ASCII_MARKS, COLUMN, MARKS, STYLES, print_section
 from everyway.cli.terminal import console, print_json, say
 from everyway.explorer import Outcome
 from everyway.language import FAULT_KINDS, Protocol, UsageError
 from everyway.models.catalogue import PLACES
+from everyway.proofs.api import PromiseProof, ProofOutcome, ProtocolProof, is_readable, prove_protocol
 from everyway.proofs.protocols.prover import Settings
 from everyway.proofs.protocols.saved import read_lemmas, write_lemmas
+from everyway.proofs.reports.protocol_proof import advice, as_json, headline, reason, theorem, unlisted_reason
 from everyway.reports.exit_codes import exit_code_of
-from everyway.reports.protocol_proof import advice, as_json, headline, reason, theorem, unlisted_reason
 from everyway.support.naming import enumerated
 from everyway.support.printable import printable
 
@@ -107,7 +107,7 @@ def _save(proof: ProtocolProof, queries: list[tuple[str, str]], options: ProofOp
 def _draw(proof: ProtocolProof, path: Path, theme: Literal["light", "dark"]) -> str:
     """Draw the first violating run, or else the first step that was not excluded, and return a note."""
     from everyway.counterexamples.drawing.theme import THEMES
-    from everyway.proofs.protocols.picture import save_step
+    from everyway.proofs.reports.protocol_step import save_step
 
     if found := next((one.violation for one in proof.promises if one.violation), None):
         found.draw(path, theme=theme)

@@ -14,8 +14,8 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.proofs.bridge.refinement_check import RefinementResult, check_refinement
 from everyway.proofs.bridges import bridges_to
 from everyway.proofs.language import Theory
+from everyway.proofs.reports.refinement_json import refinement_as_json
 from everyway.reports.exit_codes import exit_code_of
-from everyway.reports.refinement_json import refinement_as_json
 
 from .refinement_report import as_report, draw_first
 

@@ -1,1 +1,0 @@
-"""Options and terminal reports of ``everyway prove`` and ``everyway bridge``."""

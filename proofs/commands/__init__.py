@@ -1,0 +1,1 @@
+"""The commands ``prove``, ``prove-cap``, ``bridge``, ``symbolic`` and ``timing``, one module each."""
