@@ -8,9 +8,20 @@ from importlib import resources
 from everyway.language import UsageError, did_you_mean
 
 LESSONS = ("programs", "models", "calls", "shared-variables")
-"""The pages that ``everyway learn`` prints by default."""
-MOVED = {"frontiers": "library", "state-counts": "library"}
-"""The current name of each page that had another name in a release."""
+"""The pages and sections that ``everyway learn`` prints by default."""
+MOVED = {
+    "choosing": "README#choosing-how-to-check",
+    "databases": "check-your-code#databases",
+    "decision-diagrams": "big-searches#decision-diagrams",
+    "frontiers": "library",
+    "probability": "liveness#probability",
+    "programs": "commands#for-programs-that-write-models",
+    "refinement": "liveness#refinement",
+    "state-counts": "library",
+    "strength": "frontier#mutation-testing",
+}
+"""The page, or the section of a page, that has replaced each page of an earlier release."""
+_SECTION_NAMES = {place: name for name, place in MOVED.items() if "#" in place}
 _LINK = re.compile(r"(!?)\[([^\]]*)\]\(([^)]*)\)")
 _TAG = re.compile(r"</?(?:details|summary|iframe)\b[^>]*>")
 """HTML tags of the interactive runs, which only the website can show."""
@@ -30,13 +41,23 @@ def page(name: str = "") -> str:
     """
     if not name:
         return "\n".join(map(page, LESSONS))
-    name = MOVED.get(name, name)
-    if name not in pages():
-        raise UsageError(
-            f"there is no page '{name}'.{did_you_mean(name, pages())} Pages: {', '.join(pages())}."
-        )
-    text = resources.files("everyway.docs").joinpath(f"{name}.md").read_text(encoding="utf-8")
+    if name not in MOVED and name not in pages():
+        suggestion = did_you_mean(name, [*pages(), *_SECTION_NAMES.values()])
+        raise UsageError(f"there is no page '{name}'.{suggestion} Pages: {', '.join(pages())}.")
+    file, _, anchor = MOVED.get(name, name).partition("#")
+    text = resources.files("everyway.docs").joinpath(f"{file}.md").read_text(encoding="utf-8")
+    if anchor:
+        text = _section(text, anchor)
     return _LINK.sub(_as_text, _TAG.sub("", text))
+
+
+def _section(text: str, anchor: str) -> str:
+    """Return the second-level section of a page that a link with this anchor leads to."""
+    for section in re.split(r"(?m)^(?=## )", text):
+        title = section.partition("\n")[0].removeprefix("## ")
+        if title.lower().replace(" ", "-") == anchor:
+            return section.rstrip() + "\n"
+    raise LookupError(f"the manual has no section #{anchor}")
 
 
 def _as_text(link: re.Match[str]) -> str:
@@ -47,6 +68,7 @@ def _as_text(link: re.Match[str]) -> str:
         return f"({words})"
     if "://" in target:
         return f"{words} <{target}>"
-    if place.endswith(".md") and "/" not in place and place.removesuffix(".md") not in LESSONS:
-        return f"{words} (`everyway learn {place.removesuffix('.md')}`)"
-    return words
+    if not place.endswith(".md") or "/" in place:
+        return words
+    name = _SECTION_NAMES.get(target.replace(".md#", "#"), place.removesuffix(".md"))
+    return words if name in LESSONS else f"{words} (`everyway learn {name}`)"

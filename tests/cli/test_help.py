@@ -6,6 +6,7 @@ import shlex
 
 import pytest
 
+from everyway.cli.manual import MOVED
 from everyway.cli.parameters import build
 from everyway.cli.preparation import options_of
 from everyway.cli.program import COMMANDS, app
@@ -42,3 +43,15 @@ def test_the_examples_of_a_command_can_be_typed_as_they_are(everyway, name):
 def test_learn_accepts_the_page_names_of_earlier_releases(everyway, old_name):
     result = everyway("learn", old_name)
     assert (result.exit_code, result.stdout) == (0, everyway("learn", "library").stdout)
+
+
+@pytest.mark.parametrize("old_name", MOVED)
+def test_learn_finds_what_has_replaced_a_page(everyway, old_name):
+    result = everyway("learn", old_name)
+    assert (result.exit_code, result.stdout[0]) == (0, "#")
+
+
+def test_learn_prints_only_the_section_that_has_replaced_a_page(everyway):
+    headings = [line for line in everyway("learn", "programs").stdout.splitlines() if line.startswith("#")]
+    assert headings == ["## For programs that write models", "### As a server"]
+    assert everyway("learn").stdout.startswith(everyway("learn", "programs").stdout)
