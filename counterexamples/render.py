@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from everyway.support.errors import UsageError
+from everyway.support.output_files import write_file
 
 from .drawing.converters import svg_to_pdf, svg_to_png
 from .drawing.digraph import to_graphviz
@@ -43,8 +44,7 @@ def save(trace: Trace, path: str | Path, theme: ThemeName = "light") -> Path:
         content = svg_to_pdf(to_svg(trace, fixed))
     else:
         content = to_graphviz(trace, fixed).source.encode()
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_bytes(content)
+    write_file(path, content)
     return path
 
 

@@ -15,6 +15,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from everyway.support.output_files import write_file
+
 if TYPE_CHECKING:
     from everyway.counterexamples.explanation import Explanation
     from everyway.counterexamples.trace import Trace
@@ -72,8 +74,7 @@ def _attach_counterexample(
     svg = to_svg(trace, theme="light")
     try:
         path = _folder(item) / f"{_file_name(item.nodeid)}.svg"
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text(svg, encoding="utf-8")
+        write_file(path, svg)
     except OSError as error:
         report.sections.append(("counterexample diagram", f"could not be saved: {error}"))
         return

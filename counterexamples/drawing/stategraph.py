@@ -18,6 +18,7 @@ from attrs import define, field, frozen
 from everyway.counterexamples.parts import Parts, parts_of
 from everyway.counterexamples.render import checked_suffix
 from everyway.support.naming import counted, truncate
+from everyway.support.output_files import write_file
 from everyway.support.printable import printable
 
 from .converters import graphviz_svg, svg_to_pdf, svg_to_png
@@ -313,6 +314,5 @@ def save_graph(graph: StateGraph, path: str | Path, theme: ThemeName = "light") 
         ".pdf": lambda: svg_to_pdf(graphviz_svg(source)),
     }
     content = make[suffix]() if suffix in make else source.encode()
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_bytes(content)
+    write_file(path, content)
     return path

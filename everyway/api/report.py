@@ -25,6 +25,7 @@ from everyway.explorer.check import find_property
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.vacuity import assumptions, notices
 from everyway.language import UsageError
+from everyway.support.output_files import write_file
 from everyway.support.printable import printable
 
 if TYPE_CHECKING:
@@ -145,7 +146,7 @@ class Report(OldReportAttributes):
         if path.suffix.lower() in (".html", ".htm"):
             from everyway.reports.run_page import run_page
 
-            path.write_text(run_page(self), encoding="utf-8")
+            write_file(path, run_page(self))
             return path
         from everyway.counterexamples.render import save
 

@@ -13,6 +13,7 @@ from attrs import field, frozen
 
 from everyway.language import UsageError, did_you_mean
 from everyway.language.faults import FAULTS, FaultKind
+from everyway.support.output_files import require_generated
 from everyway.support.spelling import match_case
 
 SEARCH, _FAULTS, _TIME, _OUTPUT = "Search", "Faults (N is a number, or any)", "Time bounds", "Output"
@@ -322,7 +323,7 @@ def normalize_choices(options: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def validate_options(options: Mapping[str, Any]) -> None:
-    """Raise ``UsageError`` for an unknown choice, a number out of range, or two pictures with the same path."""
+    """Raise ``UsageError`` for an unknown choice, a number out of range, or an output that would overwrite a file."""
     for name, allowed in _CHOICES.items():
         if options.get(name) is not None:
             _require_one_of(_flag(name), options[name], allowed)
@@ -333,6 +334,8 @@ def validate_options(options: Mapping[str, Any]) -> None:
     rate = options.get("fault_rate", 0)
     if not 0 <= rate <= 1:
         raise UsageError(f"--fault-rate must be from 0 to 1, not {rate:g}.")
+    if options.get("as_test") is not None:
+        require_generated(Path(options["as_test"]))
     pictures = [Path(options[name]) for name in ("diagram", "graph") if options.get(name) is not None]
     if len(pictures) != len(set(pictures)):
         raise UsageError(

@@ -16,6 +16,7 @@ import typer
 from everyway.api.report import Report
 from everyway.explorer import Outcome, Verdict
 from everyway.language import UsageError
+from everyway.support.output_files import write_file, write_python
 from everyway.support.printable import printable
 
 from .options import PictureOptions
@@ -72,8 +73,7 @@ def save_as_page(
 ) -> None:
     """Save the page that ``made`` returns when called with the command line, minus ``--report``."""
     asked = [word for word in words if word not in ("--report", str(page), f"--report={page}")]
-    page.parent.mkdir(parents=True, exist_ok=True)
-    page.write_text(made(shlex.join(["everyway", command, *asked])), encoding="utf-8")
+    write_file(page, made(shlex.join(["everyway", command, *asked])))
     if not silent:
         typer.echo(printable(f"saved {page}: open it in a browser"), file=results())
 
@@ -88,8 +88,7 @@ def save_test(report: Report, path: Path | None, *, silent: bool) -> None:
     if verdict is None or verdict.outcome is not Outcome.VIOLATED:
         typer.echo("no test to write: no counterexample was found.", err=True)
         return
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(as_test(report, verdict, report.trace(verdict), folder=path.parent), encoding="utf-8")
+    write_python(path, as_test(report, verdict, report.trace(verdict), folder=path.parent))
     if not silent:
         typer.echo(printable(f"saved {path}: it fails until '{verdict.property.name}' holds"), file=results())
 

@@ -11,7 +11,9 @@ from attrs import asdict, field, frozen
 
 from everyway.explorer import Outcome
 from everyway.language import UsageError
+from everyway.support.input_files import MalformedFileError, read_lines
 from everyway.support.naming import counted, enumerated, truncate
+from everyway.support.output_files import write_file
 from everyway.support.printable import printable_lines
 
 from .counterexample import describe_failure, make_trace
@@ -250,8 +252,7 @@ class LiveReport:
             from everyway.counterexamples.render import save
 
             return save(trace, path)
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text(f"{text}\n", encoding="utf-8")
+        write_file(path, f"{text}\n")
         return path
 
 
@@ -278,9 +279,11 @@ def _as_plain(_instance: Any, _field: Any, value: Any) -> Any:
 def read_schedule(path: Path) -> list[str]:
     """Return the steps in a file that ``LiveReport.save`` wrote. Raises ``UsageError`` for any other file."""
     try:
-        header, *lines = path.read_text(encoding="utf-8", errors="replace").splitlines() or [""]
+        header, *lines = read_lines(path)
     except OSError as error:
         raise UsageError(f"cannot read the schedule {path}: {error.strerror}.") from None
+    except MalformedFileError as error:
+        raise UsageError(f"{path} is not a saved schedule: {error}.") from None
     if header != SCHEDULE_HEADER:
         raise UsageError(f"{path} is not a saved schedule: its first line must be '{SCHEDULE_HEADER}'.")
-    return [line for line in lines if line.strip() and not line.startswith("#")]
+    return [line for line in lines if line and not line.startswith("#")]

@@ -25,6 +25,7 @@ from everyway.proofs.protocols.saved import read_lemmas, write_lemmas
 from everyway.proofs.reports.protocol_proof import advice, as_json, headline, reason, theorem, unlisted_reason
 from everyway.reports.exit_codes import exit_code_of
 from everyway.support.naming import enumerated
+from everyway.support.output_files import write_file
 from everyway.support.printable import printable
 
 from .options import ProofOptions
@@ -93,9 +94,8 @@ def _save(proof: ProtocolProof, queries: list[tuple[str, str]], options: ProofOp
     if (folder := options.save_queries) is not None:
         try:
             for k, (title, text) in enumerate(queries, 1):
-                folder.mkdir(parents=True, exist_ok=True)
                 path = folder / f"{k:04}-{re.sub('[^A-Za-z0-9]+', '-', title)[:80]}.smt2"
-                path.write_text(f"; {printable(title)}: unsat\n{text}\n(check-sat)\n", encoding="utf-8")
+                write_file(path, f"; {printable(title)}: unsat\n{text}\n(check-sat)\n")
         except OSError as error:
             raise UsageError(f"the queries cannot be saved in {folder}: {error.strerror}.") from None
     if options.diagram is not None:

@@ -17,6 +17,7 @@ from everyway.proofs.synthesis import prove_cap as decide_cap
 from everyway.proofs.synthesis.model import does_something
 from everyway.proofs.synthesis.strategy import describe_reply, describe_trigger, format_sends, name_of
 from everyway.support.naming import counted
+from everyway.support.output_files import write_python
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -75,9 +76,7 @@ def _save_strategies(report: CapReport, folder: Path) -> list[Path]:
         if answer.synthesis.strategy is not None:
             path = folder / f"{answer.question.name.lower()}_register.py"
             words = f"A register that is {answer.question.words}."
-            path.write_text(
-                as_python(answer.synthesis.strategy, answer.question.name, words), encoding="utf-8"
-            )
+            write_python(path, as_python(answer.synthesis.strategy, answer.question.name, words))
             saved.append(path)
     return saved
 

@@ -18,6 +18,7 @@ from attrs import frozen
 from everyway.proofs.language.specification import Action, Conjunct, Specification
 from everyway.proofs.language.syntax import Sort
 from everyway.proofs.solver import Answer, SolverLimits, ask
+from everyway.support.output_files import write_file
 
 from .counterexample import CounterexampleToInduction, confirm_counterexample
 from .smallest import smallest
@@ -231,10 +232,9 @@ class _Prover:
         everything = [*self.translation.background, *assertions]
         reply = ask(self.translation.context, everything, self.limits, keeps_query=self.queries is not None)
         if self.queries is not None:
-            self.queries.mkdir(parents=True, exist_ok=True)
             text = f"; {self.specification.name}: {name}\n; z3 answered {reply.answer.value}\n"
             path = self.queries / f"{name.replace(' ', '-')}.smt2"
-            path.write_text(text + reply.query, encoding="utf-8")
+            write_file(path, text + reply.query)
         return reply
 
 

@@ -8,6 +8,8 @@ from pathlib import Path
 from typing import Any
 
 from everyway.support.errors import UsageError
+from everyway.support.input_files import MalformedFileError, read_json
+from everyway.support.output_files import has_content, write_file
 
 from .search.lemmas import Invariant
 from .trusted import terms
@@ -16,19 +18,22 @@ from .trusted.translation import Translation
 from .wording import Wording
 
 FORMAT, VERSION = "everyway lemmas", 1
+_HOW_TO_SAVE = "Such a file is made by --save-lemmas NEW_FILE."
 
 
 def read_lemmas(path: Path) -> dict[str, Any]:
     """Return the entry of each promise in a file. Raises ``UsageError`` if it is not a file of lemmas."""
     try:
-        content = json.loads(path.read_text(encoding="utf-8"))
+        content = read_json(path)
         name, version, promises = content["format"], content["version"], {**content["promises"]}
     except OSError as error:
         raise UsageError(f"{path} cannot be read: {error.strerror}. Write it with --save-lemmas.") from None
-    except (LookupError, RecursionError, TypeError, ValueError):
+    except MalformedFileError as error:
+        raise UsageError(f"{path} is not a file of lemmas: {error}. {_HOW_TO_SAVE}") from None
+    except (LookupError, TypeError):
         name = None
     if name != FORMAT:
-        raise UsageError(f"{path} is not a file of lemmas. Such a file is made by --save-lemmas NEW_FILE.")
+        raise UsageError(f"{path} is not a file of lemmas. {_HOW_TO_SAVE}")
     if version != VERSION:
         raise UsageError(f"{path} was written by a later version of everyway. Upgrade, or name a new file.")
     return promises
@@ -36,12 +41,10 @@ def read_lemmas(path: Path) -> dict[str, Any]:
 
 def write_lemmas(path: Path, entries: Mapping[str, Any]) -> None:
     """Save the entries of some promises, and keep those of others. Raises ``UsageError`` if that fails."""
-    promises = (read_lemmas(path) if path.exists() else {}) | dict(entries)
+    promises = (read_lemmas(path) if has_content(path) else {}) | dict(entries)
     text = json.dumps({"format": FORMAT, "version": VERSION, "promises": promises}, separators=(",", ":"))
     try:
-        partial = path.with_name(f"{path.name}.partial")
-        partial.write_text(text.replace('{"text"', '\n{"text"') + "\n", encoding="utf-8")
-        partial.replace(path)
+        write_file(path, text.replace('{"text"', '\n{"text"') + "\n")
     except OSError as error:
         raise UsageError(f"{path} cannot be written: {error.strerror}.") from None
 

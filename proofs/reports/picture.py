@@ -18,6 +18,7 @@ from everyway.counterexamples.render import UnknownFormat
 from everyway.proofs.induction.counterexample import CounterexampleToInduction
 from everyway.proofs.induction.prover import Obligation, Part, Proof
 from everyway.proofs.language import Theory
+from everyway.support.output_files import write_file
 
 from .state_table import NOTHING, YES, Mark, StateTables, Table, state_tables
 from .wording import describe_violation, reachability_note, title
@@ -62,8 +63,7 @@ def save(theory: type[Theory], proof: Proof, obligation: Obligation, path: Path,
     suffix = validate_suffix(path)
     fixed: ThemeName = "light" if theme == "auto" and suffix == ".png" else theme
     svg = to_svg(theory, proof, obligation, fixed)
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_bytes(svg.encode() if suffix == ".svg" else svg_to_png(svg))
+    write_file(path, svg if suffix == ".svg" else svg_to_png(svg))
     return path
 
 

@@ -11,6 +11,7 @@ from everyway.counterexamples.drawing.digraph import escaped
 from everyway.counterexamples.drawing.theme import Theme
 from everyway.proofs.protocols.prover import Attempt
 from everyway.proofs.reports.picture import validate_suffix
+from everyway.support.output_files import write_file
 
 
 def save_step(attempt: Attempt, promise: str, path: Path, colours: Theme) -> None:
@@ -29,4 +30,4 @@ def save_step(attempt: Attempt, promise: str, path: Path, colours: Theme) -> Non
         box("Changes", [f"{name}: {new}" for name, new in changes.items()])
         graph.edge("State", "Changes", escaped(attempt.action), color=colours.fault, **font)
     svg = graphviz_svg(graph.source)
-    path.write_bytes(svg.encode() if validate_suffix(path) == ".svg" else svg_to_png(svg))
+    write_file(path, svg if validate_suffix(path) == ".svg" else svg_to_png(svg))

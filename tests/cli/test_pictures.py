@@ -104,3 +104,12 @@ def test_json_stays_json_when_pictures_are_saved(everyway, tmp_path):
     assert result.stdout.startswith("{")
     assert result.stdout.rstrip().endswith("}")
     assert (tmp_path / "d.svg").exists()
+
+
+def test_as_test_is_refused_before_the_search(everyway, tmp_path):
+    path = tmp_path / "test_mine.py"
+    path.write_text("mine = 1")
+    result = everyway(*BLOCKING, "--as-test", path)
+    assert (result.exit_code, result.stdout, path.read_text()) == (2, "", "mine = 1")
+    path.unlink()
+    assert [everyway(*BLOCKING, "--as-test", path).exit_code for _ in range(2)] == [1, 1]

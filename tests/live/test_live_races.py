@@ -317,3 +317,23 @@ def test_an_option_without_the_flag_is_an_error():
     options = SimpleNamespace(races=False, **{f"races_{name}": None for name in names} | {"races_only": "x"})
     with pytest.raises(pytest.UsageError, match="--races-only has no effect without --races"):
         next(pytest_load_initial_conftests(SimpleNamespace(known_args_namespace=options)))
+
+
+@pytest.mark.parametrize(
+    "before", ["", "accepted = []\n", "accepted = [\n]  # emptied", "# no final newline"]
+)
+@pytest.mark.parametrize(("reason", "stored"), [("a\x7f\x00\n'\"", "a\x7f\x00\n'\""), ("\udcb5 ok", "? ok")])
+def test_accepting_leaves_a_readable_file(tmp_path, before, reason, stored):
+    path = tmp_path / "accepted.toml"
+    path.write_text(f'schema = "{SCHEMA}"\n{before}', encoding="utf-8-sig")
+    append_accepted(path, [(finding(), record("POST /a"))], reason)
+    assert [entry.reason for entry in read_accepted(path)] == [stored]
+
+
+def test_accepting_leaves_an_inline_array_unchanged(tmp_path):
+    entry = '{kind = "duplicate", table = "t", code = [], damage = [], routes = [], reason = "old"}'
+    path, text = tmp_path / "accepted.toml", f'schema = "{SCHEMA}"\naccepted = [{entry}]'
+    path.write_text(text)
+    with pytest.raises(UsageError, match="inline array"):
+        append_accepted(path, [(finding(), record("POST /a"))], "new")
+    assert path.read_text() == text

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import ast
 import json
-import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
@@ -33,6 +32,8 @@ from everyway.explorer.provenance.provenance import (
 from everyway.explorer.tables.checkpoints.checkpoint import LOCK, lock_folder
 from everyway.explorer.tables.checkpoints.identity import budgets, changed_setting
 from everyway.language import EverywayError, Faults, System, UsageError
+from everyway.support.input_files import MAX_STORED_BYTES, parse_json, read_lines
+from everyway.support.output_files import write_file
 
 from .axes import Axis, axes_of
 from .cached_checker import CachedChecker, CheckResult
@@ -139,10 +140,8 @@ class Journal:
             raise FolderInUseError(self.folder, "is not empty")
         head["provenance"] = asdict(self._provenance)
         # Rewrite the file, which removes a truncated last line.
-        part = self.folder / f"{NAME}.part"
         results = ([key, _stored(result)] for key, result in self._results.items())
-        part.write_text("".join(map(_line, [head, *results])), encoding="utf-8")
-        os.replace(part, self.folder / NAME)
+        write_file(self.folder / NAME, "".join(map(_line, [head, *results])))
 
     def _load(self, written: Mapping[str, Any], lines: Sequence[Any], head: Mapping[str, Any]) -> None:
         """Load the stored results that are still valid. Raises ``UsageError`` or ``OutdatedError``."""
@@ -317,8 +316,8 @@ def _read(folder: Path) -> Sequence[Any]:
     """Return the parsed lines of a journal, without a last line that a kill has truncated."""
     lines = []
     try:
-        for line in (folder / NAME).read_text(encoding="utf-8").splitlines():
-            lines.append(json.loads(line))
+        for line in read_lines(folder / NAME, MAX_STORED_BYTES):
+            lines.append(parse_json(line))
     except FileNotFoundError:
         raise UsageError(f"there is no checkpoint in {folder}.") from None
     except ValueError:

@@ -20,6 +20,7 @@ from everyway.explorer import Outcome
 from everyway.language import UsageError
 from everyway.reports.exit_codes import INTERRUPTED
 from everyway.support.naming import counted
+from everyway.support.output_files import write_file
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -117,7 +118,7 @@ def claims(
             out.print()
         _print_summary(judged, len(asked) - len(judged), out)
     if report is not None and is_whole:
-        report.write_text(as_html(judged), encoding="utf-8")
+        write_file(report, as_html(judged))
         if not output.json:
             say(out, f"saved {report}")
     if not is_whole:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -14,6 +15,7 @@ from everyway.cli.terminal import console, say
 from everyway.language import UsageError
 from everyway.reports.wording import describe_verdict
 from everyway.support.naming import counted
+from everyway.support.output_files import write_file
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -70,14 +72,12 @@ def _list(out: Console) -> None:
 
 
 def _begin(asked: Exercise, out: Console) -> None:
-    try:
-        with open(asked.file, "x", encoding="utf-8") as file:
-            file.write(asked.text)
-    except FileExistsError:
+    if os.path.lexists(asked.file):
         raise UsageError(
             f"{asked.file} already exists and was not overwritten. Run `everyway exercises check` to grade it, or move "
             f"it away to start again."
-        ) from None
+        )
+    write_file(Path(asked.file), asked.text)
     say(
         out,
         f"{asked.file} describes the task and marks the gap to fill in. `everyway exercises check` grades it.",

@@ -34,6 +34,7 @@ from everyway.reports.history import (
     summary,
 )
 from everyway.support.errors import did_you_mean
+from everyway.support.output_files import write_file
 
 DEFAULT_MAX_SECONDS = 60.0
 
@@ -167,6 +168,5 @@ def _save_timeline(report: HistoryReport, path: Path, theme: Any) -> str:
     theme = "light" if is_png and theme == "auto" else theme  # only browsers support CSS variables
     sentence = f"{reason(report)} {omissions(report)}".strip()
     svg = timeline_svg(intervals(report), headline(report), subject, sentence, theme)
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_bytes(svg_to_png(svg) if is_png else svg.encode())
+    write_file(path, svg_to_png(svg) if is_png else svg)
     return f"saved {path}"

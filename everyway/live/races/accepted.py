@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import tomllib
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from pathlib import Path
@@ -13,6 +12,8 @@ from typing import Any
 from attrs import frozen
 
 from everyway.language import UsageError
+from everyway.support.input_files import MalformedFileError, parse_toml, read_text, read_toml
+from everyway.support.output_files import write_file
 
 from .findings import Harm, RaceFinding
 from .ledger import RaceRecord
@@ -20,6 +21,8 @@ from .ledger import RaceRecord
 ANY_ROUTE = "*"
 SCHEMA = "everyway-accepted-races/1"
 _HEADER = f'# Findings of pytest --races that do not fail the run.\nschema = "{SCHEMA}"\n'
+_EMPTY_ARRAY = re.compile(r"^[ \t]*accepted[ \t]*=[ \t]*\[\s*\]", re.MULTILINE)
+"""What a TOML library leaves after removing the last entry. TOML allows no ``[[accepted]]`` after it."""
 
 
 @frozen
@@ -54,11 +57,14 @@ def _without_layout(code: Iterable[str]) -> set[str]:
 def read_accepted(path: Path) -> list[Acceptance]:
     """Return the entries of a file, which need not exist. Raises ``UsageError`` if it is malformed."""
     try:
-        content = tomllib.loads(path.read_text(encoding="utf-8"))
+        return _parse_entries(read_toml(path), path)
     except FileNotFoundError:
         return []
-    except (OSError, ValueError) as error:
+    except (OSError, MalformedFileError) as error:
         raise UsageError(f"cannot read the accepted races in {path}: {error}.") from None
+
+
+def _parse_entries(content: dict[str, Any], path: Path) -> list[Acceptance]:
     entries = content.get("accepted", [])
     if (
         content.get("schema") != SCHEMA
@@ -89,7 +95,10 @@ def _parse(entry: Any, place: str) -> Acceptance:
 
 
 def append_accepted(path: Path, found: Iterable[tuple[RaceFinding, RaceRecord]], reason: str) -> None:
-    """Add entries to a file, and leave what it contains as it is."""
+    """Add entries to a file, and keep its entries and comments.
+
+    Raises ``OSError``, or ``UsageError`` if the result would not be readable. The file is then unchanged.
+    """
     routes: dict[tuple[Harm, str, tuple[str, ...], tuple[str, ...]], set[str]] = defaultdict(set)
     for one, race in found:
         routes[one.harm, one.table, one.code, one.damage].update(race.requests)
@@ -98,9 +107,18 @@ def append_accepted(path: Path, found: Iterable[tuple[RaceFinding, RaceRecord]],
         f"{_format_list('damage', damage)}{_format_list('routes', sorted(names))}reason = {_quote(reason)}\n"
         for (harm, table, code, damage), names in routes.items()
     ]
-    header = "" if path.exists() else _HEADER
-    with path.open("a", encoding="utf-8") as file:
-        file.write(header + "".join(entries))
+    old_entries = read_accepted(path)
+    old_text = read_text(path) if path.exists() else _HEADER
+    if not old_entries:
+        old_text = _EMPTY_ARRAY.sub("", old_text)
+    text = old_text + "".join(entries)
+    try:
+        _parse_entries(parse_toml(text), path)
+    except MalformedFileError:
+        raise UsageError(
+            f"entries cannot be added to {path}, which lists them in an inline array. Write each as [[accepted]]."
+        ) from None
+    write_file(path, text)
 
 
 def _format_list(key: str, values: Sequence[str]) -> str:
@@ -113,5 +131,9 @@ def _format_list(key: str, values: Sequence[str]) -> str:
 
 
 def _quote(text: str) -> str:
-    is_literal = '"' in text and "'" not in text and text.isprintable()
-    return f"'{text}'" if is_literal else json.dumps(text, ensure_ascii=False)
+    """Return a TOML string."""
+    if '"' in text and "'" not in text and text.isprintable():
+        return f"'{text}'"
+    # TOML has JSON's escapes. It also forbids a literal DEL, and the surrogates of an argument that is not UTF-8.
+    valid = text.encode(errors="replace").decode()
+    return json.dumps(valid, ensure_ascii=False).replace("\x7f", "\\u007f")

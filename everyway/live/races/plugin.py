@@ -15,6 +15,7 @@ import pytest
 
 from everyway.language import UsageError
 from everyway.support.naming import counted
+from everyway.support.output_files import write_file
 from everyway.support.printable import printable_lines
 from everyway.support.quantity import parse_duration
 
@@ -187,8 +188,7 @@ class RacesPlugin:
             return
         start = self._config.invocation_params.dir
         path = start / chosen if chosen is not None else self._config.cache.mkdir("everyway") / name
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text(text, encoding="utf-8", errors="replace")
+        write_file(path, text)
         self._notes.append(f"{label}: {path.relative_to(start) if path.is_relative_to(start) else path}")
 
     def pytest_terminal_summary(self, terminalreporter: Any) -> None:

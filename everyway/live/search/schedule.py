@@ -159,12 +159,12 @@ class FollowSaved:
 
     def __init__(self, lines: Sequence[str]) -> None:
         self.ticks = list(lines[:1]) == [str(TICK)]
-        self._lines = lines[self.ticks :]
+        self._lines = [line.rstrip() for line in lines[self.ticks :]]
 
     def choose(self, history: Sequence[Taken], options: Options) -> Option | None:
         """See ``Policy``."""
         line = self._lines[len(history)] if len(history) < len(self._lines) else None
-        return next((one for one in options if str(one) == line), None)
+        return next((one for one in options if str(one).rstrip() == line), None)
 
 
 class FollowRandomly:

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import hashlib
 import json
-import os
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -22,6 +21,8 @@ from everyway.explorer.tables.arrays import slices
 from everyway.explorer.tables.kernel import Array
 from everyway.explorer.tables.layout import RowLayout
 from everyway.explorer.tables.states import Column
+from everyway.support.input_files import MAX_STORED_BYTES, read_json
+from everyway.support.output_files import write_file
 
 FORMAT = "everyway-checkpoint/7"
 READABLE = (FORMAT, "everyway-checkpoint/6")
@@ -53,7 +54,7 @@ class StoredCheckpoint:
         Raises ``DamagedError`` if it is unreadable or does not match its digest.
         """
         try:
-            written = json.loads((folder / CONTENTS).read_text(encoding="utf-8"))
+            written = read_json(folder / CONTENTS, MAX_STORED_BYTES)
             if "contents" not in written and written["format"] == FIRST_FORMAT:
                 contents, is_whole = written, True  # only its request is used
             else:
@@ -148,9 +149,4 @@ def _digest(contents: Any) -> str:
 
 def write_contents(folder: Path, contents: Mapping[str, Any]) -> None:
     """Write a checkpoint's metadata atomically and durably."""
-    part = folder / "contents.part"
-    with open(part, "w", encoding="utf-8") as file:
-        json.dump({"digest": _digest(contents), "contents": contents}, file)
-        file.flush()
-        os.fsync(file.fileno())
-    os.replace(part, folder / CONTENTS)
+    write_file(folder / CONTENTS, json.dumps({"digest": _digest(contents), "contents": contents}))
