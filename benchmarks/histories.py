@@ -14,9 +14,9 @@ import sys
 import time
 from pathlib import Path
 
-from everyway.api.histories.check import check_history
-from everyway.api.histories.operations import read_history
-from everyway.api.logs.sources import read_sources
+from everyway.recorded.histories.check import check_history
+from everyway.recorded.histories.operations import read_history
+from everyway.recorded.logs.sources import read_sources
 
 MAX_SECONDS = 10.0
 

@@ -17,7 +17,7 @@ import psutil
 from attrs import frozen
 
 from everyway import Message, Node, Outcome, Protocol, choice, on, volatile
-from everyway.api.trace_validation import explain_logs
+from everyway.recorded.trace_validation import explain_logs
 
 
 @frozen

@@ -12,14 +12,13 @@ to the test report and saves its diagram.
 from __future__ import annotations
 
 import warnings
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from importlib import import_module
 from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, Unpack
 
-from everyway import conforms
 from everyway.api.check import run
 from everyway.api.report import Report
 from everyway.explorer import Check, CheckOptions, Finding, Outcome, Verdict
@@ -31,20 +30,23 @@ from everyway.explorer.implicit import is_implicit
 from everyway.explorer.vacuity import assumptions, notices
 from everyway.inspection.places import forbid_exit
 from everyway.invariants.property import PropertyKind
-from everyway.language import Budget, EverywayError, Faults, Protocol, UsageError
+from everyway.language import Budget, EverywayError, Faults, UsageError
 from everyway.support.naming import counted
 from everyway.support.printable import printable_lines
-from everyway.support.quantity import Count, Duration, parse_count, parse_duration
+from everyway.support.quantity import Count, Duration, parse_count
 
 if TYPE_CHECKING:
-    from everyway.api.trace_validation import LogReport
+    from everyway import conforms
     from everyway.automatic.frontier.frontier import Frontier
     from everyway.counterexamples.explanation import Explanation
     from everyway.counterexamples.trace import Trace
     from everyway.proofs.testing import assert_proved
+    from everyway.recorded.testing import assert_explained
 else:
 
     def __getattr__(name):
+        if name == "conforms":
+            return import_module("everyway.conforms")
         if name not in _IN_PARTS:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
         return getattr(import_module(_IN_PARTS[name]), name)
@@ -53,7 +55,7 @@ else:
         return sorted({*globals(), *__all__})
 
 
-_IN_PARTS = {"assert_proved": "everyway.proofs.testing"}
+_IN_PARTS = {"assert_explained": "everyway.recorded.testing", "assert_proved": "everyway.proofs.testing"}
 """The modules of the assertions that are defined outside the core. They are imported at their first use."""
 
 __all__ = [
@@ -295,47 +297,6 @@ def assert_kept(
             Finding("partial-search", f"no violation lies beyond the limits; {text}", is_assumption=True),
         )
     _report_findings(report.system, found, strict=False)
-
-
-def assert_explained(
-    protocol: Protocol | type[Protocol],
-    *logs: Path | str,
-    names: Mapping[str, str] | None = None,
-    max_seconds: Duration = 60.0,
-    fields: Mapping[str, str] | None = None,
-) -> LogReport:
-    """Assert that some run of a protocol matches the logs of a real system, and return the result.
-
-    Args:
-        protocol: the protocol, or its class for the default parameters.
-        logs: files or folders; ``docs/logs.md`` describes their formats.
-        names: maps names in the logs to node names, where they differ.
-        max_seconds: the time limit.
-        fields: maps keys, such as ``event``, to their paths in the records, as ``--field`` does.
-
-    Raises:
-        CounterexampleFound: if no run matches the logs, or time ran out.
-        EverywayError: if the model or a log is invalid.
-    """
-    __tracebackhide__ = True
-    from everyway.api.trace_validation import explain_logs
-
-    try:
-        account = explain_logs(
-            protocol() if isinstance(protocol, type) else protocol,
-            logs,
-            names=names,
-            fields=fields,
-            max_seconds=parse_duration(max_seconds, "max_seconds"),
-        )
-    except EverywayError as error:
-        raise error.with_traceback(None)  # noqa: B904
-    if account.reader.unreadable:
-        raise UsageError(f"{account.reader.unreadable[0]}. See docs/logs.md.".replace("?. ", "? "))
-    if account.obstacle is not None:
-        trace = account.trace()
-        raise CounterexampleFound(f"{trace.sentence}: {account.obstacle.line.text}", trace)
-    return account
 
 
 def load_module(path: Path | str) -> ModuleType:

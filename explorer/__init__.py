@@ -9,7 +9,6 @@ Other kinds of search:
 - ``large/``: the table engine on disk and on several processes.
 - ``recoverability.py``, ``liveness/``, ``timed/``, ``mdp/``: AG EF, temporal properties, time bounds, probabilities.
 - ``simulation/``: random walks.
-- ``implementations/``: conformance tests and trace validation for real systems.
 
 Analyses around a search:
 

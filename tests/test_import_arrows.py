@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import re
 import subprocess
 import sys
 from collections import Counter
@@ -20,7 +21,7 @@ _SUPPORT = {"support", "inspection"}
 _BASE = {*_SUPPORT, "language", "invariants"}
 _ENGINE = {*_BASE, "explorer", "executors", "automatic", "counterexamples"}
 _API = {*_ENGINE, "api", "deprecated"}
-_REPORTS = {*_API, "reports", "models", "claims"}
+_REPORTS = {*_API, "reports", "models"}
 _PROOFS_FRONT = ("proofs.api", "proofs.cli", "proofs.commands", "proofs.reports", "proofs.testing")
 MAY_IMPORT = {
     "support": set(),
@@ -43,19 +44,24 @@ MAY_IMPORT = {
     "code": {*_BASE, "explorer", "postgres"},
     "deprecated": _ENGINE,
     "api": _API,
+    "claims.commands": {*_REPORTS, "cli", "claims", "claims.exercise_grader"},
+    "claims.exercise_grader": {*_API, "cli"},
     "claims": {*_API, "models"},
+    "recorded.commands": {*_REPORTS, "cli", "conforms", "recorded"},
+    "recorded.testing": {*_BASE, "testing", "recorded"},
+    "recorded": _API,
     "reports": _REPORTS,
     "live": {*_REPORTS, "postgres", "code", "testing"},
-    "testing": {*_REPORTS, "conforms"},
-    "conforms": _REPORTS,
-    "pytest_plugin": {*_REPORTS, "testing", "live"},
+    "testing": _REPORTS,
+    "conforms": {*_ENGINE, "recorded"},
+    "pytest_plugin": {*_REPORTS, "testing"},
     "live_plugin": {"support", "language", "live", "pytest_plugin"},
     "json_report": _REPORTS,
     "checking": _API,
     "": _API,
-    "cli": {*_REPORTS, "", "postgres", "code", "conforms", "live"},
+    "cli": {*_REPORTS, ""},
     "__main__": {"cli"},
-    "docs": {*_REPORTS, "proofs", "proofs.language", "", "cli"},
+    "docs": {*_REPORTS, "claims", "proofs", "proofs.language", "", "cli"},
 }
 """For each layer below ``everyway``, the other layers that it may import. "" is ``everyway/__init__.py``."""
 
@@ -63,9 +69,21 @@ LAZY_BACK_EDGES = {
     ("everyway.api.report", "everyway.reports.run_page"),  # Report.draw and Report._repr_html_
     ("everyway.counterexamples.trace", "everyway.counterexamples.drawing.svg"),  # Trace._repr_svg_
     ("everyway.invariants.property", "everyway.invariants.temporal"),  # the operators &, | and ~
-    ("everyway.testing", "everyway.proofs.testing"),  # the type of the lazy name assert_proved
+    # For type checkers only: the lazy names assert_proved, assert_explained and conforms.
+    ("everyway.testing", "everyway.proofs.testing"),
+    ("everyway.testing", "everyway.recorded.testing"),
+    ("everyway.testing", "everyway.conforms"),
 }
-"""Imports inside methods of public classes, which are exempt from both rules."""
+"""Imports inside methods of public classes and of lazy public names, which are exempt from all rules."""
+
+PARTS = {
+    "proofs": ("proofs",),
+    "live": ("live", "live_plugin"),
+    "code": ("code",),
+    "recorded": ("recorded", "conforms"),
+    "claims": ("claims", "models.claims"),
+}
+"""The packages and modules of each part. The core is the rest, except for the library and the manual."""
 
 HEAVY = {
     "graphviz",
@@ -157,6 +175,35 @@ def test_a_layer_imports_only_the_layers_below_it() -> None:
     assert wrong == []
 
 
+def part_of(module: str) -> str | None:
+    for part, roots in PARTS.items():
+        if any(f"{module}.".startswith(f"everyway.{root}.") for root in roots):
+            return part
+    return None
+
+
+def test_the_core_imports_no_part() -> None:
+    core = [module for module in FILES if not part_of(module) and layer_of(module) != "docs"]
+    assert [(module, target) for module in core for target in imports_of(module) if part_of(target)] == []
+
+
+def test_the_core_knows_the_library_only_by_its_catalogue() -> None:
+    core = [module for module in FILES if not part_of(module) and layer_of(module) not in ("docs", "models")]
+    models = {target for module in core for target in imports_of(module) if layer_of(target) == "models"}
+    assert models == {"everyway.models.catalogue"}
+
+
+def test_a_check_from_the_command_line_or_a_test_loads_no_part() -> None:
+    script = (
+        "import sys, everyway.testing; from everyway.cli.program import app;"
+        "app('check 2pc --crashes 1 --quiet'.split(), standalone_mode=False);"
+        "print(*sys.modules, file=sys.stderr)"
+    )
+    done = subprocess.run([sys.executable, "-P", "-c", script], capture_output=True, text=True, check=True)
+    assert "violated" in done.stdout
+    assert [module for module in done.stderr.split() if part_of(module)] == []
+
+
 def test_there_is_no_import_cycle() -> None:
     graph = {module: imports_of(module) for module in FILES}
     assert len(list(TopologicalSorter(graph).static_order())) == len(FILES)
@@ -212,3 +259,29 @@ def test_every_top_level_folder_is_linked(folder: str) -> None:
 def test_every_module_is_in_a_documented_package() -> None:
     for folder in {path.parent for path in FILES.values()}:
         assert ast.get_docstring(ast.parse((folder / "__init__.py").read_text(encoding="utf-8"))), folder
+
+
+def map_of(package: str) -> str:
+    """Return the text that introduces a package to those who work on it."""
+    if package == "everyway":  # its docstring is for users
+        return (ROOT / "CONTRIBUTING.md").read_text(encoding="utf-8").replace("everyway/", "")
+    return ast.get_docstring(ast.parse(FILES[package].read_text(encoding="utf-8"))) or ""
+
+
+def test_the_map_of_a_package_names_every_subpackage() -> None:
+    subpackages = [module.rpartition(".") for module, path in FILES.items() if path.name == "__init__.py"]
+    unnamed = [
+        f"{parent}.{name}" for parent, _, name in subpackages if parent and f"`{name}/" not in map_of(parent)
+    ]
+    assert unnamed == []
+
+
+def test_the_map_of_a_package_names_only_what_exists() -> None:
+    paths = {"/" + path.relative_to(ROOT).as_posix() for path in FILES.values()}
+    packages = [module for module, path in FILES.items() if path.name == "__init__.py"]
+    missing = []
+    for package in packages:
+        for name in re.findall(r"``([\w/]+(?:\.py|/))``", map_of(package)):
+            if not any(f"/{name}" in path for path in paths) and not (ROOT / name).exists():
+                missing.append((package, name))
+    assert missing == []

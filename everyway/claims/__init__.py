@@ -1,7 +1,10 @@
 """Commonly taught claims about distributed systems, each with the checks that decide it.
 
-``claim.py`` defines the data types, and one module per topic lists the claims. ``deciding.py`` runs their
-checks.
+``claim.py`` defines the data types, one module per topic lists the claims, and ``references.py`` their papers.
+``deciding.py`` runs the checks. ``statement.py`` words a result, and ``page.py`` writes the HTML page and the JSON.
+``exercise_grader.py`` grades the solutions of the exercises in ``docs/exercises``.
+
+``commands/`` has the commands ``claims`` and ``exercises``. ``docs/claims.md`` is generated from this package.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""The ``everyway`` program and its list of commands. Register new commands here."""
+"""The ``everyway`` program and its list of commands. Register new commands here.
+
+The tables in this module are the only way in which the command line reaches the parts outside the core.
+"""
 
 from __future__ import annotations
 
@@ -8,36 +11,53 @@ from typing import Annotated, Any
 import typer
 from typer.core import TyperGroup
 
-COMMANDS = {
-    "list": "everyway.cli.commands.models:list_models",
-    "show": "everyway.cli.commands.models:show",
-    "check": "everyway.cli.commands.check:check",
-    "compare": "everyway.cli.commands.compare:compare",
-    "strength": "everyway.cli.commands.strength:strength",
-    "conform": "everyway.cli.commands.conform:conform",
-    "explain": "everyway.cli.commands.explain:explain",
-    "history": "everyway.cli.commands.history:history",
-    "explore": "everyway.cli.commands.explore:explore",
-    "simulate": "everyway.cli.commands.simulate:simulate",
-    "resume": "everyway.cli.commands.resume:resume",
-    "claims": "everyway.cli.commands.claims:claims",
-    "prove": "everyway.proofs.commands.prove:prove",
-    "prove-cap": "everyway.proofs.commands.prove_cap:prove_cap",
-    "bridge": "everyway.proofs.commands.bridge:bridge",
-    "symbolic": "everyway.proofs.commands.symbolic:symbolic",
-    "timing": "everyway.proofs.commands.timing:timing",
-    "learn": "everyway.cli.commands.learn:learn",
-    "mcp": "everyway.cli.commands.mcp:mcp",
-    "exercises": "everyway.cli.commands.exercises:exercises_command",
-    "doctor": "everyway.cli.commands.doctor:doctor",
+GROUPS = {
+    "Check a model": {
+        "check": "everyway.cli.commands.check:check",
+        "compare": "everyway.cli.commands.compare:compare",
+        "strength": "everyway.cli.commands.strength:strength",
+        "simulate": "everyway.cli.commands.simulate:simulate",
+        "explore": "everyway.cli.commands.explore:explore",
+        "resume": "everyway.cli.commands.resume:resume",
+    },
+    "Library": {
+        "list": "everyway.cli.commands.models:list_models",
+        "show": "everyway.cli.commands.models:show",
+    },
+    "Prove": {
+        "prove": "everyway.proofs.commands.prove:prove",
+        "prove-cap": "everyway.proofs.commands.prove_cap:prove_cap",
+        "bridge": "everyway.proofs.commands.bridge:bridge",
+        "symbolic": "everyway.proofs.commands.symbolic:symbolic",
+        "timing": "everyway.proofs.commands.timing:timing",
+    },
+    "Check a real system": {
+        "explain": "everyway.recorded.commands.explain:explain",
+        "history": "everyway.recorded.commands.history:history",
+        "conform": "everyway.recorded.commands.conform:conform",
+    },
+    "Claims and exercises": {
+        "claims": "everyway.claims.commands.claims:claims",
+        "exercises": "everyway.claims.commands.exercises:exercises_command",
+    },
+    "Help": {
+        "learn": "everyway.cli.commands.learn:learn",
+        "mcp": "everyway.cli.commands.mcp:mcp",
+        "doctor": "everyway.cli.commands.doctor:doctor",
+    },
 }
+"""The commands under their headings in ``--help``. The commands of a part share a heading."""
+COMMANDS = {name: place for group in GROUPS.values() for name, place in group.items()}
 """The module and function of each command, by name. Modules are imported on demand."""
+_HEADINGS = {name: heading for heading, group in GROUPS.items() for name in group}
 
 SUGGESTIONS = {
     "proof": "everyway.proofs.cli.protocol:proof_suggestion",
     "timing": "everyway.proofs.timing.condition:condition",
 }
 """The functions with which ``check`` finds out whether to suggest a command from outside the core."""
+LIVE_REQUIREMENTS = "everyway.live.environment.requirements:list_requirements"
+"""The function with which ``doctor`` looks for the programs that ``everyway.live`` needs."""
 
 
 def load(place: str) -> Any:
@@ -55,13 +75,18 @@ class Program(TyperGroup):
 
     def get_command(self, ctx: Any, cmd_name: str) -> Any:
         """Return a command; None if there is none of that name."""
-        return load(COMMANDS[cmd_name]) if cmd_name in COMMANDS else None
+        if cmd_name not in COMMANDS:
+            return None
+        command = load(COMMANDS[cmd_name])
+        command.rich_help_panel = _HEADINGS[cmd_name]
+        return command
 
 
 app = typer.Typer(
     name="everyway",
     cls=Program,
     help="Check a distributed protocol in every way it can go: every interleaving, loss, crash and timeout.",
+    epilog="To check an application with pytest, see `everyway learn races` and `everyway learn live`.",
     no_args_is_help=True,
     pretty_exceptions_enable=False,
     context_settings={"help_option_names": ["-h", "--help"]},

@@ -7,10 +7,10 @@ import re
 from pathlib import Path
 from typing import Any
 
-from everyway.api.histories.errors import HistoryError
 from everyway.inspection.classes import is_superseded, with_subclasses
 from everyway.inspection.places import place_in_model
 from everyway.language import EverywayError, Model, Node
+from everyway.support.errors import InputLineError
 
 SCHEMA = "everyway-error/1"
 _LINE = re.compile(r"([\w.-]+\.py)(?:, line | has a syntax error in line )(\d+)")
@@ -45,7 +45,7 @@ def _location(error: Exception, message: str) -> tuple[str | None, int | None]:
 
     A message names either a line, or a method of one of the model's classes, such as ``Player.hit``.
     """
-    if isinstance(error, HistoryError):
+    if isinstance(error, InputLineError):
         return error.file, error.line
     if found := _LINE.search(message) or _LINE.search(place_in_model(error)):
         return found[1], int(found[2])

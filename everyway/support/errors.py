@@ -45,6 +45,15 @@ class UsageError(EverywayError):
     code = "usage"
 
 
+class InputLineError(UsageError):
+    """A line of an input file is malformed or not understood."""
+
+    def __init__(self, file: str, line: int, problem: str) -> None:
+        super().__init__(f"{file}, line {line}: {problem}")
+        self.file = file
+        self.line = line
+
+
 def did_you_mean(wrong: str, known: Iterable[str]) -> str:
     """Return ``" Did you mean 'x'?"`` for the closest known name, or an empty string.
 

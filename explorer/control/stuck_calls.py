@@ -40,7 +40,4 @@ class CallSampler:
 
 def _is_of_model(frame: FrameType) -> bool:
     module = str(frame.f_globals.get("__name__"))
-    return (
-        module.startswith(("everyway.models.", "everyway.claims."))
-        or owner_of(frame.f_globals, ["numpy"]) is not Owner.RUNTIME
-    )
+    return module.startswith("everyway.models.") or owner_of(frame.f_globals, ["numpy"]) is not Owner.RUNTIME

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 
 import pytest
@@ -55,3 +56,17 @@ def test_learn_prints_only_the_section_that_has_replaced_a_page(everyway):
     headings = [line for line in everyway("learn", "programs").stdout.splitlines() if line.startswith("#")]
     assert headings == ["## For programs that write models", "### As a server"]
     assert everyway("learn").stdout.startswith(everyway("learn", "programs").stdout)
+
+
+def test_the_help_lists_the_commands_in_groups_with_check_first(everyway):
+    listed = {}
+    for panel in everyway("--help").stdout.split("╭─ ")[2:]:  # after the usage and the options
+        listed[panel.partition(" ─")[0]] = re.findall(r"(?m)^│ (\w+) ", panel)
+    assert list(listed.items()) == [
+        ("Check a model", ["check", "compare", "strength", "simulate", "explore", "resume"]),
+        ("Library", ["list", "show"]),
+        ("Prove", ["prove", "bridge", "symbolic", "timing"]),
+        ("Check a real system", ["explain", "history", "conform"]),
+        ("Claims and exercises", ["claims", "exercises"]),
+        ("Help", ["learn", "mcp", "doctor"]),
+    ]

@@ -9,6 +9,7 @@ from importlib import metadata
 
 from everyway import __version__
 from everyway.cli.command import command
+from everyway.cli.program import LIVE_REQUIREMENTS, load
 from everyway.cli.terminal import console, say
 from everyway.counterexamples.drawing.converters import available
 
@@ -16,8 +17,7 @@ from everyway.counterexamples.drawing.converters import available
 @command("doctor", examples=["everyway doctor"])
 def doctor() -> None:
     """Show which programs and libraries were found for pictures, proofs and tests against real servers."""
-    from everyway.live.environment.requirements import list_requirements
-
+    list_requirements = load(LIVE_REQUIREMENTS)
     terminal = console()
     say(terminal, f"everyway {__version__}, Python {platform.python_version()}, {platform.system()}", "bold")
     z3 = ("z3", True, f"{metadata.version('z3-solver')}, proves for any number of nodes")

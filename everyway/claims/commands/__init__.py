@@ -1,0 +1,1 @@
+"""The commands ``claims`` and ``exercises``. ``everyway/cli/program.py`` lists them."""

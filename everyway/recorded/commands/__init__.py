@@ -1,0 +1,1 @@
+"""The commands ``explain``, ``history`` and ``conform``. ``everyway/cli/program.py`` lists them."""

@@ -1,0 +1,1 @@
+"""The wording and the JSON of ``everyway explain`` and ``everyway history``."""
