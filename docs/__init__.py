@@ -1,1 +1,1 @@
-"""The documentation: the pages that ``everyway learn`` prints, and the exercises."""
+"""The documentation: the pages that ``everyway learn`` prints, and the ``exercises/``."""

@@ -1,14 +1,20 @@
 """Explores the reachable states of a system and decides its properties.
 
-``check.py`` defines a check: the system, the properties and the search options. ``engine.py`` runs it on one of two
-engines that must agree: ``reference.py``, a plain search, or ``tables/``, the fast one. Both respect ``control/`` and
-``time_limit.py``, and return the types of ``verdict.py`` and ``statistics.py``.
+``check.py`` defines a check: the system, the properties and the search options. ``engine.py`` runs it on one of three
+engines that must agree. They respect ``control/`` and ``time_limit.py``, and return the types of ``verdict.py`` and
+``statistics.py``.
+
+- ``reference.py``: the plain search over Python states. Read it first.
+- ``tables/``: the fast search over rows of integers. ``large/`` runs it on disk and on several processes.
+- ``diagrams/``: the search over sets of states, with decision diagrams.
+
+``reduction/`` and ``renaming.py`` (symmetry) let a search visit fewer states. ``audit.py`` repeats a ``sample.py`` of
+each search without any shortcut, before "holds" is reported.
 
 Other kinds of search:
 
-- ``large/``: the table engine on disk and on several processes.
 - ``recoverability.py``, ``liveness/``, ``timed/``, ``mdp/``: AG EF, temporal properties, time bounds, probabilities.
-- ``simulation/``: random walks.
+- ``simulation/``: random walks. ``shrinking/``: shortens a counterexample that was found by sampling.
 
 Analyses around a search:
 
@@ -18,6 +24,8 @@ Analyses around a search:
 - ``slips/``: conditions of a promise that can never be true, or never false.
 - ``recording.py``: the parts of a state that a predicate reads.
 - ``provenance/``: whether a stored search is still valid.
+
+The searches that choose their own checks, such as the novelty search, are in ``everyway/automatic/``.
 """
 
 from .check import Check, CheckOptions, Engine, Search

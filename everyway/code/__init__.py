@@ -3,9 +3,16 @@
 ``process`` runs functions on request, ``client`` and ``worker`` run functions that start by themselves, and ``service``
 wraps an object with plain methods. These nodes call each other like any ``Process``.
 
-A process runs on an event loop that the checker controls (``event_loop.py``), in a sandbox (``sandbox.py``). Its state
-is stored as its history of events (``execution.py``). Two histories count as the same state if they lead to equal
-frames and equal memory (``snapshot.py``, ``memory.py``).
+The state of a process is stored as its history of events (``program.py``), and ``runner.py`` computes the possible next
+steps. ``docs/check-your-code.md`` is the manual.
+
+- ``runtime/`` runs the code, in a sandbox and on an event loop that the checker controls.
+- ``state/`` compares and restores frames and memory. Two histories count as one state if both are equal.
+  ``clean_replay.py`` looks for state that this misses.
+- ``databases/`` runs the SQL of ``sqlite`` and ``postgres`` nodes on real engines.
+- ``programming_errors.py`` and ``coverage.py`` report exceptions that indicate a bug, and code that never ran.
+
+This part gets corrections, but no new machinery: work on real applications goes into ``everyway.live``.
 """
 
 from .choices import pick

@@ -3,11 +3,18 @@
 The scheduler is a proxy in front of the servers, and a step forwards one request. Tests use the pytest fixture
 ``live``; ``docs/live.md`` is the manual.
 
-``fixture.py`` is the API. ``exploration.py`` drives the search (``search/``), ``runner.py`` runs one schedule as an
-``execution.py``, whose actors are processes (``actors/``) and whose connections are links (``postgres/``, ``redis/``,
-``http/``). ``shim.c`` supplies the virtual clock and redirects connections. ``serial/`` is the oracle that needs no
-check, and ``races/`` applies it to the requests of existing tests.
-``explanation/`` finds the cause of a failure, and ``pictures/`` draws it.
+From a test to its verdict:
+
+1. ``fixture.py`` is the API, which ``everyway/live_plugin.py`` offers to pytest. It describes a ``scenario.py``.
+2. ``environment/`` starts the private servers, and guards against connections to any other.
+3. ``exploration.py`` drives the search over schedules (``search/``), which knows nothing of servers or processes.
+4. ``runner.py`` and ``scheduler.py`` run one schedule as an ``execution.py``. Its actors are processes (``actors/``),
+   and their connections are links (``link.py``) that understand ``postgres/``, ``redis/`` or ``http/``. ``shim.c``
+   supplies the virtual clock and redirects connections.
+5. ``audits/`` tests what a complete search relied on, with further schedules.
+6. ``explanation/`` finds the cause of a failure, ``pictures/`` draws it, and ``report.py`` has the result.
+
+``serial/`` is the oracle that needs no check, and ``races/`` applies it to the requests of existing tests.
 """
 
 from .errors import UnsupportedError

@@ -2,7 +2,8 @@
 
 The tables:
     Start with ``transitions.py``: parts, lookups and moves. ``layout.py`` packs parts into rows. ``parts.py`` and
-    ``protocol.py`` encode a protocol under its faults, ``shared.py`` a model with shared variables.
+    ``protocol.py`` encode a protocol under its faults, ``shared.py`` a model with shared variables, whose sets and maps
+    ``elements/`` tracks by element.
 
 The work on a block of states (``worker.py``):
     ``steps.py`` and ``expansion.py`` find the steps, with ``observers.py`` for observers, and ``timeouts.py`` and

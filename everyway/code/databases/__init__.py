@@ -1,1 +1,1 @@
-"""Databases as nodes, and the engines that run their adapters."""
+"""Databases as nodes (``database.py``), and the engines that run their adapters: ``sqlite/`` and ``postgres/``."""
