@@ -1,6 +1,7 @@
-"""Runs the README's example and everyway's main commands with the packages of the Python that runs this file."""
+"""Runs the README's example and commands, and the other main commands, with the packages of this Python."""
 
 import os
+import re
 import shlex
 import subprocess
 import sys
@@ -27,7 +28,26 @@ COMMANDS = [
     ("everyway resume saved --max-states 100000", 0, "holds", None),
     ("everyway conform 2pc --role participant", 0, "everyway-tests/1", None),
     ("everyway prove paxos --variant adopt-any", 1, "adopt-any", None),
+    ("everyway prove --model 2pc -p agreement", 0, "proved for", None),
+    ("everyway symbolic 2pc -p agreement", 0, "agreement", None),
+    ("everyway timing 3pc --variant as-noted -p agreement", 0, "agreement", None),
 ]
+
+
+def other_readme_commands(folder: Path) -> list[tuple[str, None, str, None]]:
+    """Return the README's other commands, unless they name a file of the reader's. Any verdict is accepted."""
+    text = (HERE.parent / "README.md").read_text(encoding="utf-8")
+    found = re.findall(r"(?:^|`)(?:everyway|python3 launch\.py) (\w+ [^`#\n]+)(?:`|$|#)", text, re.M)
+    listed = [command for command, *_ in COMMANDS]
+    commands = []
+    for arguments in dict.fromkeys(found):
+        words = arguments.split()
+        command = " ".join(["everyway", *words])
+        is_for_the_launcher = words[0] in ("install", "test")
+        needs_a_file = ".py" in words[1] and not (folder / words[1].partition(":")[0]).exists()
+        if command not in listed and not is_for_the_launcher and not needs_a_file:
+            commands.append((command, None, "", None))
+    return commands
 
 
 def main() -> int:
@@ -36,7 +56,7 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as folder:
         example = subprocess.check_output([sys.executable, HERE / "readme.py", "example"])
         Path(folder, "test_transfer.py").write_bytes(example)
-        for command, exit_code, text, package in COMMANDS:
+        for command, exit_code, text, package in [*COMMANDS, *other_readme_commands(Path(folder))]:
             if package and not find_spec(package):
                 continue
             done = subprocess.run(
@@ -49,7 +69,8 @@ def main() -> int:
                 timeout=600,
             )
             output = done.stdout.decode("utf-8", "replace")
-            passed = done.returncode == exit_code and text in output and "Traceback" not in output
+            expected = (0, 1) if exit_code is None else (exit_code,)
+            passed = done.returncode in expected and text in output and "Traceback" not in output
             print(f"{'ok' if passed else 'FAILED':<7}{command}", flush=True)
             if not passed:
                 failures += 1

@@ -1,4 +1,4 @@
-"""Runs z3 queries with resource limits and a fixed seed, and reports undecided queries as unknown."""
+"""Creates every z3 solver, with a fixed seed, and runs its queries so that Ctrl-C interrupts them."""
 
 from __future__ import annotations
 
@@ -57,17 +57,52 @@ class Reply:
     """For "unsat": the unsat core of the assumptions."""
 
 
-def new_solver(context: Any, limits: SolverLimits) -> Any:
-    """Return a new solver with limits and the fixed seed."""
+class Engine(Enum):
+    """The kinds of solver that z3 offers."""
+
+    SMT = "the SMT core, without preprocessing"
+    AUTOMATIC = "whatever z3 chooses for the query"
+    FINITE = (
+        "the incremental SAT solver, for truth values and bit vectors; assumptions must be truth variables"
+    )
+    OPTIMIZER = "a solver that also minimizes an objective"
+
+
+def new_context() -> Any:
+    """Return a private z3 context, in which answers do not depend on the earlier queries of other contexts."""
     import z3  # imported lazily because it is slow to load
 
-    solver = z3.SimpleSolver(ctx=context)
-    solver.set("random_seed", SEED)
+    return z3.Context()
+
+
+def new_solver(
+    context: Any, limits: SolverLimits | None = None, engine: Engine = Engine.SMT, *, seed: int = SEED
+) -> Any:
+    """Return a new solver. Ask it with ``check`` or ``answer_of``, which let Ctrl-C through."""
+    import z3
+
+    match engine:
+        case Engine.SMT:
+            solver = z3.SimpleSolver(ctx=context)
+        case Engine.AUTOMATIC:
+            solver = z3.Solver(ctx=context)
+        case Engine.FINITE:
+            solver = z3.SolverFor("QF_FD", ctx=context)
+        case Engine.OPTIMIZER:
+            solver = z3.Optimize(ctx=context)
+    if engine is not Engine.OPTIMIZER:  # which has no seed
+        solver.set("random_seed", seed)
     solver.set("ctrl_c", False)  # otherwise z3 handles Ctrl-C itself and answers "unknown"
-    solver.set("timeout", max(1, int(min(limits.timeout * 1000, _MAX_TIMEOUT_MILLISECONDS))))
-    if limits.effort is not None:
-        solver.set("rlimit", limits.effort)
+    if limits is not None:
+        set_timeout(solver, limits.timeout)
+        if limits.effort is not None:
+            solver.set("rlimit", limits.effort)
     return solver
+
+
+def set_timeout(solver: Any, seconds: float) -> None:
+    """Set the time limit of a solver's next queries. ``math.inf`` removes it."""
+    solver.set("timeout", max(1, int(min(seconds * 1000, _MAX_TIMEOUT_MILLISECONDS))))
 
 
 def ask(context: Any, assertions: Sequence[Any], limits: SolverLimits, *, keeps_query: bool = False) -> Reply:
@@ -84,7 +119,7 @@ def ask(context: Any, assertions: Sequence[Any], limits: SolverLimits, *, keeps_
 def check(solver: Any, query: str = "", assumptions: Sequence[Any] = ()) -> Reply:
     """Check a solver's assertions under assumptions that apply only to this call."""
     started = time.perf_counter()
-    answer = Answer(str(_interruptible_check(solver, assumptions)))
+    answer = answer_of(solver, assumptions)
     seconds = time.perf_counter() - started
     if answer is Answer.SAT:
         return Reply(answer, seconds, model=solver.model(), query=query)
@@ -94,6 +129,11 @@ def check(solver: Any, query: str = "", assumptions: Sequence[Any] = ()) -> Repl
     why = str(solver.reason_unknown())
     # z3 reports "canceled" for both the timeout and the effort limit.
     return Reply(answer, seconds, why=_LIMIT_REACHED if why in ("timeout", "canceled") else why, query=query)
+
+
+def answer_of(solver: Any, assumptions: Sequence[Any] = ()) -> Answer:
+    """Like ``check``, but return only the answer."""
+    return Answer(str(_interruptible_check(solver, assumptions)))
 
 
 def _interruptible_check(solver: Any, assumptions: Sequence[Any]) -> Any:

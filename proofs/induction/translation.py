@@ -30,6 +30,7 @@ from everyway.proofs.language.syntax import (
     Sort,
     Truth,
 )
+from everyway.proofs.solver import new_context
 
 Terms = Mapping[Sort, Any]
 """Maps variables to z3 terms."""
@@ -43,7 +44,7 @@ class Translation:
 
         self.z3: Any = z3
         self.specification = specification
-        self.context = self.z3.Context()
+        self.context = new_context()
         self._count = itertools.count()
         self.sorts = {kind: self.z3.DeclareSort(kind.__name__, self.context) for kind in specification.sorts}
         boolean = self.z3.BoolSort(self.context)

@@ -6,11 +6,13 @@ clauses a second, which is ten times faster than building terms in Python.
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Iterable, Sequence
 from typing import Any
 
 from everyway.language import EverywayError
+from everyway.proofs.solver import Answer, Engine, answer_of, new_context, new_solver, set_timeout
 
 _TRUE = re.compile(r"\(define-fun k!(\d+) \(\) Bool\s+true\)")
 
@@ -30,9 +32,8 @@ class Solver:
         import z3  # imported lazily because it is slow to load
 
         self._z3: Any = z3
-        self._context: Any = z3.Context()
-        self._solver: Any = z3.SolverFor("QF_FD", self._context)
-        self._solver.set("random_seed", 0)
+        self._context: Any = new_context()
+        self._solver: Any = new_solver(self._context, engine=Engine.FINITE)
         self.limit(seconds)
         self.variables = 0
         self.clauses = 0
@@ -42,8 +43,7 @@ class Solver:
 
     def limit(self, seconds: float | None) -> None:
         """Set the time limit for each subsequent query."""
-        milliseconds = 2**32 - 1 if seconds is None else max(1, int(seconds * 1000))
-        self._solver.set("timeout", milliseconds)
+        set_timeout(self._solver, math.inf if seconds is None else seconds)
 
     def variable(self) -> int:
         """Return a fresh variable."""
@@ -103,10 +103,10 @@ class Solver:
             self._solver.from_string(head + "".join(self._waiting))
             self._waiting.clear()
         self.questions += 1
-        answer = self._solver.check([self._literal(one) for one in assumptions])
-        if answer == self._z3.unsat:
+        answer = answer_of(self._solver, [self._literal(one) for one in assumptions])
+        if answer is Answer.UNSAT:
             return None
-        if answer != self._z3.sat:
+        if answer is Answer.UNKNOWN:
             raise SolverGaveUpError(f"z3 gave up ({self._solver.reason_unknown()})")
         # Parsing the model as text is much faster than reading its terms in Python.
         return frozenset(map(int, _TRUE.findall(self._solver.model().sexpr())))

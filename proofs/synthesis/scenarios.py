@@ -26,9 +26,10 @@ from typing import Any, NamedTuple
 from attrs import define, field, frozen
 
 from everyway.language import EverywayError, UsageError
+from everyway.proofs.solver import Engine, SolverLimits, answer_of, new_context, new_solver
 
 CONSISTENCY, AVAILABILITY = "consistency", "availability"
-TIMEOUT_MILLISECONDS = 60_000
+TIMEOUT_SECONDS = 60
 """Time limit for each z3 query."""
 
 
@@ -173,7 +174,7 @@ def ask(
     if rounds < 1:
         raise UsageError(f"rounds must be 1 or more, not {rounds}.")
     started = time.monotonic()
-    solver = _solver(z3, strategy)
+    solver = _solver(strategy)
     nothing, value = strategy.answer.nothing, strategy.answer.value
     everybody = tuple(range(replicas))
     if is_cut:
@@ -192,7 +193,7 @@ def ask(
         solver.add(z3.Implies(reading.replies[1] != nothing, value(reading.replies[1]) == strategy.old))
         answered = z3.And(acknowledged, both.replies[1] != nothing)
         solver.add(z3.Implies(answered, value(both.replies[1]) == strategy.new))
-    result = str(solver.check())
+    result = answer_of(solver).value
     return ScenarioAnswer(replicas, rounds, demanded, is_cut, result, time.monotonic() - started)
 
 
@@ -224,10 +225,10 @@ def induction(replicas: int) -> Induction:
             steps.append(_differs(z3, strategy, after, after_too, same))
     step = "unsat" if set(steps) == {"unsat"} else next(one for one in steps if one != "unsat")
 
-    solver = _solver(z3, strategy)
+    solver = _solver(strategy)
     first, second = (z3.Const(name, strategy.answer) for name in ("reading", "both"))
     solver.add(first == second, first != nothing, value(first) == strategy.old, value(second) == strategy.new)
-    return Induction(replicas, start, step, str(solver.check()), time.monotonic() - started)
+    return Induction(replicas, start, step, answer_of(solver).value, time.monotonic() - started)
 
 
 def _begin(replicas: int) -> tuple[Any, _Replicas]:
@@ -235,13 +236,11 @@ def _begin(replicas: int) -> tuple[Any, _Replicas]:
 
     if replicas < 2:
         raise UsageError(f"replicas must be 2 or more, not {replicas}.")
-    return z3, _Replicas(replicas, z3, z3.Context())
+    return z3, _Replicas(replicas, z3, new_context())
 
 
-def _solver(z3: Any, strategy: _Replicas) -> Any:
-    solver = z3.Solver(ctx=strategy.context)
-    solver.set("random_seed", 0)
-    solver.set("timeout", TIMEOUT_MILLISECONDS)
+def _solver(strategy: _Replicas) -> Any:
+    solver = new_solver(strategy.context, SolverLimits(TIMEOUT_SECONDS), Engine.AUTOMATIC)
     solver.add(strategy.old != strategy.new)
     return solver
 
@@ -263,11 +262,11 @@ def _difference(z3: Any, one: _Side, other: _Side) -> Any:
 
 
 def _differs(z3: Any, strategy: _Replicas, one: _Side, other: _Side, given: Any = None) -> str:
-    solver = _solver(z3, strategy)
+    solver = _solver(strategy)
     if given is not None:
         solver.add(given)
     solver.add(_difference(z3, one, other))
-    result = str(solver.check())
+    result = answer_of(solver).value
     if result not in ("sat", "unsat", "unknown"):
         raise EverywayError(f"z3 answered {result}.")
     return result

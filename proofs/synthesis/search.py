@@ -15,6 +15,7 @@ from typing import Any
 from attrs import frozen
 
 from everyway.language import UsageError
+from everyway.proofs.solver import Answer, Engine, answer_of, new_context, new_solver
 from everyway.support.quantity import Count, Duration, parse_count, parse_duration
 
 from .demands import Demand, violations
@@ -111,9 +112,8 @@ class _Proposals:
 
         self.family = family
         self.gave_up = False
-        context = z3.Context()  # a private context, so that candidates do not depend on earlier queries
-        self._solver: Any = z3.SolverFor("QF_FD", context)
-        self._solver.set("random_seed", seed)
+        context = new_context()
+        self._solver: Any = new_solver(context, engine=Engine.FINITE, seed=seed)
         self._z3: Any = z3
         self._is: dict[tuple[Choice, int], Any] = {}
         self._values: dict[Choice, tuple[int, ...]] = {}
@@ -130,9 +130,9 @@ class _Proposals:
 
     def next(self) -> Strategy | None:
         """Return a remaining strategy, or None if there is none or z3 gave up."""
-        answer = self._solver.check()
-        if answer != self._z3.sat:
-            self.gave_up = answer == self._z3.unknown
+        answer = answer_of(self._solver)
+        if answer is not Answer.SAT:
+            self.gave_up = answer is Answer.UNKNOWN
             return None
         model = self._solver.model()
         chosen = {

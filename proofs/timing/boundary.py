@@ -17,6 +17,7 @@ from everyway.explorer.timed.search import TimedSearch
 from everyway.invariants.property import Property
 from everyway.language.system import System
 from everyway.language.time.timing import Timing
+from everyway.proofs.solver import Answer, Engine, answer_of, new_context, new_solver
 
 from .inequality import Cell, Inequality
 from .region import Region
@@ -72,9 +73,9 @@ def _border_points(
     import z3
 
     names = region.parameters.names
-    context = z3.Context()
+    context = new_context()
     at = [z3.Int(name, context) for name in names]
-    solver = z3.Optimize(ctx=context)
+    solver = new_solver(context, engine=Engine.OPTIMIZER)
     for variable in at:
         solver.add(variable >= 1, variable <= MAX_PARAMETER_VALUE)
     solver.add(sum(c * v for c, v in zip(one.row, at, strict=True)) == 0, _within(on, at))
@@ -88,7 +89,7 @@ def _border_points(
         neighbours = [v + step if k == position else v for k, v in enumerate(at)]
         solver.push()
         solver.add(_within(beside, neighbours), neighbours[position] >= 0)
-        if solver.check() == z3.sat:
+        if answer_of(solver) is Answer.SAT:
             model = solver.model()
             point = [Fraction(model.eval(v, model_completion=True).as_long()) for v in at]
             neighbour = [x + step if k == position else x for k, x in enumerate(point)]

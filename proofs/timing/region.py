@@ -25,6 +25,7 @@ from everyway.explorer import Limits, Outcome
 from everyway.explorer.timed.search import Assumptions, TimedSearch
 from everyway.invariants.property import Property
 from everyway.language.system import System
+from everyway.proofs.solver import Answer, Engine, answer_of, new_context, new_solver
 from everyway.support.errors import EverywayError
 from everyway.support.quantity import Count, Duration, parse_count, parse_duration
 
@@ -117,16 +118,14 @@ class _Space:
     def __attrs_post_init__(self) -> None:
         import z3
 
-        self._context = z3.Context()  # a private context, so that answers do not depend on earlier queries
+        self._context = new_context()
         self.variables = [z3.Real(name, self._context) for name in self.parameters.names]
         self._solver = self._new_solver(self.base())
 
     def _new_solver(self, *facts: Any) -> Any:
         """Return a new solver with these assertions."""
-        import z3
 
-        solver = z3.Solver(ctx=self._context)
-        solver.set("random_seed", 1)
+        solver = new_solver(self._context, engine=Engine.AUTOMATIC, seed=1)
         solver.add(*facts)
         return solver
 
@@ -158,12 +157,11 @@ class _Space:
 
     def unknown(self) -> Point | None:
         """Return a point outside all cells, near the centre of the uncovered space, or None if there is none."""
-        import z3
 
-        answer = self._solver.check()
-        if answer == z3.unsat:
+        answer = answer_of(self._solver)
+        if answer is Answer.UNSAT:
             return None
-        if answer != z3.sat:
+        if answer is not Answer.SAT:
             raise EverywayError("z3 could not decide whether the regions cover all delays and timeouts")
         model = self._solver.model()
         point = tuple(_exact(model.eval(one, model_completion=True)) for one in self.variables)
@@ -253,7 +251,7 @@ class _Space:
         for cell in reversed(list(kept)):
             rest = [other for other in kept if other is not cell]
             inside = self._new_solver(self.base(), self.formula(cell), z3.Not(self._any_of(rest)))
-            if inside.check() == z3.unsat:
+            if answer_of(inside) is Answer.UNSAT:
                 kept = rest
         return tuple(kept)
 
@@ -316,14 +314,13 @@ def region(
 
 def _contradicts(solver: Any, formula: Any) -> bool:
     """Return whether a formula is unsatisfiable together with a solver's assertions."""
-    import z3
 
     # Use push and pop, because an assumption passed to check() must be a literal.
     solver.push()
     solver.add(formula)
-    answer = solver.check()
+    answer = answer_of(solver)
     solver.pop()
-    return bool(answer == z3.unsat)
+    return answer is Answer.UNSAT
 
 
 def _exact(number: Any) -> Fraction:

@@ -13,7 +13,7 @@ from attrs import frozen
 from everyway.proofs.protocols.trusted import terms
 from everyway.proofs.protocols.trusted.cells import Action
 from everyway.proofs.protocols.trusted.terms import BOOL, Term
-from everyway.proofs.solver import Answer, Reply, check
+from everyway.proofs.solver import Answer, Engine, Reply, check, new_context, new_solver
 
 from .instance import Instance, States
 
@@ -42,7 +42,7 @@ class BoundedChecker:
         import z3  # imported lazily because it is slow to load
 
         self.z3: Any = z3
-        self.instance, self._context, system = instance, z3.Context(), instance.system
+        self.instance, self._context, system = instance, new_context(), instance.system
         self._width = max(8, *(abs(x) for own in instance.values.values() for x in own)).bit_length() + 3
         changing = {name for one in system.actions for name in one.updates}
         self._names = {(at, ""): f"s{k}" for k, at in enumerate(instance.places)}
@@ -50,8 +50,8 @@ class BoundedChecker:
         self._variables = {v: f"v{k}" for k, v in enumerate(v for x in system.actions for v in x.variables)}
         self._texts, self._lemmas = dict[Any, Ground](), dict[Term, int]()
         self._flag = functools.cache(lambda name: z3.Bool(name, self._context))
-        self._solver = z3.SolverFor("QF_FD", ctx=self._context)
-        self._solver.set("core.minimize", True, "ctrl_c", False, "rlimit", _EFFORT_PER_QUERY)
+        self._solver = new_solver(self._context, engine=Engine.FINITE)
+        self._solver.set("core.minimize", True, "rlimit", _EFFORT_PER_QUERY)
         ranges = {
             x: (system.symbols[at[0]].result, instance.values[at[0]]) for (at, _), x in self._names.items()
         }
@@ -157,10 +157,16 @@ class BoundedChecker:
             raise OutOfWork
         return reply
 
+    def _wish(self, name: str, value: int) -> Any:
+        """Return a flag that gives a parameter a value. Older versions of z3 take only flags as assumptions."""
+        place = self._names[(name, ()), ""]
+        flag = self._flag(f"{place} is {value}")
+        self._solver.add(self.z3.Implies(flag, self.z3.BitVec(place, self._width, self._context) == value))
+        return flag
+
     def initial_state(self, wishes: Mapping[str, int]) -> States | None:
         """Return an initial state with as many of these values of parameters as possible; None if there is none."""
-        vector = functools.partial(self.z3.BitVec, bv=self._width, ctx=self._context)
-        wanted = [vector(self._names[(name, ()), ""]) == value for name, value in wishes.items()]
+        wanted = [self._wish(name, value) for name, value in wishes.items()]
         while (reply := self._ask(self._flag("start"), *wanted)).answer is Answer.UNSAT:
             if not (core := [one for one in wanted if any(map(one.eq, reply.core))]):
                 return None

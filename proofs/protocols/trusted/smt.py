@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from functools import cache
 from typing import Any
 
-from everyway.proofs.solver import Answer, SolverLimits, check, new_solver
+from everyway.proofs.solver import Answer, SolverLimits, check, new_context, new_solver
 
 from . import terms
 from .terms import BOOL, INT, Term, at_least, equal, exists
@@ -115,12 +115,12 @@ class Solver:
         import z3  # imported lazily because it is slow to load
 
         self.z3: Any = z3
-        self.context, self._timeout = z3.Context(), timeout
+        self.context, self._timeout = new_context(), timeout
 
     def load(self, query: str, effort: int, attempt: int = 0) -> Any:
         """Return a z3 solver with a query. Each attempt uses other heuristics."""
-        solver = new_solver(self.context, SolverLimits(self._timeout, effort))
-        solver.set("random_seed", attempt, "smt.ematching", attempt % 2 == 0)
+        solver = new_solver(self.context, SolverLimits(self._timeout, effort), seed=attempt)
+        solver.set("smt.ematching", attempt % 2 == 0)
         solver.from_string(query)
         return solver
 
