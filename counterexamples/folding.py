@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from everyway.support.naming import counted, enumerated
 
 from .parts import Location
-from .trace import Kind, Trace, TraceStep
+from .trace import Trace, TraceStep
 
 MAX_ROWS = 60
 """Longer runs are folded."""
@@ -16,7 +16,6 @@ _MAX_KEPT_STEPS = 30
 """Maximum number of unfolded steps. With the folds between them they need at most ``MAX_ROWS`` rows."""
 _MIN_FOLD_STEPS = 3
 """In a long run, fewer steps than this are not worth folding."""
-_REPAIRS = (Kind.RESTART, Kind.HEAL)
 
 
 def unrelated_steps(trace: Trace, read: Collection[Location], *, is_stuck: bool) -> frozenset[int]:
@@ -30,7 +29,8 @@ def unrelated_steps(trace: Trace, read: Collection[Location], *, is_stuck: bool)
 
     def matters(step: TraceStep) -> bool:
         is_read = any(one.where != step.node or (one.where, one.field) in read for one in step.changes)
-        return is_read or is_stuck or step.is_fault or bool(step.writes) or step.kind in _REPAIRS
+        is_repair = step.kind.effects.starts_node or step.kind.effects.changes_links
+        return is_read or is_stuck or step.is_fault or bool(step.writes) or is_repair
 
     blamed = {len(trace.steps), *trace.repeated, *trace.blamed}
     active = [step.number for step in trace.steps if not step.is_ignored]

@@ -543,7 +543,7 @@ class _Painter:
             words += "" if self.is_compact else f" {route.label}"
             return low, line.put(high, glyphs.cut(words, self.width - high), style)[1]
         size = (low - track if route.side > 0 else track + 1 - high) - 2  # without the turn and the head
-        if route.is_lost and self.trace.steps[route.end - 1].kind is Kind.LOSS:
+        if route.is_lost and self.trace.steps[route.end - 1].kind.effects.verb:
             size -= min(4, size // 4)
         words = "" if self.is_compact else glyphs.cut(route.label, size, route.shared_prefix)
         words = f" {words} " if words and cell_len(words) + 2 <= size else words

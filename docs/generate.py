@@ -241,6 +241,7 @@ def bug_of(name: str, variant: str) -> str:
 PICTURES = {
     "transfer": "check README.py --duplicates 1",
     "2pc-blocking": "check 2pc --crashes 1",
+    "3pc-partition": "check 3pc --partitions 1 --property agreement",
     "duel": "check duel --crashes 0",
     "3pc-late-no": "check 3pc --variant as-noted --delay 1..10ms --timeout-of participant=29ms --property agreement",
     "proof-adopt-any": "prove paxos --variant adopt-any",

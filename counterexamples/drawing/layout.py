@@ -22,7 +22,7 @@ from everyway.counterexamples.folding import folds
 from everyway.counterexamples.labels import describe_change
 from everyway.counterexamples.parts import parts_of
 from everyway.counterexamples.story import calm
-from everyway.counterexamples.trace import Fate, Kind, Tone, Trace, TraceMessage, TraceStep
+from everyway.counterexamples.trace import Fate, Tone, Trace, TraceMessage, TraceStep
 from everyway.support.duration import fitting_unit, format_time
 from everyway.support.naming import enumerated
 
@@ -472,14 +472,14 @@ def _segments(trace: Trace, marks: Sequence[Mark]) -> Iterator[Segment]:
 def _partition_sides(trace: Trace, nodes: Sequence[str]) -> Iterator[PartitionSide]:
     opened: TraceStep | None = None
     for step in [*trace.steps, None]:
-        is_end = step is None or (step.kind in (Kind.PARTITION, Kind.HEAL) and not step.link)
+        is_end = step is None or (step.kind.effects.changes_links and not step.link)
         if opened is not None and is_end:
             side = {node: number for number, group in enumerate(opened.sides) for node in group}
             last = len(trace.steps) if step is None else step.number - 1
             for number, group in itertools.groupby(nodes, key=lambda node: side.get(node, -1)):
                 yield PartitionSide(tuple(group), number, opened.number, last)
         if is_end:
-            opened = step if step is not None and step.kind is Kind.PARTITION else None
+            opened = step if step is not None and step.sides else None
 
 
 def _times(trace: Trace) -> Iterator[str]:

@@ -225,7 +225,7 @@ function messagesOf(steps, grid, reach) {
     const y = grid.y(item.end), bend = Math.min(7, Math.max(0, y - top))
     const turn = isOwn ? -1 : item.side
     const near = grid.x(receiver) - turn * ((reach[item.end] ?? 6) + 2)
-    const isOnTheWay = item.isLost && steps[item.end - 1].kind === 'loss'
+    const isOnTheWay = item.isLost && steps[item.end - 1].effects.verb !== ''
     const stop = isOnTheWay ? near - turn * grid.column * 0.3 : near
     const start = isOwn && item.sent ? `M${grid.x(sender) + (reach[item.sent] ?? 6)} ${grid.y(item.sent)}H${x}` : `M${x} ${top}`
     const kind = item.isLost ? 'track lost' : item.isCopy ? 'track copy' : 'track'
@@ -258,7 +258,7 @@ function labelOf(whole, item, near, turn, grid) {
 function notesOf(steps, grid) {
   const found = []
   for (const step of steps) {
-    const isSplit = step.kind === 'partition' || (step.kind === 'heal' && !step.link)
+    const isSplit = step.effects.changes_links && !step.link
     if (!isSplit && (!grid.narrow || place[step.node] === undefined || step.message >= 0 || !step.note)) continue
     if (isSplit && !grid.narrow) continue
     const weight = isSplit ? 700 : 400, note = shorten(step.note, grid.width - grid.right - grid.text, 11, weight)

@@ -32,7 +32,7 @@ function stateOf(number) {
 
 function actionOf(number) {
   const [kind, node, story, note, isFault, message, sent, crashed, writes = [], code = null, link = null] = data.actions[number]
-  return { kind, node, story, note, isFault: Boolean(isFault), message, sent, crashed: Boolean(crashed), writes, link, code: code && { word: code[0], tone: code[1] }, source: code?.[2] ?? '' }
+  return { kind, effects: data.effects[kind], node, story, note, isFault: Boolean(isFault), message, sent, crashed: Boolean(crashed), writes, link, code: code && { word: code[0], tone: code[1] }, source: code?.[2] ?? '' }
 }
 
 /** Return the state of one node, or of all variables where there are no nodes. */
@@ -92,7 +92,7 @@ const distanceAfter = ([, target, breaks]) => (breaks?.includes(tab) ? 0 : dista
  * because they only use up the fault budget or a message.
  */
 const isWayOut = (step) => distanceAfter(step) === NEVER && !consumesFault(actionOf(step[0]))
-const consumesFault = ({ kind, isFault }) => isFault || kind === 'drop'
+const consumesFault = ({ effects, isFault }) => isFault || (effects.consumes && !effects.delivers)
 
 /** Return the ways out that are alternatives to a step of the run. In a timed check they are given as text. */
 function waysOut(visited, at) {
@@ -113,15 +113,14 @@ function messagesIn(steps) {
   }
   for (const message of steps[0]?.before.flying ?? []) send(message, 0, false)
   for (const step of steps) {
-    if (step.kind === 'duplication') send(step.message, step.number, true)
-    else if (step.message >= 0) {
+    if (step.effects.consumes) {
       const queue = waiting.get(step.message) ?? []
       // A set network may deliver a message again; draw that as a copy of the first.
       const item = queue.find((one) => !one.end) ?? send(step.message, queue[0]?.sent ?? 0, queue.length > 0)
       item.end = step.number
-      item.isLost = step.kind === 'loss' || step.kind === 'drop'
+      item.isLost = !step.effects.delivers
     }
-    for (const message of step.sent) send(message, step.number, false)
+    for (const message of step.sent) send(message, step.number, !step.node)
     for (const item of found) {
       // An answer disappears when its caller stops waiting.
       if (!item.end && !step.after.flying.includes(item.message)) Object.assign(item, { end: step.number, isLost: true, isLate: true })

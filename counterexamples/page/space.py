@@ -18,7 +18,7 @@ from everyway.counterexamples.labels import describe_changes, message_label, nod
 from everyway.counterexamples.parts import parts_of
 from everyway.counterexamples.recording import caption, diagram_story, mark_tone
 from everyway.counterexamples.story import calm, told
-from everyway.language.action import Action
+from everyway.language.action import EFFECTS, Action
 from everyway.language.world import World
 
 Distances = Callable[[Sequence[Any]], Sequence[tuple[int, ...]]]
@@ -118,6 +118,7 @@ class Space:
                 {"fields": self._fields(place), "states": self.told(place)}
                 for place in range(len(self.locals))
             ],
+            "effects": {kind.value: attrs.asdict(effects) for kind, effects in EFFECTS.items()},
             **{name: list(getattr(self, name)) for name in self.TABLES},
         }
 
@@ -191,8 +192,8 @@ class Space:
         """Return the index of an action.
 
         Its row has the kind, the node, the description, a short note for phones, whether it is a fault, the message
-        received, the messages sent, whether the node crashed, the shared variables written, for production code
-        the mark, its tone and the source line, and the link that is cut or heals.
+        received, the messages sent or copied, whether the node crashed, the shared variables written, for
+        production code the mark, its tone and the source line, and the link that is cut or heals.
         """
         if not isinstance(action, Action):
             return self.actions(
@@ -210,8 +211,8 @@ class Space:
                 self._shorten(note),
                 int(action.is_fault),
                 -1 if action.envelope is None else self._message(action.envelope),
-                tuple(self._message(envelope) for envelope in action.sent),
-                int(action.crashed or action.kind.value == "crash"),
+                tuple(self._message(envelope) for envelope in (*action.copies, *action.sent_by_node)),
+                int(action.crashed or action.kind.effects.stops_node),
                 (*edits, *map(str, action.writes)),
                 None if mark is None else (self._shorten(mark), mark_tone(source), source),
                 *([action.link] if action.link else []),

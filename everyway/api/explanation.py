@@ -25,7 +25,7 @@ from everyway.explorer.distance import ABORT_AFTER_SECONDS, NEVER, UNKNOWN, Viol
 from everyway.explorer.shrinking.violations import is_broken_by
 from everyway.explorer.vacuity import faults_that_never_struck
 from everyway.invariants.property import PropertyKind
-from everyway.language import FAULT_KINDS, EverywayError, Kind, Model, Protocol, System, Timeouts
+from everyway.language import FAULT_KINDS, Action, EverywayError, Kind, Model, Protocol, System, Timeouts
 from everyway.language.faults import FAULTS, UNLIMITED
 
 if TYPE_CHECKING:
@@ -138,7 +138,8 @@ def _timed_ways_out(
 
 def _only_consumes_a_fault(action: Any) -> bool:
     """Return whether a step is a fault or a delivery to a crashed node, which can help only by being used up."""
-    return bool(getattr(action, "is_fault", False)) or getattr(action, "kind", None) is Kind.DROP
+    is_discarded = isinstance(action, Action) and action.kind.effects.discards
+    return is_discarded or bool(getattr(action, "is_fault", False))
 
 
 def _limits(check: Check, seconds: float) -> Limits:

@@ -23,7 +23,7 @@ from everyway.language.boundary import boundary_of
 from everyway.language.shared import Shared
 from everyway.language.system import System
 from everyway.support.errors import ModelError
-from everyway.support.naming import counted
+from everyway.support.naming import counted, enumerated
 
 from .adapter import ModelAdapter, PartsChangedError, UnsupportedError
 from .counting import Census, count
@@ -43,6 +43,21 @@ ESTIMATE_TIME_FACTOR, MIN_ESTIMATE_SECONDS = 30, 0.25
 """Between two estimates of the number of states pass this many times the duration of one, and at least this long."""
 MIN_FREED_SHARE = 0.1
 """At the memory limit, the search continues only if this share of the diagrams' size can be freed."""
+SOUND_FAULTS = frozenset(
+    {
+        "losses",
+        "duplicates",
+        "crashes",
+        "restarts",
+        "partitions",
+        "heals",
+        "suspicions",
+        "premature",
+        "cuts",
+        "wipes",
+    }
+)
+"""The faults for which the diagrams are known to have the states of the reference semantics."""
 
 
 class _StoppedError(Exception):
@@ -93,6 +108,8 @@ class DiagramSearch(BoundedSearch):
     def _search(self) -> None:
         if boundary_of(self.system) is not None:
             raise UnsupportedError("the model has a boundary")
+        if isinstance(self.system, System) and (unknown := self.system.faults.other_than(SOUND_FAULTS)):
+            raise UnsupportedError(f"they are not known to be sound under {enumerated(unknown)}")
         if any(prop.kind is PropertyKind.TEMPORAL for prop in self.properties):
             raise UnsupportedError("liveness properties need the graph of all states")
         self._starts = list(dict.fromkeys(self.time_limit.each(self.system.initial)))

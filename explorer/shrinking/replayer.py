@@ -132,4 +132,4 @@ class Replayer:
         if not isinstance(system, System) or action.node not in system.start or action.node in system.clocked:
             return False
         is_early = action.kind is Kind.TIMEOUT and system.timeouts is Timeouts.EARLY
-        return is_early or action.kind in (Kind.CHOICE, Kind.DELIVERY)
+        return is_early or action.kind.effects.is_local

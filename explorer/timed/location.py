@@ -140,7 +140,7 @@ class LocationGraph:
             timers = tuple(clocks.timers(location.world, action, after))
             for matching in clocks.matchings(location.world, location.envelopes, action, after):
                 limits = list(first)
-                if action.kind in (Kind.DELIVERY, Kind.DROP) and matching.used in numbers:
+                if action.kind.effects.arrives and matching.used in numbers:
                     rule = clocks.bounds.delay_rule(location.envelopes[matching.used or 0])
                     limits.append(Limit(numbers[matching.used or 0], "at least", rule, "low"))
                 kept = {source for _, source in matching.copies if source is not None}

@@ -13,7 +13,7 @@ from typing import Any
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.shrinking.violations import is_broken_by
 from everyway.invariants.property import Property
-from everyway.language.action import Action, Kind
+from everyway.language.action import Action
 
 from .location import Location
 from .search import TimedSearch
@@ -39,7 +39,7 @@ def ways_out(search: TimedSearch, prop: Property, seconds: float) -> list[tuple[
         fates: dict[tuple[Action, Any], bool] = {}
         for edge, after in search.followed(location, zone):
             step = (edge.action, edge.target.world)
-            is_spending = edge.action.is_fault or edge.action.kind is Kind.DROP
+            is_spending = edge.action.is_fault or edge.action.kind.effects.discards
             if is_spending or edge.target.world in (location.world, taken.target.world):
                 continue
             # A step may lead to several zones, and is a way out only if all of them are safe.

@@ -22,8 +22,6 @@ from .timing import Bounds, Timing
 Timer = tuple[NodeId, str]
 """A node and one of its timeouts."""
 
-_CONSUMING_KINDS = frozenset({Kind.DELIVERY, Kind.DROP, Kind.LOSS})
-
 
 @frozen
 class Situation:
@@ -64,9 +62,7 @@ class Clocks:
         if found is None:
             steps = tuple(self.system.steps(world))
             arriving = frozenset(
-                action.envelope
-                for action, _ in steps
-                if action.kind in (Kind.DELIVERY, Kind.DROP) and action.envelope
+                action.envelope for action, _ in steps if action.kind.effects.arrives and action.envelope
             )
             running = {
                 (action.node, action.handler)
@@ -97,22 +93,20 @@ class Clocks:
         self, world: World, copies: tuple[Envelope, ...], action: Action, after: World
     ) -> Iterator[Matching]:
         """Yield every matching of the messages in flight before and after a step."""
-        sent = [(envelope, None) for envelope in action.sent]
+        sent = [(envelope, None) for envelope in action.sent_by_node]
         kept: list[tuple[Envelope, int | None]] = [(envelope, n) for n, envelope in enumerate(copies)]
         envelope = action.envelope
         if envelope is None or envelope not in copies:  # no message with a clock is involved
-            yield Matching(None, self._ordered([*kept, *sent]))
+            yield Matching(None, self._ordered([*kept, *((copy, None) for copy in action.copies), *sent]))
             return
         is_fifo = self._is_fifo(envelope)
         queue = self._queue(after, envelope)
         for position, other in enumerate(copies):
             if other != envelope:
                 continue
-            if action.kind in _CONSUMING_KINDS:
-                left = [*kept[:position], *kept[position + 1 :]]
-            else:
-                left = [*kept[: position + 1], (envelope, position), *kept[position + 1 :]]
-            found = self._ordered([*left, *sent])
+            original = [] if action.kind.effects.consumes else [kept[position]]
+            added = [(copy, position) for copy in action.copies]
+            found = self._ordered([*kept[:position], *original, *added, *kept[position + 1 :], *sent])
             if is_fifo and self._channel(found, envelope) != queue:
                 continue  # the action concerns another copy in the queue
             yield Matching(position, found)

@@ -148,12 +148,23 @@ def anchors(document: Path) -> set[str]:
 
 
 def test_every_link_has_a_target() -> None:
-    for document in [*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md"), *(ROOT / "benchmarks").glob("*.md")]:
+    for document in [
+        *ROOT.glob("*.md"),
+        *(ROOT / "docs").rglob("*.md"),
+        *(ROOT / "benchmarks").glob("*.md"),
+        ROOT / "counterexamples" / "README.md",
+    ]:
         text = document.read_text(encoding="utf-8")
         for target, fragment in re.findall(r"\]\((?!https?:)([^)#]*)#?([^)]*)\)", text):
             place = document.parent / target if target else document
             assert place.exists(), f"{document.name} links to {target}"
             assert not fragment or fragment in anchors(place), f"{document.name} links to {target}#{fragment}"
+
+
+def test_the_classic_counterexamples_have_the_commands_of_their_pictures() -> None:
+    page = (ROOT / "counterexamples" / "README.md").read_text(encoding="utf-8")
+    shown = re.findall(r"\$ everyway (.*) --diagram .*\n```\s+!\[.*/([\w-]+)\.svg\)", page)
+    assert shown == [(generator().PICTURES[name], name) for name in ("2pc-blocking", "3pc-partition")]
 
 
 @pytest.mark.slow

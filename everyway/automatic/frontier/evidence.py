@@ -19,6 +19,7 @@ from .configurations import Configuration, ConfigurationSpace, is_below, is_unli
 from .coverage import MESSAGE_FAULTS, Coverage, TotalCoverage
 from .inference import (
     REPAIRABLE,
+    SOUND_FAULTS,
     can_relax,
     delaying_faults,
     names_used,
@@ -94,8 +95,9 @@ class Evidence:
         """For each kind of fault that occurs without any other: the most that one run is known to have."""
         self.restarts_repair: dict[str, bool] = {}
         """For each promise, whether more restarts may remove a violation."""
-        self._delaying = delaying_faults(system) if skips_harmless else frozenset()
-        self._can_relax = can_relax(system)
+        are_faults_known = all(axis.name in SOUND_FAULTS for axis in self.axes if axis.is_fault)
+        self._delaying = delaying_faults(system) if skips_harmless and are_faults_known else frozenset()
+        self._can_relax = are_faults_known and can_relax(system)
         self._node_invariants: set[str] = set()
         """The invariants that seem to read only the nodes."""
         self._reading_budgets: set[str] = set()

@@ -18,6 +18,21 @@ from everyway.language.boundary import boundary_of
 from everyway.language.node import Process
 from everyway.language.purity.model_code import ModelCode
 
+SOUND_FAULTS = frozenset(
+    {
+        "losses",
+        "duplicates",
+        "crashes",
+        "restarts",
+        "partitions",
+        "heals",
+        "suspicions",
+        "premature",
+        "cuts",
+        "wipes",
+    }
+)
+"""The faults in whose presence the rules of this module are known to hold."""
 RELAXED_FAULTS = ("losses", "duplicates", "partitions", "premature", "cuts")
 """The faults of which a set network with early timeouts allows any number, without a budget."""
 PARTITION_NAMES = frozenset(
@@ -62,12 +77,16 @@ def delaying_faults(system: Any) -> frozenset[str]:
     """Return the kinds of faults that only delay messages in a system, and so lead to no new states of its nodes."""
     if not isinstance(system, System) or system.has_late_timeouts or system.clocked or boundary_of(system):
         return frozenset()
+    if system.faults.other_than(SOUND_FAULTS):
+        return frozenset()
     return frozenset({"partitions", "cuts", *(["losses"] if _is_unordered(system) else [])})
 
 
 def can_relax(system: Any) -> bool:
     """Return whether a set network with early timeouts reaches all node states that ``RELAXED_FAULTS`` lead to."""
-    return isinstance(system, System) and _is_unordered(system) and not (system.links or boundary_of(system))
+    if not isinstance(system, System) or system.faults.other_than(SOUND_FAULTS):
+        return False
+    return _is_unordered(system) and not (system.links or boundary_of(system))
 
 
 def _is_unordered(system: System) -> bool:

@@ -152,7 +152,7 @@ class StepFilter:
         system, kind = self._tables.system, action.kind
         is_ignored = kind is Kind.DELIVERY and not action.handler
         removed = action.unsent
-        if action.envelope is not None and (is_ignored or kind in (Kind.DROP, Kind.LOSS)):
+        if action.envelope is not None and (is_ignored or kind.effects.discards) and not action.copies:
             removed = (action.envelope,)
         # Removing a message from a queue lets the next one through, and removing a call ends it.
         only_removes = bool(removed) and all(

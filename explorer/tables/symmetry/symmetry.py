@@ -53,6 +53,21 @@ WORDING_FIELDS = ("label", "note", "outcome")
 WORDING = "the labels or the order of steps, which may depend on names"
 MAX_CACHED_RENAMINGS = 500_000
 """Size at which the cache of renamed values is cleared."""
+SOUND_FAULTS = frozenset(
+    {
+        "losses",
+        "duplicates",
+        "crashes",
+        "restarts",
+        "partitions",
+        "heals",
+        "suspicions",
+        "premature",
+        "cuts",
+        "wipes",
+    }
+)
+"""The faults that are known to treat interchangeable nodes alike. Handlers are tested for that, but faults are not."""
 
 
 class _MoreToReadError(Exception):
@@ -404,6 +419,8 @@ def symmetry_of(tables: ProtocolParts) -> Symmetry | None:
         raise NotSymmetricError("a node is in two groups")
     if not groups:
         return None
+    if isinstance(system, System) and (unknown := system.faults.other_than(SOUND_FAULTS)):
+        raise NotSymmetricError(f"it is not known to be sound under {enumerated(unknown)}")
     made = Symmetry(tables, groups)
     made.check_starts()
     return made
