@@ -29,7 +29,7 @@ COMMANDS = [
     ("everyway conform 2pc --role participant", 0, "everyway-tests/1", None),
     ("everyway prove paxos --variant adopt-any", 1, "adopt-any", None),
     ("everyway prove --model 2pc -p agreement", 0, "proved for", None),
-    ("everyway symbolic 2pc -p agreement", 0, "agreement", None),
+    ("everyway symbolic 2pc -p agreement --timeouts never", 0, "agreement", None),
     ("everyway timing 3pc --variant as-noted -p agreement", 0, "agreement", None),
 ]
 
@@ -37,7 +37,10 @@ COMMANDS = [
 def other_readme_commands(folder: Path) -> list[tuple[str, None, str, None]]:
     """Return the README's other commands, unless they name a file of the reader's. Any verdict is accepted."""
     text = (HERE.parent / "README.md").read_text(encoding="utf-8")
-    found = re.findall(r"(?:^|`)(?:everyway|python3 launch\.py) (\w+ [^`#\n]+)(?:`|$|#)", text, re.M)
+    blocks = "".join(re.findall(r"^```console\n(.*?)^```", text, re.S | re.M))
+    lines = [*blocks.splitlines(), *re.findall(r"`([^`\n]+)`", text)]
+    matches = [re.match(r"(?:everyway|python3 launch\.py) (\w+ [^#\s][^#]*)", line) for line in lines]
+    found = [match[1].strip() for match in matches if match]
     listed = [command for command, *_ in COMMANDS]
     commands = []
     for arguments in dict.fromkeys(found):
