@@ -22,6 +22,7 @@ from everyway.language import (
     Network,
     Node,
     NodeId,
+    Protocol,
     Steps,
     Timeouts,
     World,
@@ -31,7 +32,7 @@ from everyway.language import (
     parameter,
     timeout,
 )
-from everyway.models.deprecated import WithRetryLimit, retry_limit
+from everyway.models import deprecated
 
 
 @frozen
@@ -156,7 +157,7 @@ def everything_is_delivered(world: World) -> Any:
 
 
 @frozen
-class AlternatingBit(WithRetryLimit):
+class AlternatingBit(Protocol):
     """The alternating-bit protocol: one bit per packet gives reliable delivery despite loss and duplication."""
 
     name: ClassVar[str] = "alternating-bit"
@@ -172,7 +173,6 @@ class AlternatingBit(WithRetryLimit):
     sender_class: ClassVar[type[Sender]] = Sender
     receiver_class: ClassVar[type[Receiver]] = Receiver
     may_be_unused = ("timeouts",)
-    _retry_limit = retry_limit("retries", 2)
 
     items: int = parameter(3, help="how many items are sent", at_least=1)
 
@@ -238,3 +238,7 @@ class NoRetransmission(AlternatingBit):
 
     variant = "no-retransmission"
     sender_class = Impatient
+
+
+# A parameter of earlier releases.
+deprecated.accept_retry_limit(AlternatingBit, "retries", 2)

@@ -24,6 +24,7 @@ from everyway.language import (
     Message,
     Node,
     NodeId,
+    Protocol,
     Steps,
     World,
     choice,
@@ -33,7 +34,7 @@ from everyway.language import (
     timeout,
     volatile,
 )
-from everyway.models.deprecated import WithRetryLimit, retry_limit
+from everyway.models import deprecated
 
 
 @frozen
@@ -303,7 +304,7 @@ def a_message_comes_twice(world: World) -> bool:
 
 
 @frozen
-class Outbox(WithRetryLimit):
+class Outbox(Protocol):
     """The transactional outbox: a commit in one database eventually takes effect in another, exactly once."""
 
     tones: ClassVar[dict[str, str]] = {
@@ -319,7 +320,6 @@ class Outbox(WithRetryLimit):
     broker_class: ClassVar[type[Broker]] = Broker
     consumer_class: ClassVar[type[Consumer]] = Consumer
     may_be_unused = ("timeouts",)
-    _retry_limit = retry_limit("retries", 1)
 
     orders: int = parameter(2, help="how many orders come in", at_least=1)
     relays: int = parameter(1, help="number of relays that read the outbox table", at_least=1)
@@ -570,3 +570,7 @@ class Poison(Outbox):
 
     def promises(self) -> Iterable[Property]:
         return [row_iff_message, no_loss, no_phantom, exactly_once, eventual, an_order_is_published]
+
+
+# A parameter of earlier releases.
+deprecated.accept_retry_limit(Outbox, "retries", 1)

@@ -22,6 +22,7 @@ from everyway.language import (
     Message,
     Node,
     NodeId,
+    Protocol,
     Step,
     Steps,
     World,
@@ -33,7 +34,7 @@ from everyway.language import (
     timeout,
     volatile,
 )
-from everyway.models.deprecated import WithRetryLimit, retry_limit
+from everyway.models import deprecated
 
 
 class Do(Message):
@@ -213,7 +214,7 @@ def what_was_seen_is_taken_back(world: World) -> bool:
 
 
 @frozen
-class Saga(WithRetryLimit):
+class Saga(Protocol):
     """A saga: steps at several services, compensated if one is refused. Eventually atomic, but not isolated."""
 
     tones: ClassVar[dict[str, str]] = {
@@ -230,7 +231,6 @@ class Saga(WithRetryLimit):
     orchestrator_class: ClassVar[type[Orchestrator]] = Orchestrator
     service_class: ClassVar[type[Service]] = Service
     may_be_unused = ("timeouts",)
-    _retry_limit = retry_limit("retries", 2)
 
     steps: int = parameter(3, help="number of steps, each at a service of its own", at_least=1)
 
@@ -320,3 +320,7 @@ class NotIdempotent(Saga):
 
     variant = "not-idempotent"
     service_class = Repeating
+
+
+# A parameter of earlier releases.
+deprecated.accept_retry_limit(Saga, "retries", 2)

@@ -24,6 +24,7 @@ from everyway.language import (
     Node,
     NodeId,
     Process,
+    Protocol,
     Steps,
     Timeouts,
     World,
@@ -34,7 +35,7 @@ from everyway.language import (
     restart,
     timeout,
 )
-from everyway.models.deprecated import WithRetryLimit, retry_limit
+from everyway.models import deprecated
 
 
 class Try(Message):
@@ -215,7 +216,7 @@ def it_is_called_off(world: World) -> bool:
 
 
 @frozen
-class Tcc(WithRetryLimit):
+class Tcc(Protocol):
     """Try-confirm-cancel: reservations at several services are either all confirmed or all cancelled."""
 
     name: ClassVar[str] = "tcc"
@@ -233,7 +234,6 @@ class Tcc(WithRetryLimit):
         "CALLED_OFF": "stop",
     }
     service_class: ClassVar[type[Service]] = Service
-    _retry_limit = retry_limit("retries", 1)
 
     services: int = parameter(2, help="how many services reserve", at_least=1)
 
@@ -312,3 +312,7 @@ class Expiring(Tcc):
 
     variant = "expiring"
     service_class = Impatient
+
+
+# A parameter of earlier releases.
+deprecated.accept_retry_limit(Tcc, "retries", 1)

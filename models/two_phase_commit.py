@@ -22,6 +22,7 @@ from everyway.language import (
     Message,
     Node,
     NodeId,
+    Protocol,
     Steps,
     World,
     assume,
@@ -33,7 +34,7 @@ from everyway.language import (
     timeout,
     volatile,
 )
-from everyway.models.deprecated import WithRetryLimit, retry_limit
+from everyway.models import deprecated
 
 
 class Phase(Enum):
@@ -181,7 +182,7 @@ class Participant(Node):
 
 
 @frozen
-class TwoPhaseCommit(WithRetryLimit):
+class TwoPhaseCommit(Protocol):
     """Two-phase commit: all participants commit or all abort, but they block if the coordinator crashes."""
 
     name: ClassVar[str] = "2pc"
@@ -195,7 +196,6 @@ class TwoPhaseCommit(WithRetryLimit):
     participant_class: ClassVar[type[Participant]] = Participant
     assumes = (assume("non-blocking", crashes=0, partitions=0),)
     may_be_unused = (Inquire, "timeouts")
-    _retry_limit = retry_limit("inquiries", 1)
 
     participants: int = parameter(2, help="how many participants vote", at_least=1)
 
@@ -397,3 +397,7 @@ class Cooperative(TwoPhaseCommit):
     def participant(self, name: NodeId, names: list[NodeId]) -> Participant:
         others = frozenset(names) - {name}
         return CooperativeParticipant(coordinator="C", peers=others)
+
+
+# A parameter of earlier releases.
+deprecated.accept_retry_limit(TwoPhaseCommit, "inquiries", 1)

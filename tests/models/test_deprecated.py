@@ -66,6 +66,15 @@ def test_subclasses_keep_the_positions_and_names_of_their_own_fields():
         Saga(1, 2, 3)
 
 
+def test_a_subclass_without_slots_accepts_the_limit_after_its_own_fields():
+    @frozen(slots=False)
+    class Extended(Saga):
+        extra: int = parameter(0)
+
+    with pytest.warns(DeprecationWarning, match="'retries'.*has no effect"):
+        assert Extended(2, 5, 3) == Extended(2, extra=5, retries=3) == Extended(2, 5)
+
+
 def test_a_variant_is_found_under_its_former_name():
     with pytest.warns(DeprecationWarning, match="use 'no-timeout'"):
         former = Acid.variants()["no-time-out"]()
