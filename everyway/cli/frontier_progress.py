@@ -13,6 +13,7 @@ from attrs import evolve
 from everyway.support.naming import counted
 from everyway.support.printable import printable
 
+from .progress import spinner
 from .terminal import TO_ASCII, console, supports_unicode
 
 if TYPE_CHECKING:
@@ -117,21 +118,7 @@ def search_progress(*, is_wanted: bool, ascii_only: bool) -> Iterator[SearchProg
 
 
 @contextmanager
-def status(*, is_wanted: bool) -> Iterator[Callable[[str], None] | None]:
-    """Yield a function that shows a status line until the context ends; None if there is no terminal."""
-    if not is_wanted or not sys.stderr.isatty():
-        yield None
-        return
-    from rich.console import Console
-    from rich.status import Status
-    from rich.text import Text
-
-    with Status("checking", console=Console(stderr=True)) as shown:
-        yield lambda text: shown.update(Text(printable(text), no_wrap=True, overflow="ellipsis"))
-
-
-@contextmanager
 def climb_status(*, is_wanted: bool) -> Iterator[Callable[[Climb], None] | None]:
     """Yield a progress callback that shows only the status line of a search; None if there is no terminal."""
-    with status(is_wanted=is_wanted) as update:
+    with spinner("checking", is_wanted=is_wanted) as update:
         yield None if update is None else lambda climb: update(describe_progress(climb))

@@ -1,12 +1,15 @@
-"""Shows the progress of a search on stderr, if that is a terminal."""
+"""The spinner of all commands, and the progress of a search. Both appear on stderr, if that is a terminal."""
 
 from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
+from typing import Protocol
 
 from everyway.explorer import ProgressCallback, Statistics
+from everyway.explorer.control.memory import format_size
 from everyway.support.naming import counted
 from everyway.support.printable import printable
 
@@ -14,9 +17,16 @@ ADVICE_SECONDS = 2.0
 """A search that has run this long also shows its bottleneck."""
 
 
+class ShowStatus(Protocol):
+    """Replaces the text beside a spinner."""
+
+    def __call__(self, line: str, /, advice: str = "") -> None:
+        """Show a line, cut to the terminal's width, with optional advice below it."""
+
+
 @contextmanager
-def progress(is_wanted: bool = True) -> Iterator[ProgressCallback | None]:
-    """Yield a progress callback, or None if progress is not wanted or stderr is not a terminal."""
+def spinner(first_line: str, *, is_wanted: bool = True) -> Iterator[ShowStatus | None]:
+    """Show a spinner until the context ends. Yield None if it is not wanted or stderr is not a terminal."""
     if not is_wanted or not sys.stderr.isatty():
         yield None
         return
@@ -24,25 +34,32 @@ def progress(is_wanted: bool = True) -> Iterator[ProgressCallback | None]:
     from rich.status import Status
     from rich.text import Text
 
-    from everyway.explorer.control.memory import format_size
+    with Status(first_line, console=Console(stderr=True)) as status:
 
-    console = Console(stderr=True)
-    with Status("searching", console=console) as status:
-
-        def show(statistics: Statistics, frontier: int) -> None:
-            rate = statistics.states / statistics.seconds if statistics.seconds else 0.0
-            counts = (
-                f"{counted(statistics.states, 'state')} · {counted(statistics.transitions, 'transition')}"
-            )
-            # Only the queue's length is known, not how many more states it leads to.
-            where = f"depth {statistics.depth:,} · {frontier:,} queued · {rate:,.0f}/s"
-            if statistics.engine == "diagrams":
-                counts, where = f"at least {counted(statistics.states, 'state')}", "decision diagrams"
-            if statistics.memory:
-                where += f" · {format_size(statistics.memory)}"
-            lines = [Text(f"{counts} · {where}", no_wrap=True, overflow="ellipsis")]
-            if statistics.bottleneck and statistics.seconds >= ADVICE_SECONDS:
-                lines.append(Text(printable(str(statistics.bottleneck)), style="dim"))
+        def show(line: str, advice: str = "") -> None:
+            lines = [Text(printable(line), no_wrap=True, overflow="ellipsis")]
+            if advice:
+                lines.append(Text(printable(advice), style="dim"))
             status.update(Group(*lines))
 
         yield show
+
+
+@contextmanager
+def progress(is_wanted: bool = True) -> Iterator[ProgressCallback | None]:
+    """Yield a progress callback, or None if progress is not wanted or stderr is not a terminal."""
+    with spinner("searching", is_wanted=is_wanted) as show:
+        yield None if show is None else partial(_show_search, show)
+
+
+def _show_search(show: ShowStatus, statistics: Statistics, frontier: int) -> None:
+    rate = statistics.states / statistics.seconds if statistics.seconds else 0.0
+    counts = f"{counted(statistics.states, 'state')} · {counted(statistics.transitions, 'transition')}"
+    # Only the queue's length is known, not how many more states it leads to.
+    where = f"depth {statistics.depth:,} · {frontier:,} queued · {rate:,.0f}/s"
+    if statistics.engine == "diagrams":
+        counts, where = f"at least {counted(statistics.states, 'state')}", "decision diagrams"
+    if statistics.memory:
+        where += f" · {format_size(statistics.memory)}"
+    has_advice = statistics.bottleneck and statistics.seconds >= ADVICE_SECONDS
+    show(f"{counts} · {where}", advice=str(statistics.bottleneck) if has_advice else "")

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import sys
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
 from typing import cast
 
 import typer
 
+from everyway.cli.progress import spinner
 from everyway.cli.terminal import console, print_json, results, supports_unicode
 from everyway.counterexamples.drawing.theme import ThemeName
 from everyway.models.catalogue import model as find_model
@@ -33,7 +31,7 @@ def prove_by_induction(theory: type[Theory], name: str, model: str, options: Pro
         model: the explored model of the same protocol, by name; empty if there is none.
         options: the options of the command.
     """
-    with show_progress() as watch:
+    with spinner("translating") as watch:
         proof = prove(
             theory.specification(), SolverLimits(options.timeout), queries=options.save_queries, watch=watch
         )
@@ -79,21 +77,3 @@ def _how_to_explore(model: str, variant: str) -> str:
     if variant and not same:
         return ""
     return f"everyway check {model}" + (f" --variant {same}" if same else "")
-
-
-@contextmanager
-def show_progress() -> Iterator[Callable[[str], None] | None]:
-    """Yield a callback that shows progress on stderr, or None if stderr is not a terminal."""
-    if not sys.stderr.isatty():
-        yield None
-        return
-    from rich.console import Console
-    from rich.status import Status
-    from rich.text import Text
-
-    with Status("translating", console=Console(stderr=True)) as status:
-
-        def show(name: str) -> None:
-            status.update(Text(name, no_wrap=True, overflow="ellipsis"))
-
-        yield show

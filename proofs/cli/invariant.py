@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import evolve
 
+from everyway.cli.progress import spinner
 from everyway.cli.summary import COLUMN
 from everyway.cli.terminal import console, print_json, say, supports_unicode
 from everyway.proofs.bridge.explored_structures import ExploredStructures
@@ -22,7 +23,6 @@ from everyway.proofs.reports.wording import title
 from everyway.reports.exit_codes import exit_code_of
 from everyway.support.naming import counted
 
-from .induction import show_progress
 from .options import ProofOptions
 
 if TYPE_CHECKING:
@@ -38,7 +38,7 @@ def find_lemmas(theory: type[Theory], name: str, options: ProofOptions) -> int:
 
     Raises ``UsageError`` for a template with too many clauses.
     """
-    with show_progress() as watch:
+    with spinner("translating") as watch:
         found, seen = _infer(theory, options, watch or (lambda name: None))
         found = confirm_goals(found)
     outcome = found.outcome

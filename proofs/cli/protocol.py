@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
-import sys
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 from typing import Literal
@@ -14,6 +12,7 @@ from typing import Literal
 import typer
 
 from everyway.cli.parameters import build
+from everyway.cli.progress import spinner
 from everyway.cli.summary import ASCII_MARKS, COLUMN, MARKS, STYLES, print_section
 from everyway.cli.terminal import console, print_json, say
 from everyway.explorer import Outcome
@@ -50,14 +49,16 @@ def prove_model(kind: type, name: str, words: list[str], options: ProofOptions, 
     for fault in (one for one in given if one in FAULT_KINDS and one not in fixed):
         raise UsageError(f"a proof covers any number of faults, so it has no --{fault}. See --without.")
     protocol, queries = build(kind, words, (), known), list[tuple[str, str]]()
-    with _progress() as show:
+    with spinner("proving") as show:
         proof = prove_protocol(
             protocol,
             options.property,
             hints=options.hint,
             without=[one for listed in options.without for one in listed.split(",")],
             saved=read_lemmas(options.lemmas) if options.lemmas else None,
-            settings=Settings(fixed, options.effort, 6 * options.timeout, show, queries.append),
+            settings=Settings(
+                fixed, options.effort, 6 * options.timeout, show or (lambda _: None), queries.append
+            ),
         )
     try:
         if options.json:
@@ -73,15 +74,6 @@ def proof_suggestion(subject: object, words: Sequence[str]) -> list[str]:
     """Return a line with the command for a proof, if the prover can read the model."""
     command = ["everyway", "prove", *["--model" for one in words[:1] if one.lower() in PLACES], *words]
     return [f"for any size: `{shlex.join(command)}`"] if words and is_readable(subject) else []
-
-
-@contextmanager
-def _progress() -> Iterator[Callable[[str], None]]:
-    from rich.console import Console
-    from rich.text import Text
-
-    with Console(stderr=True, quiet=not sys.stderr.isatty()).status("proving") as status:
-        yield lambda words: status.update(Text(printable(words), no_wrap=True, overflow="ellipsis"))
 
 
 def _save(proof: ProtocolProof, queries: list[tuple[str, str]], options: ProofOptions) -> None:

@@ -13,7 +13,6 @@ from everyway.api.frontier import strength as run
 from everyway.automatic.mutation.strength import MutantResult, Strength
 from everyway.cli.automatic_search import ClimbOptions, parse_workers
 from everyway.cli.command import command
-from everyway.cli.frontier_progress import status
 from everyway.cli.options import (
     EnvironmentOptions,
     MemoryOption,
@@ -23,6 +22,7 @@ from everyway.cli.options import (
     option,
 )
 from everyway.cli.preparation import ModelCommand, environment_of, memory_of, subject_of
+from everyway.cli.progress import spinner
 from everyway.cli.summary import print_section
 from everyway.cli.terminal import console, print_json, say
 from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
@@ -141,7 +141,7 @@ def _tried(found: Strength) -> Iterator[str]:
 @contextmanager
 def _progress(*, is_wanted: bool) -> Iterator[Callable[[MutationRun], None] | None]:
     """Yield a progress callback, or None if there is no terminal."""
-    with status(is_wanted=is_wanted) as update:
+    with spinner("checking", is_wanted=is_wanted) as update:
         if update is None:
             yield None
             return
