@@ -13,13 +13,12 @@ from collections.abc import Mapping
 from importlib import resources
 from typing import Any
 
-from everyway.counterexamples.drawing.canvas import escaped
-from everyway.counterexamples.drawing.theme import page_colours
+from everyway.counterexamples.drawing.document import INLINE_SCRIPTS, html_page
 from everyway.support.printable import printable_lines
 
 from .space import Space
 
-__all__ = ["Space", "as_html", "as_json"]
+__all__ = ["Space", "as_html", "as_json", "page_style"]
 
 SCRIPTS = ("run.js", "picture.js", "panel.js", "page.js")
 """The scripts in dependency order. The page concatenates them into one module."""
@@ -48,11 +47,18 @@ def as_html(data: Mapping[str, Any], *, is_served: bool = False) -> str:
     folder = resources.files(__name__)
     packed = zlib.compress(as_json(data).encode(), 9)
     parts = {
-        "CONNECT": "'self'" if is_served else "'none'",
-        "TITLE": escaped(f"{data['tabs'][data['chosen']]['title']} – everyway"),
-        "STYLE": f"{page_colours()}\n{folder.joinpath('style.css').read_text(encoding='utf-8')}",
         "SCRIPT": "\n".join(folder.joinpath(name).read_text(encoding="utf-8") for name in SCRIPTS),
         "DATA": base64.b64encode(packed).decode(),
     }
-    page = folder.joinpath("template.html").read_text(encoding="utf-8")
-    return re.sub(r"\b(CONNECT|TITLE|STYLE|SCRIPT|DATA)\b", lambda name: parts[name[0]], page)
+    template = folder.joinpath("template.html").read_text(encoding="utf-8")
+    return html_page(
+        f"{data['tabs'][data['chosen']]['title']} – everyway",
+        page_style(),
+        re.sub(r"\b(SCRIPT|DATA)\b", lambda name: parts[name[0]], template),
+        allowed=["connect-src 'self'" if is_served else "connect-src 'none'", INLINE_SCRIPTS],
+    )
+
+
+def page_style() -> str:
+    """Return the CSS of the run page, on which the pages of ``everyway.live`` build."""
+    return resources.files(__name__).joinpath("style.css").read_text(encoding="utf-8")

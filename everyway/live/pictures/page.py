@@ -6,25 +6,36 @@ import re
 from importlib import resources
 
 from everyway.counterexamples.drawing.canvas import escaped
-from everyway.counterexamples.drawing.theme import page_colours
+from everyway.counterexamples.drawing.document import INLINE_SCRIPTS, html_page
+from everyway.counterexamples.page import page_style
 from everyway.counterexamples.trace import Trace
 
 from .log import RequestLog, RequestStep
 from .svg import requests_to_svg
 
+_STYLE = """
+#run { overflow-x: auto }
+#run svg { width: 100%; min-width: 720px; height: auto }
+[data-step] { cursor: pointer }
+[data-step]:hover .ground { fill: var(--hover) }
+[data-step].now .ground { fill: var(--chosen) }
+#detail pre { margin: 0; padding: 8px 10px; border-radius: 8px; background: var(--card); white-space: pre-wrap;
+  overflow-wrap: anywhere }
+header .promise { color: var(--ink) }
+"""
+
 
 def requests_page(trace: Trace, log: RequestLog) -> str:
     """Return the page as self-contained HTML."""
-    style = resources.files("everyway.counterexamples.page").joinpath("style.css").read_text(encoding="utf-8")
 
     def picture(*, is_folded: bool) -> str:
         svg = requests_to_svg(trace, log, "auto", is_folded=is_folded, has_heading=False)
         return re.sub(r"<(style|defs)>.*?</\1>", "", svg)  # the page defines the colours
 
+    title = log.conflict or trace.title
     notes = (trace.title if log.conflict else "", *log.notes)
     parts = {
-        "TITLE": escaped(log.conflict or trace.title),
-        "STYLE": f"{page_colours()}\n{style}",
+        "TITLE": escaped(title),
         "DESCRIPTION": escaped(log.description or trace.promise),
         "NOTES": "".join(f'<p class="note">{escaped(note)}</p>' for note in notes if note),
         "SUMMARY": escaped(f"{trace.subject} · {trace.summary}"),
@@ -34,7 +45,8 @@ def requests_page(trace: Trace, log: RequestLog) -> str:
         "SELECTED": str(log.culprit or max(log.conflicting, default=len(log.steps))),
     }
     page = resources.files(__package__).joinpath("page.html").read_text(encoding="utf-8")
-    return re.sub(rf"\b({'|'.join(parts)})\b", lambda name: parts[name[0]], page)
+    body = re.sub(rf"\b({'|'.join(parts)})\b", lambda name: parts[name[0]], page)
+    return html_page(f"{title} – everyway", page_style() + _STYLE, body, allowed=[INLINE_SCRIPTS])
 
 
 def _panel(step: RequestStep, log: RequestLog) -> str:

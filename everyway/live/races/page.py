@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Sequence
-from importlib import resources
 
 from everyway.counterexamples.drawing.canvas import escaped
-from everyway.counterexamples.drawing.theme import page_colours
+from everyway.counterexamples.drawing.document import html_page
+from everyway.counterexamples.page import page_style
 from everyway.live.pictures.svg import requests_to_svg
 
 from ..counterexample import make_trace
@@ -35,9 +35,6 @@ th { color: var(--soft) }"""
 
 def races_page(report: RaceReport) -> str:
     """Return the report as self-contained HTML."""
-    shared = (
-        resources.files("everyway.counterexamples.page").joinpath("style.css").read_text(encoding="utf-8")
-    )
     title = "No request was raced" if report.error else "Findings of pytest --races"
     causes = list(enumerate(sorted(report.causes, key=lambda one: one.accepted is not None), 1))
     index = [
@@ -59,14 +56,7 @@ def races_page(report: RaceReport) -> str:
         f"<section><h2>Raced</h2>{_table(['Requests', 'Schedules', 'Masked'], raced)}</section>"
         * bool(raced),
     ]
-    return (
-        '<!doctype html>\n<html lang="en">\n<head>\n<meta charset="utf-8">\n'
-        '<meta name="viewport" content="width=device-width, initial-scale=1">\n'
-        """<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">\n"""
-        f"<title>{title} – everyway</title>\n<style>{page_colours()}\n{shared}{_STYLE}</style>\n</head>\n<body>\n"
-        + "\n".join(body)
-        + "\n</body>\n</html>\n"
-    )
+    return html_page(f"{title} – everyway", page_style() + _STYLE, "\n".join(body))
 
 
 def _table(heads: Sequence[str], rows: Sequence[Iterable[str]]) -> str:
