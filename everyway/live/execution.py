@@ -36,6 +36,7 @@ from .search.footprint import Access
 from .search.schedule import Move, Option
 from .shim import MILLISECOND
 from .stores import Stores
+from .variation import Merging, Variation
 
 OVERSLEEP = MILLISECOND
 """A timer fires this long after its deadline, so that a key with the same time to live has expired."""
@@ -54,8 +55,7 @@ class Execution:
         give_up: the time limit, as a value of ``time.monotonic()``.
     """
 
-    merges_steps = True
-    """Whether idle waits are one step, and a script with its loading. Schedules that 0.3 saved list each."""
+    variation = Variation()
     judge: Callable[[Execution], str] | None = None
     """Called once the actors have stopped. If it returns a message, the schedule fails with it."""
 
@@ -108,9 +108,13 @@ class Execution:
             self.event.request = request() if request else self.event.request
             self.event.answer = answer() if answer else self.event.answer
 
-    def may_merge_requests(self, actor: str) -> bool:
-        """Return whether several requests of an actor may be one step; not if each of their answers can be lost."""
-        return self.merges_steps and not self.scenario.may_strike(Move.LOSS, actor)
+    def may_merge_requests(self, link: Link) -> bool:
+        """Return whether a request may continue the current step; not if each request can be lost."""
+        merging = self.variation.merging
+        if merging is Merging.NEVER or self.scenario.may_strike(Move.LOSS, link.actor.name):
+            return False
+        others = [other for other in self.links if other.actor is link.actor and other is not link]
+        return merging is Merging.ALWAYS or not any(other.is_open and other.step for other in others)
 
     def deliver(self, link: Link, data: bytes | None) -> None:
         """Send bytes to an actor, or with None close the connection."""
@@ -152,12 +156,13 @@ class Execution:
 
     # For the scheduler.
 
-    def vary(self, variation: int) -> None:
-        """Before the start, select other random numbers and other values of sequences than usual."""
+    def vary(self, variation: Variation) -> None:
+        """Apply a variation. Call this before the start."""
+        self.variation = variation
         for actor in self.actors.values():
-            actor.life = variation  # it seeds the actor and its sessions
-        if self.stores.start.postgres:
-            self.stores.postgres.advance_sequences(variation * SEQUENCE_GAP)
+            actor.life = variation.seed  # it seeds the actor and its sessions
+        if variation.shift and self.stores.start.postgres:
+            self.stores.postgres.advance_sequences(variation.shift * SEQUENCE_GAP)
 
     def start(self, actor: Actor) -> None:
         """Start an actor's next life, and run it up to its first step."""

@@ -27,6 +27,7 @@ from .search.dpor import Search, Ticket
 from .search.schedule import Branch, FollowLoosely, FollowSaved, Option
 from .search.shrink import shrink
 from .tally import Tally
+from .variation import Merging, Variation
 
 SOLO_SECONDS = 2.0
 """How long the search stays in this process. Copies of the servers are not worth starting for less."""
@@ -101,14 +102,13 @@ class Exploration:
 
     def replay(self, lines: Sequence[str]) -> LiveReport:
         """Run one saved schedule; if the code no longer allows it, search all schedules."""
-        for merges_steps in (True, False):
-            with suppress(OutOfTimeError, EndlessError):  # the search will report them
-                result = self._runner.run(
-                    FollowSaved(lines), self._give_up, is_fresh=True, merges_steps=merges_steps
-                )
+        for merging in Merging:
+            # The search will report these errors.
+            with suppress(OutOfTimeError, EndlessError), self._runner.varied(Variation(merging)):
+                result = self._runner.run(FollowSaved(lines), self._give_up, is_fresh=True)
                 if result.failure is not None:
                     self._tally.add(result)
-                    return self._report_failure(result, result.choices, merges_steps=merges_steps)
+                    return self._report_failure(result, result.choices)
                 if len(result.choices) == len(lines) and not result.last_options:
                     self._tally.add(result)
                     return self._report("replayed", "only the saved schedule was run")
@@ -211,17 +211,13 @@ class Exploration:
 
         return shrink(failed.choices, attempt)
 
-    def _report_failure(
-        self, failed: ScheduleResult, shrunk: list[Option], *, merges_steps: bool = True
-    ) -> LiveReport:
+    def _report_failure(self, failed: ScheduleResult, shrunk: list[Option]) -> LiveReport:
         """Replay a failure with new processes. Only one that happens again is reported as a counterexample."""
         assert failed.failure is not None
         for steps in [shrunk] + [failed.choices] * (REPLAY_ATTEMPTS - 1):
             with suppress(EndlessError, OutOfTimeError):
                 give_up = time.monotonic() + REPLAY_SECONDS
-                replayed = self._runner.run(
-                    FollowLoosely(steps), give_up, is_fresh=True, is_recording=True, merges_steps=merges_steps
-                )
+                replayed = self._runner.run(FollowLoosely(steps), give_up, is_fresh=True, is_recording=True)
                 if failed.failure.is_like(replayed.failure):
                     return self._report("decided", counterexample=replayed)
         message = failed.failure.message.partition("\n")[0]

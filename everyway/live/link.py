@@ -78,8 +78,8 @@ class Context(Protocol):
     ) -> None:
         """Describe the current step."""
 
-    def may_merge_requests(self, actor: str) -> bool:
-        """Return whether several requests of an actor may be one step."""
+    def may_merge_requests(self, link: Link) -> bool:
+        """Return whether a request may continue the current step."""
 
     def deliver(self, link: Link, data: bytes | None) -> None:
         """Send bytes to the actor, or close the connection."""

@@ -7,8 +7,8 @@ import select
 import shutil
 import tempfile
 import time
-from collections.abc import Callable
-from contextlib import ExitStack, suppress
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from copy import copy
 from pathlib import Path
 from types import TracebackType
@@ -28,6 +28,7 @@ from .scheduler import Scheduler, ScheduleResult
 from .search.schedule import TICK, Branch, FollowBranch, FollowLoosely, Policy
 from .shim import SECOND
 from .stores import StartingData, Stores
+from .variation import Variation
 
 UPTIME_SECONDS = 1 << 20
 """The monotonic clock of actors starts at a multiple of this, and at least this far ahead of the real one. Waits that
@@ -42,8 +43,7 @@ class Runner:
 
     judge: Callable[[Execution], str] | None = None
     """See ``Execution``."""
-    variation = 0
-    """If not 0, schedules run with other generated values; see ``Execution.vary``."""
+    variation = Variation()
     execution: Execution
     """The schedule that is running, or that ran last."""
 
@@ -87,6 +87,15 @@ class Runner:
     ) -> None:
         self._cleanup.close()
 
+    @contextmanager
+    def varied(self, variation: Variation) -> Iterator[None]:
+        """Run schedules with a variation."""
+        previous, self.variation = self.variation, variation
+        try:
+            yield
+        finally:
+            self.variation = previous
+
     def run(
         self,
         policy: Policy,
@@ -95,7 +104,6 @@ class Runner:
         is_fresh: bool = False,
         reuses: bool = True,
         is_recording: bool = False,
-        merges_steps: bool = True,
     ) -> ScheduleResult:
         """Run one schedule from the starting data.
 
@@ -105,7 +113,6 @@ class Runner:
             is_fresh: whether every actor must really run, without regard to the cache.
             reuses: if false, every actor really runs, and is compared with the cache.
             is_recording: whether to describe the steps; if ``is_fresh`` too, with source lines.
-            merges_steps: see ``Execution``.
         """
         if os.getpid() != self._pid:
             self._switch_to_copies()
@@ -122,7 +129,7 @@ class Runner:
             )
 
         forks = self._cache.forks
-        while (result := self._execute(copy(policy), fork, give_up, is_recording, merges_steps)) is None:
+        while (result := self._execute(copy(policy), fork, give_up, is_recording)) is None:
             self.stores.switch_to_postgres_copy()
         self._files.verify()
         self._refuse_requests_of_threads()
@@ -148,14 +155,12 @@ class Runner:
         fork: Callable[[Actor], CachedProcess],
         give_up: float,
         is_recording: bool,
-        merges_steps: bool,
     ) -> ScheduleResult | None:
         """Run a schedule and reset the servers. Returns None if it must be run again on a copy of PostgreSQL."""
         execution = Execution(self.scenario, self.stores, self._inherited, fork, give_up)
-        self.execution, execution.merges_steps, execution.judge = execution, merges_steps, self.judge
+        self.execution, execution.judge = execution, self.judge
         try:
-            if self.variation:
-                execution.vary(self.variation)
+            execution.vary(self.variation)
             result = Scheduler(execution, is_recording=is_recording).run(policy)
         except BaseException as error:
             execution.is_broken = True

@@ -23,6 +23,7 @@ from .run import pack
 from .search.footprint import EVERYTHING, Access, Footprint, Mode
 from .search.schedule import CLOCK, FAULTS, TICK, Move, Option, Options, Policy, Taken
 from .shim import SECOND
+from .variation import Merging
 
 IDLE_WAITS_PER_STEP = 10
 """Times ``max_steps``, how often actors may wake without sending anything before each time counts as a step."""
@@ -259,7 +260,7 @@ class Scheduler:
 
     def _is_still_idle(self) -> bool:
         return (
-            self._execution.merges_steps
+            self._execution.variation.merging is not Merging.NEVER
             and self._execution.failure is None
             and self._idle_waits < IDLE_WAITS_PER_STEP * self._scenario.max_steps
             and self._options() == (Option(CLOCK, Move.WAIT),)

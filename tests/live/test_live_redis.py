@@ -1,5 +1,6 @@
 """Redis's own semantics, as actors see them through the proxy."""
 
+import asyncio
 import itertools
 import os
 import time
@@ -204,6 +205,25 @@ def test_the_answer_to_a_script_can_be_lost_after_its_loading(live):
 def test_a_schedule_that_lists_the_loading_of_a_script_is_replayed(live):
     saved = ["a: EVALSHA", "a: SCRIPT LOAD", "a: EVALSHA"]
     assert live.replay(saved, {"a": increment_with_lua}, counter).stopped_by == "replayed"
+
+
+async def sweep_and_claim():
+    client = redis.asyncio.from_url(os.environ["REDIS_URL"])
+    sweep = client.register_script(
+        "if redis.call('EXISTS', 'active') == 1 then redis.call('SET', 'swept', 1) end"
+    )
+    await asyncio.gather(sweep(), client.set("active", 1))
+
+
+def test_the_requests_of_other_tasks_arrive_while_a_script_is_loaded(live):
+    assert outcomes(live, {"a": sweep_and_claim}, lambda: connect_redis().exists("swept")) == [1]
+
+
+def test_a_schedule_in_which_a_script_overtakes_other_tasks_is_replayed(live):
+    report = live.replay(
+        ["a: EVALSHA", "a: SET"], {"a": sweep_and_claim}, lambda: not connect_redis().exists("swept")
+    )
+    assert report.stopped_by == "replayed"
 
 
 def test_a_tests_functions_and_settings_are_undone(live):

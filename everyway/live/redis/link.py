@@ -129,7 +129,10 @@ class RedisLink(Link):
         commands = [command]
         if name == "EXEC" and self._queued is not None:
             commands = [(b"MULTI",), *self._queued, command]
-        if not store.scripts.continues_step(actor, execution.step_number, name, command, execution.footprint):
+        is_merged = execution.may_merge_requests(self) and store.scripts.continues_step(
+            actor, execution.step_number, name, command, execution.footprint
+        )
+        if not is_merged:
             yield self._step(commands)
         store.is_changed = True
         names = list(map(_name, commands))
@@ -147,7 +150,7 @@ class RedisLink(Link):
             if _is_about_scripts(one):
                 has_failed = reply.raw[:1] == b"-" or name == "EXEC"
                 footprint |= store.scripts.footprint(actor, one, full, has_failed=has_failed)
-        if reply.raw.startswith(b"-NOSCRIPT") and execution.may_merge_requests(actor):
+        if reply.raw.startswith(b"-NOSCRIPT"):
             store.scripts.note_miss(actor, execution.step_number, command)
         if name == "WATCH":
             self._watched |= footprint

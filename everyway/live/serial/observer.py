@@ -16,6 +16,7 @@ from ..run import Unpicklable, unpack
 from ..runner import Runner
 from ..scheduler import ScheduleResult
 from ..search.schedule import CLOCK, Move, Option, Options, Policy, Taken, default_choice
+from ..variation import Variation
 from .calls import CountedResult
 from .contents import ContentReader, RowChange
 
@@ -106,11 +107,12 @@ class Observer:
             return ""
 
         self.schedules += 1
-        runner.judge, runner.variation = keep, variation
+        runner.judge = keep
         try:
-            result = runner.run(policy, give_up, is_fresh=True, is_recording=is_recording)
+            with runner.varied(Variation(seed=variation, shift=variation)):
+                result = runner.run(policy, give_up, is_fresh=True, is_recording=is_recording)
         finally:
-            runner.judge, runner.variation = None, 0
+            runner.judge = None
         return ObservedRun(result, outcomes[-1] if outcomes else None)
 
     def run_in_turn(
