@@ -157,6 +157,7 @@ def everything_is_delivered(world: World) -> Any:
 
 
 @frozen
+@deprecated.retry_limit("retries", 2)
 class AlternatingBit(Protocol):
     """The alternating-bit protocol: one bit per packet gives reliable delivery despite loss and duplication."""
 
@@ -238,7 +239,3 @@ class NoRetransmission(AlternatingBit):
 
     variant = "no-retransmission"
     sender_class = Impatient
-
-
-# A parameter of earlier releases.
-deprecated.accept_retry_limit(AlternatingBit, "retries", 2)

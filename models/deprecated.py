@@ -5,9 +5,10 @@ from __future__ import annotations
 import functools
 import heapq
 import inspect
+from abc import ABCMeta
 from collections.abc import Callable, Iterable
 from fractions import Fraction
-from typing import Any, ParamSpec, TypeVar
+from typing import Any, ClassVar, ParamSpec, TypeVar
 
 import attrs
 
@@ -16,78 +17,74 @@ from everyway.support.deprecation import warn
 
 P = ParamSpec("P")
 R = TypeVar("R")
+C = TypeVar("C", bound=type[Protocol])
 
 
 # Parameters.
 
 
-def accept_retry_limit(protocol: type[Protocol], name: str, default: int) -> None:
-    """Let a protocol and its subclasses accept a former limit on retries as their last parameter, and ignore it.
+def retry_limit(name: str, default: int) -> Callable[[C], C]:
+    """Return a class decorator that lets a protocol accept a former limit on retries, and ignore it.
 
-    The limit is not a field, so it shifts no field of a subclass and appears in no report.
+    Apply it below ``@frozen``. attrs then creates the class anew, which gives it the metaclass of its new base.
     """
     help = "deprecated, and has no effect: nodes retry without limit"
-    kind: Any = protocol
-    kind._retry_limit = Parameter(name, int, default, help, bounds=(default, default))
-    kind.parameters = classmethod(_parameters_with_limit)
-    kind.__new__ = staticmethod(_new_accepting_limit)
-    kind.__signature__ = _SignatureWithLimit()
-    setattr(kind, name, default)
+
+    def decorate(protocol: C) -> C:
+        kind: Any = protocol
+        kind.__bases__ = (_WithRetryLimit,)
+        kind._retry_limit = Parameter(name, int, default, help, bounds=(default, default))
+        setattr(kind, name, default)
+        return protocol
+
+    return decorate
 
 
-def _ignored_limit(kind: Any) -> Parameter | None:
-    """Return the former parameter of a protocol; None if it is a subclass that has a field of that name."""
-    return None if kind._retry_limit.name in attrs.fields_dict(kind) else kind._retry_limit
+class _IgnoresRetryLimit(ABCMeta):
+    """Accepts one more argument than a class has fields. Derives from ``ABCMeta`` so that subclasses may, too."""
 
-
-def _parameters_with_limit(kind: Any) -> tuple[Parameter, ...]:
-    declared: tuple[Parameter, ...] = inspect.getattr_static(Protocol, "parameters").__func__(kind)
-    limit = _ignored_limit(kind)
-    return declared if limit is None else (*declared, limit)
-
-
-def _new_accepting_limit(kind: Any, *args: Any, **kwargs: Any) -> Any:
-    """Create an instance, after making the ``__init__`` of its class accept the limit.
-
-    This cannot be done when a subclass is defined, because attrs may add its ``__init__`` only afterwards.
-    """
-    if not hasattr(kind.__init__, "drops_retry_limit"):
-        owner: Any = next(base for base in kind.__mro__ if "__init__" in vars(base))
-        owner.__init__ = _dropping_limit(owner.__init__)
-    return object.__new__(kind)
-
-
-def _dropping_limit(initialize: Callable[..., None]) -> Callable[..., None]:
-    """Wrap an ``__init__`` so that it accepts one more argument than the class has fields."""
-
-    @functools.wraps(initialize)
-    def dropping(self: Any, *args: Any, **kwargs: Any) -> None:
-        if (limit := _ignored_limit(type(self))) is not None:
-            count = sum(field.init and not field.kw_only for field in attrs.fields(type(self)))
+    def __call__(cls: Any, *args: Any, **kwargs: Any) -> Any:
+        limit = cls._ignored_limit()
+        if limit is not None:
+            count = sum(one.init and not one.kw_only for one in attrs.fields(cls))
             is_positional = len(args) == count + 1
             if is_positional or limit.name in kwargs:
                 warn(
-                    f"the parameter '{limit.name}' of {self.title()} is deprecated: it has no effect, as nodes "
+                    f"the parameter '{limit.name}' of {cls.title()} is deprecated: it has no effect, as nodes "
                     f"retry without limit. Leave it out, and limit the losses instead."
                 )
                 kwargs.pop(limit.name, None)
                 args = args[:count] if is_positional else args
-        initialize(self, *args, **kwargs)
+        return ABCMeta.__call__(cls, *args, **kwargs)
 
-    vars(dropping)["drops_retry_limit"] = True
-    return dropping
-
-
-class _SignatureWithLimit:
-    """A descriptor that gives each subclass the signature of its own ``__init__``, followed by the limit."""
-
-    def __get__(self, instance: object, kind: Any) -> inspect.Signature:
-        signature = inspect.signature(kind.__init__)
+    @property
+    def __signature__(cls: Any) -> inspect.Signature:
+        signature = inspect.signature(cls.__init__)
         _, *parameters = signature.parameters.values()
-        if (limit := _ignored_limit(kind)) is not None:
-            position = inspect.Parameter.POSITIONAL_OR_KEYWORD
-            parameters.append(inspect.Parameter(limit.name, position, default=limit.default))
-        return signature.replace(parameters=sorted(parameters, key=lambda parameter: parameter.kind))
+        if (limit := cls._ignored_limit()) is not None:
+            kind = inspect.Parameter.POSITIONAL_OR_KEYWORD
+            parameters.append(inspect.Parameter(limit.name, kind, default=limit.default))
+        return signature.replace(parameters=sorted(parameters, key=lambda one: one.kind))
+
+
+class _WithRetryLimit(Protocol, metaclass=_IgnoresRetryLimit):
+    """A protocol that accepts its former limit on retries as its last parameter, and ignores it.
+
+    The limit is not a field, so it shifts no field of a subclass and appears in no report.
+    """
+
+    __slots__ = ()
+    _retry_limit: ClassVar[Parameter]
+
+    @classmethod
+    def _ignored_limit(cls) -> Parameter | None:
+        """Return the former parameter; None if a subclass has a field of that name."""
+        return None if cls._retry_limit.name in attrs.fields_dict(cls) else cls._retry_limit
+
+    @classmethod
+    def parameters(cls) -> tuple[Parameter, ...]:
+        limit = cls._ignored_limit()
+        return super().parameters() + (() if limit is None else (limit,))
 
 
 # Functions.

@@ -304,6 +304,7 @@ def a_message_comes_twice(world: World) -> bool:
 
 
 @frozen
+@deprecated.retry_limit("retries", 1)
 class Outbox(Protocol):
     """The transactional outbox: a commit in one database eventually takes effect in another, exactly once."""
 
@@ -570,7 +571,3 @@ class Poison(Outbox):
 
     def promises(self) -> Iterable[Property]:
         return [row_iff_message, no_loss, no_phantom, exactly_once, eventual, an_order_is_published]
-
-
-# A parameter of earlier releases.
-deprecated.accept_retry_limit(Outbox, "retries", 1)

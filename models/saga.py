@@ -214,6 +214,7 @@ def what_was_seen_is_taken_back(world: World) -> bool:
 
 
 @frozen
+@deprecated.retry_limit("retries", 2)
 class Saga(Protocol):
     """A saga: steps at several services, compensated if one is refused. Eventually atomic, but not isolated."""
 
@@ -320,7 +321,3 @@ class NotIdempotent(Saga):
 
     variant = "not-idempotent"
     service_class = Repeating
-
-
-# A parameter of earlier releases.
-deprecated.accept_retry_limit(Saga, "retries", 2)

@@ -216,6 +216,7 @@ def it_is_called_off(world: World) -> bool:
 
 
 @frozen
+@deprecated.retry_limit("retries", 1)
 class Tcc(Protocol):
     """Try-confirm-cancel: reservations at several services are either all confirmed or all cancelled."""
 
@@ -312,7 +313,3 @@ class Expiring(Tcc):
 
     variant = "expiring"
     service_class = Impatient
-
-
-# A parameter of earlier releases.
-deprecated.accept_retry_limit(Tcc, "retries", 1)

@@ -182,6 +182,7 @@ class Participant(Node):
 
 
 @frozen
+@deprecated.retry_limit("inquiries", 1)
 class TwoPhaseCommit(Protocol):
     """Two-phase commit: all participants commit or all abort, but they block if the coordinator crashes."""
 
@@ -397,7 +398,3 @@ class Cooperative(TwoPhaseCommit):
     def participant(self, name: NodeId, names: list[NodeId]) -> Participant:
         others = frozenset(names) - {name}
         return CooperativeParticipant(coordinator="C", peers=others)
-
-
-# A parameter of earlier releases.
-deprecated.accept_retry_limit(TwoPhaseCommit, "inquiries", 1)
