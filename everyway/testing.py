@@ -266,12 +266,19 @@ def assert_kept(
         EverywayError: if the model or an argument is invalid.
     """
     __tracebackhide__ = True
-    from everyway.api.schedules import replay_schedule, unknown_name
+    from everyway.api.schedules import Replay, replay_schedule, unknown_name
 
     if isinstance(schedule, str) or not all(isinstance(step, str) for step in schedule):
         raise UsageError(f"a schedule is a list of steps as text, such as ['C crashes'], not {schedule!r}.")
     options |= {"deadlock": False, "stop_when_decided": True}
-    replay = replay_schedule(Check.of(subject, promise, **options), schedule, loop)
+    asked = Check.of(subject, promise, **options)
+    replay = replay_schedule(asked, schedule, loop)
+    if (
+        asked.timing is not None
+    ):  # a schedule has no times, so only a check can tell whether the bounds allow it
+        replay = Replay(
+            None, is_conclusive=False, followed=replay.followed if replay.violation is None else len(schedule)
+        )
     if replay.violation is not None:
         trace = replay.violation
         raise CounterexampleFound(f"{trace.property} violated by this schedule: {trace.sentence}", trace)

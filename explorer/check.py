@@ -35,7 +35,7 @@ from everyway.language.declaration import call_declaration, check_arguments, che
 from everyway.language.fairness import check_exemptions, describe_fairness
 from everyway.language.faults import FaultKeywords
 from everyway.language.shared import State, inherited_action_names
-from everyway.language.time.timing import Timing
+from everyway.language.time.timing import Bounds, Timing
 from everyway.support.deprecation import warn
 from everyway.support.naming import enumerated, shown
 
@@ -77,7 +77,8 @@ class CheckOptions(SystemOptions, total=False):
 
     timing: Timing | None
     """Bounds on message delays and timeouts. Safety properties are then decided with clock zones for all runs within
-    these bounds (``docs/time.md``). ``timeouts`` defaults to ``"early"`` in that case."""
+    these bounds (``docs/time.md``). ``timeouts`` defaults to ``"early"`` in that case. Unless ``timeouts`` is given,
+    the default is the protocol's ``timing``."""
     deadlock: bool | None
     """Whether to look for deadlocks. The default is true if the model defines ``is_final``."""
     search: Search
@@ -180,7 +181,14 @@ class Check:
         declared_unused(system)  # an unknown name is reported before the search
         if isinstance(system, System):
             check_assumptions(system.protocol)
-        return cls(system, _requested_properties(system, properties, given.pop("deadlock", None)), **given)
+        asked = _requested_properties(system, properties, given.pop("deadlock", None))
+        if "timing" in given or not isinstance(system, System) or system.declared_timing is None:
+            return cls(system, asked, **given)
+        try:
+            Bounds(system, system.declared_timing)
+            return cls(system, asked, timing=system.declared_timing, **given)
+        except UsageError as error:
+            raise UsageError(f"{error}\n{_declared_timing_advice(system)}") from None
 
     def with_implicit_promises(self) -> Check:
         """Return a copy with the system's implicit promises appended to the properties."""
@@ -203,9 +211,12 @@ class Check:
 
     @property
     def fairness(self) -> str:
-        """The fairness assumption as text, or "" if no liveness property is checked."""
+        """The fairness assumption as text, or "" if neither a liveness property nor a late timeout depends on it."""
         is_over_time = any(prop.kind is PropertyKind.TEMPORAL for prop in self.properties)
-        return describe_fairness(self.system) if is_over_time else ""
+        has_optional_steps = (
+            isinstance(self.system, System) and self.system.has_optional_steps_and_late_timeouts
+        )
+        return describe_fairness(self.system) if is_over_time or has_optional_steps else ""
 
     def as_json(self) -> dict[str, Any]:
         """Return the model, its bounds and the limits as JSON-serialisable values; see ``docs/json.md``."""
@@ -214,7 +225,7 @@ class Check:
         }
         model = _model_as_json(self.system.protocol if isinstance(self.system, System) else self.system)
         if not isinstance(self.system, System):
-            return {"model": model, "bounds": None, "limits": limits, "search": self.search}
+            return {"model": model, "bounds": None, "exempt": None, "limits": limits, "search": self.search}
         return {
             "model": model,
             "bounds": {
@@ -224,6 +235,7 @@ class Check:
                 "timing": str(self.timing) if self.timing else None,
                 "fairness": self.fairness or None,
             },
+            "exempt": self.system.scope.exempt_as_json(),
             "limits": limits,
             "search": self.search,
         }
@@ -293,6 +305,19 @@ def as_system(subject: Any, **options: Unpack[SystemOptions]) -> Any:
         if not isinstance(states, Iterable) or not all(isinstance(one, State) for one in islice(states, 1)):
             raise ModelError(f"{cls.__name__}.initial must yield states of super().initial().")
     return subject
+
+
+def refuse_declared_timing(system: Any, what: str) -> None:
+    """Raise ``UsageError`` if a system has declared time bounds, which ``what`` would ignore."""
+    if isinstance(system, System) and system.declared_timing is not None:
+        raise UsageError(f"{what} cannot keep to time bounds.\n{_declared_timing_advice(system)}")
+
+
+def _declared_timing_advice(system: System) -> str:
+    return (
+        f"{type(system.protocol).__name__}.timing declares the time bounds. To run without them, say when timeouts "
+        f"fire: --timeouts early, or timeouts='early'."
+    )
 
 
 def _refuse_unknown(options: Mapping[str, Any], known: type) -> None:

@@ -14,13 +14,13 @@ from everyway.language.faults import FAULTS, Timeouts
 from everyway.language.finding import Finding as Finding
 from everyway.language.handler import Occasion, handlers_for, message_types
 from everyway.language.network import Network
-from everyway.language.node import Node, Process, Server, role_of
+from everyway.language.node import Node, Process, Server, is_exempt, role_of
 from everyway.language.shared import Shared, action_names
 from everyway.language.system import System
 from everyway.support.naming import counted, enumerated, hyphenated, spaced
 
 from .implicit import is_implicit
-from .slips import misspelt_declarations, unknown_promises_in_assumptions
+from .slips import misspelt_declarations, unknown_promises_in_assumptions, unread_settings
 from .statistics import Statistics
 from .unused_names import declared_unused
 
@@ -68,6 +68,7 @@ def vacuity(
         *_assumptions(system, statistics),
         *unused_promises(system, properties),
         *misspelt_declarations(system),
+        *unread_settings(system),
         *unknown_promises_in_assumptions(system, properties),
         *_premises(statistics, properties),
     ]
@@ -249,8 +250,10 @@ def _why_never(kind: str, system: System, struck: Container[str], *, has_message
             return "no node has a timeout"
         case "premature":
             return named or "no timeout is pending while another step is possible"
-    can_fail = any(node.can_fail for node in system.node_classes)
-    return named or ("they strike no node of these kinds" if can_fail else "every node has can_fail = False")
+    if named or not all(is_exempt(node, kind) for node in system.node_classes):
+        return named or "they strike no node of these kinds"
+    settings = {"can_fail" if node.can_fail is False else "can_crash" for node in system.node_classes}
+    return "every node has " + " or ".join(f"{setting} = False" for setting in sorted(settings))
 
 
 def _why_no_message_fault(kind: str, system: System) -> str:

@@ -13,6 +13,7 @@ from everyway.support.errors import ModelError, UndeclaredFieldError, did_you_me
 from everyway.support.naming import shown, spaced
 
 from .declaration import constructor_fields, own_annotations
+from .faults import FAULTS_OF_CRASHING_NODES
 from .finding import Finding
 from .message import NodeId
 from .step import Step
@@ -77,8 +78,11 @@ class Node(Watchable):
     can_fail: ClassVar[bool] = True
     """Set to False for reliable parts of the environment, such as a clock or a store.
 
-    Such a node never crashes, takes no part in false suspicions, and its messages are neither lost nor duplicated.
+    No fault strikes such a node: it never crashes, its timeouts are never premature, it takes no part in false
+    suspicions, and messages to and from it are neither lost nor duplicated. Reports name these nodes.
     """
+    can_crash: ClassVar[bool] = True
+    """Set to False for a node that never crashes or loses its disk, but suffers all other faults."""
 
     def become(self, **changes: Any) -> Step:
         """Return the step that sets these fields to new values. Raises ``ModelError`` for an unknown field."""
@@ -232,6 +236,11 @@ def survives(field: attrs.Attribute[Any]) -> bool | None:
     """Return whether a field survives a crash; None if it was declared neither durable nor volatile."""
     found: bool | None = field.metadata.get(SURVIVES)
     return found
+
+
+def is_exempt(kind: type[Node], fault: str) -> bool:
+    """Return whether the nodes of a class are declared to be exempt from a kind of fault, such as "crashes"."""
+    return kind.can_fail is False or (kind.can_crash is False and fault in FAULTS_OF_CRASHING_NODES)
 
 
 def role_of(kind: type[Node]) -> str:

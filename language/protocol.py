@@ -18,6 +18,7 @@ from .model import Model
 from .network import Network
 from .node import Node
 from .observer import Observer
+from .time.rules import Timing
 from .world import World
 
 Tone = Literal["idle", "wait", "near", "good", "stop"]
@@ -43,6 +44,12 @@ class Protocol(Model):
     """
     timeouts: ClassVar[Timeouts] = Timeouts.LATE
     """When timeouts may fire; the ``timeouts`` option of a check overrides it."""
+    timing: ClassVar[Timing | None] = None
+    """Bounds on message delays and timeouts, e.g. ``Timing("1..10ms", timeouts={"follower": "50ms"})``.
+
+    Every check runs under them, unless its ``timing`` or ``timeouts`` option replaces them. Use a property for bounds
+    that depend on parameters.
+    """
     assumes: ClassVar[tuple[Assumption, ...]] = ()
     """The protocol's fault assumptions, e.g. ``(assume(losses=0),)``. A violation outside them is not a bug."""
     may_be_unused: ClassVar[tuple[type | str, ...]] = ()
@@ -90,6 +97,10 @@ class Protocol(Model):
     def declares_final(cls) -> bool:
         """Return whether the protocol defines ``is_final``."""
         return cls.is_final is not Protocol.is_final
+
+    def declared_timing(self) -> Timing | None:
+        """Return the time bounds in ``timing``. A parameter or method of that name is the model's own affair."""
+        return self.timing if isinstance(self.timing, Timing) else None
 
     def state_constraint(self, world: World) -> bool:
         """Return whether a world lies within the model's bounds, such as the number of terms or retries.

@@ -25,6 +25,7 @@ from everyway import (
     LATER,
     Envelope,
     Event,
+    Fairness,
     Faults,
     Limits,
     Message,
@@ -138,6 +139,7 @@ class Script:
     """The nodes that the timeout ``tire`` waits for, indexed by the volatile field; none beyond the end."""
     shares: bool = False
     """Whether it reads and writes the shared table."""
+    can_crash: bool = True
 
     def answer(
         self, handler: str, memory: int, disk: int, *about: Any, table: Any = ()
@@ -160,6 +162,7 @@ CHOICES = ("act", "act_otherwise")
 TIMEOUTS = ("tire", "lose_patience")
 CALL_TIMEOUT = "hang_up"
 HANDLERS = (*MESSAGE_HANDLERS, *CHOICES, *TIMEOUTS, CALL_TIMEOUT, "rise", "doubt")
+_OPTIONAL = (["act"], ["act_otherwise"], ["tire"], ["act", "act_otherwise", "lose_patience"])
 CELLS = (0, 1)
 """The keys of the shared table."""
 
@@ -308,7 +311,11 @@ def actor_class(base: type, name: NodeId, script: Script) -> type:
     """Return the class of one node: a variant of ``Actor`` or ``Caller`` with its script."""
     removed = dict.fromkeys(script.without, REMOVED)
     bases = (Sharing, base) if script.shares else (base,)
-    return type(f"{base.__name__}{name}", bases, {"__module__": __name__, "script": script, **removed})
+    return type(
+        f"{base.__name__}{name}",
+        bases,
+        {"__module__": __name__, "script": script, "can_crash": script.can_crash, **removed},
+    )
 
 
 @frozen
@@ -346,6 +353,13 @@ class Scripted(Protocol):
     """The possible initial values of the shared table's cells; empty if there is no table."""
     letters: tuple[tuple[NodeId, NodeId, Note], ...] = ()
     """The initial messages in flight, as (sender, receiver, message)."""
+    optional: frozenset[str] = frozenset()
+    """The choices and timeouts that need never happen."""
+
+    @property
+    def fairness(self):
+        present = {name for name in self.optional for _, script in self.scripts if name not in script.without}
+        return Fairness(exempt=present)
 
     @property
     def links(self):
@@ -423,6 +437,7 @@ def _cases(draw: Any, fixed: dict[str, Any]) -> Case:
         cables=tuple(dict(cables).items()),
         table=table,
         letters=tuple(draw(st.lists(letters, max_size=2))) if draw(st.integers(0, 3)) == 0 else (),
+        optional=draw(_among([frozenset()] * 6 + [frozenset(names) for names in _OPTIONAL])),
     )
     faults = draw(fixed["faults"] if "faults" in fixed else _faults(protocol, timeouts))
     return Case(protocol, faults, timeouts, network)
@@ -451,7 +466,7 @@ def _scripts(draw: Any, name: NodeId, names: tuple[NodeId, ...], has_calls: bool
         if draw(st.booleans()):  # renew a lease
             held = (draw(_among(CELLS)), draw(st.integers(0, 1)))
             rules.append(Rule("act", replies=(Reply(writes=(held,)),), cells=(held,)))
-    return Script(tuple(rules), without, tuple(awaited), shares)
+    return Script(tuple(rules), without, tuple(awaited), shares, can_crash=draw(_among([True] * 7 + [False])))
 
 
 _CELL_VALUES = st.lists(st.tuples(_among(CELLS), st.integers(0, 1)), max_size=2).map(tuple)

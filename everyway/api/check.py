@@ -21,7 +21,7 @@ from everyway.explorer import (
     vacuity,
 )
 from everyway.explorer.audit import AUDIT_FAILED, Audit, audit
-from everyway.explorer.check import Properties, SystemOptions, as_system
+from everyway.explorer.check import Properties, SystemOptions, as_system, refuse_declared_timing
 from everyway.explorer.control.memory import peak, reduced_gc
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.deprecated import progress_callback
@@ -185,6 +185,6 @@ def probability(
     """
     from everyway.explorer.mdp.probability import probability as of_system
 
-    return of_system(
-        as_system(subject, **options), goal, reward=reward, max_states=parse_count(max_states, "max_states")
-    )
+    system = as_system(subject, **options)
+    refuse_declared_timing(system, "the computation of probabilities")
+    return of_system(system, goal, reward=reward, max_states=parse_count(max_states, "max_states"))

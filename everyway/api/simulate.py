@@ -9,7 +9,7 @@ from attrs import field, frozen
 from everyway.deprecated import accept_old_report_arguments
 from everyway.explorer import Check, CheckOptions, Limits, Outcome, ProgressCallback
 from everyway.explorer.audit import audit
-from everyway.explorer.check import Properties
+from everyway.explorer.check import Properties, as_system, refuse_declared_timing
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.deprecated import progress_callback
 from everyway.explorer.implicit import reported
@@ -113,6 +113,8 @@ def simulate(
             raise UsageError(
                 f"random walks do not take {name}; limit them with walks, steps and max_seconds."
             )
+    if options.get("timeouts") is None:
+        refuse_declared_timing(as_system(subject), "random walks")
     options["search"] = "walks"
     options["limits"] = Limits(max_depth=steps, max_states=None, max_seconds=max_seconds)
     check = Check.of(subject, properties, **options)

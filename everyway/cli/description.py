@@ -81,6 +81,10 @@ def print_model(kind: type, word: str, console: Console, taken: Collection[str] 
         f"By default, {system.timeouts.description}; {system.network_conditions}.",
         "dim",
     )
+    if system.declared_timing is not None:
+        say(console, f"Time bounds: {system.declared_timing}.", "dim")
+    for exemption in system.scope.exemptions(FAULTS):
+        say(console, f"Exempt: {exemption}.", "dim")
     assumed = {kind for one in system.protocol.assumes for kind, _ in one.at_most}
     if asked := [kind.name for kind in FAULTS.values() if kind.is_on_request and kind.name in assumed]:
         say(

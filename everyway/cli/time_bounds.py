@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
-from everyway.language import UsageError
+from collections.abc import Sequence
+
+from everyway.language import Protocol, UsageError
 from everyway.language.time.timing import Rule, Timing
 from everyway.support.duration import parse_interval
 
 from .options import TimeOptions
 
 
-def timing_of(options: TimeOptions, *, is_drift_alone_fine: bool = False) -> Timing | None:
+def timing_of(
+    options: TimeOptions, declared: Timing | None = None, *, is_drift_alone_fine: bool = False
+) -> Timing | None:
     """Return the time bounds from the command line, or None if none is given.
 
+    Each option replaces only its own bound among those that the protocol has ``declared``.
     ``is_drift_alone_fine`` allows ``--drift`` without ``--timeout-of``, for commands that treat timeouts as unknowns.
 
     Raises ``UsageError`` for an invalid time or percentage, or a bound that is given twice.
@@ -43,7 +48,21 @@ def timing_of(options: TimeOptions, *, is_drift_alone_fine: bool = False) -> Tim
         if twice is not None:
             option = "--delay" if rules is special else "--timeout-of"
             raise UsageError(f"{option} {twice} is given twice.")
-    if drift and not waits and not is_drift_alone_fine:
+    base = declared or Timing()
+    if drift and not (waits or base.timeouts or is_drift_alone_fine):
         raise UsageError("--drift affects only timeouts, so it needs --timeout-of.")
-    found = Timing(delays=special, timeouts=waits, drift=drift or "0")
-    return Timing(general[0], special, waits, drift or "0") if general else found
+    delay = general[0] if general else base.delay
+    return Timing(
+        delay, _overridden(base.delays, special), _overridden(base.timeouts, waits), drift or base.drift
+    )
+
+
+def _overridden(declared: Sequence[Rule], given: Sequence[Rule]) -> list[Rule]:
+    """Return the declared rules that none of the same name replaces, then the given ones: the last match applies."""
+    names = {rule.name for rule in given}
+    return [*(rule for rule in declared if rule.name not in names), *given]
+
+
+def declared_timing(subject: object) -> Timing | None:
+    """Return the time bounds that a model declares, if it is a protocol."""
+    return subject.declared_timing() if isinstance(subject, Protocol) else None

@@ -439,7 +439,7 @@ def _environment_arguments(system: Any) -> tuple[list[str], list[str]]:
     own = System(system.protocol)
     return (
         [] if system.network is own.network else ["--network", system.network.value],
-        [] if system.timeouts is own.timeouts else ["--timeouts", system.timeouts.value],
+        ["--timeouts", system.timeouts.value] if system.overrides_timeouts else [],
     )
 
 

@@ -182,9 +182,10 @@ def _system_options(system: Any) -> Iterator[str]:
             text = f"{budget.limit}:{','.join(budget.only)}".removesuffix(":")
             yield f"{kind}={text if text.isdecimal() else _string_literal(text)}"
     defaults = System(system.protocol)
-    for name in ("timeouts", "network"):
-        if getattr(system, name) is not getattr(defaults, name):
-            yield f'{name}="{getattr(system, name).value}"'
+    if system.overrides_timeouts:
+        yield f'timeouts="{system.timeouts.value}"'
+    if system.network is not defaults.network:
+        yield f'network="{system.network.value}"'
     if system.fairness != defaults.fairness:
         yield f"fairness={_string_literal(format_fairness(system.fairness))}"
 

@@ -30,7 +30,7 @@ class LateTimeouts:
 
     def add(self, states: StateSet) -> None:
         """Classify a saturated set that includes all earlier ones."""
-        steps = self.uninterrupted_steps()
+        steps = self._delaying_steps()
         quiet = states.disabling(self._events.relation(steps), self._changes())
         quiet = quiet.disabling(self._events.relation(step for step in steps if step.action.writes))
         busy, due = states - quiet, dict(self.due)
@@ -38,9 +38,13 @@ class LateTimeouts:
             due[awaits] = due.get(awaits, self._manager.empty) | allowed
         self.quiet, self.busy, self.due = quiet, busy, due
 
-    def uninterrupted_steps(self) -> list[DiagramEvent]:
-        """Return the ordinary events in which no node crashes."""
-        return [event for event in self._events.by_origin[Origin.ORDINARY] if not event.branch.is_cut]
+    def _delaying_steps(self) -> list[DiagramEvent]:
+        """Return the ordinary events that delay late timeouts if they change something."""
+        return list(filter(self._may_delay, self._events.by_origin[Origin.ORDINARY]))
+
+    def _may_delay(self, event: DiagramEvent) -> bool:
+        """Return whether an event is neither optional nor interrupted by a crash."""
+        return not (event.branch.is_cut or self._model.system.fairness.is_optional(event.action))
 
     def is_due_in_livelock(self) -> bool:
         """Return whether a timeout is armed in a state from which ordinary steps never lead to a quiet one."""
@@ -48,7 +52,7 @@ class LateTimeouts:
         if not armed:
             return False
         draining = (self.quiet | self.busy).reaching(
-            self.quiet, self._events.relation(self.uninterrupted_steps())
+            self.quiet, self._events.relation(self._delaying_steps())
         )
         return bool(armed - draining)
 
@@ -69,7 +73,9 @@ class LateTimeouts:
         for event in self._events.by_origin[Origin.LATE]:
             if not event.branch.is_cut:
                 timers[event.source.actor, event.branch.awaits].append(event)
-        relations = {timer: self._events.relation(events) for timer, events in timers.items()}
+        relations = {
+            timer: self._events.relation(filter(self._may_delay, events)) for timer, events in timers.items()
+        }
         # A futile timeout only sends messages that will be dropped; see ``System._who_expires``.
         lasting, futile = (
             dict.fromkeys(timers, self._manager.empty),

@@ -24,7 +24,7 @@ from everyway.language.purity.model_code import ModelCode
 from everyway.language.shared import Shared, layout_of
 from everyway.language.system import System
 
-REVISION = 3
+REVISION = 4
 """Stored with every search. ``everyway-checkpoint/6`` and ``everyway-climb/1`` have revision 1."""
 
 
@@ -84,6 +84,14 @@ def _has_late_timeouts_and_restarts(subject: Subject) -> bool:
         and system.has_late_timeouts
         and (system.networks != {Network.SET} or Process in subject.classes)
     )
+
+
+def _has_optional_steps(subject: Subject) -> bool:
+    return isinstance(subject.system, System) and subject.system.has_optional_steps_and_late_timeouts
+
+
+def _declares_timing(subject: Subject) -> bool:
+    return isinstance(subject.system, System) and subject.system.declared_timing is not None
 
 
 def _has_boundary(subject: Subject) -> bool:
@@ -167,6 +175,8 @@ CORRECTIONS = (
     Correction(
         3, "some tasks, callbacks and iterators of production code were missed", _uses("everyway.code")
     ),
+    Correction(4, "a step that need never happen held back late timeouts", _has_optional_steps),
+    Correction(4, "the time bounds that the model declares were ignored", _declares_timing),
 )
 
 

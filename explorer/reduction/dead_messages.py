@@ -124,7 +124,7 @@ class DeadMessages:
                 if not is_set and self._observes_faults(envelope):
                     return False
                 if not held.is_up and not (
-                    self.faults.restarts and system._concerns(self.faults.restarts, envelope.to)
+                    self.faults.restarts and system.may_strike("restarts", envelope.to)
                 ):
                     return True
                 outcomes = behaviour.on_delivery(held.state, envelope)

@@ -185,8 +185,8 @@ class ReducedSearch(TableSearch):
                 continue
             if any(self._dead.node_value(envelope, value).is_up for value in values):
                 self.statistics.count(Action(Kind.DELIVERY, node=envelope.to, envelope=envelope))
-            for kind, budget in ((Kind.LOSS, faults.losses), (Kind.DUPLICATION, faults.duplicates)):
-                if budget and self.system._concerns(budget, envelope):
+            for kind, fault in ((Kind.LOSS, "losses"), (Kind.DUPLICATION, "duplicates")):
+                if getattr(faults, fault) and self.system.may_strike(fault, envelope):
                     self.statistics.count(Action(kind, envelope=envelope))
 
     def recall(self, worlds: Sequence[Any], atoms: Sequence[Property]) -> Recalled:

@@ -9,5 +9,12 @@ expression, a field's annotation, or what the model's code may store (``stored.p
 from .assumptions import unknown_promises_in_assumptions
 from .detection import SLIP, find_slips
 from .misspellings import misspelt_declarations
+from .unread_settings import unread_settings
 
-__all__ = ["SLIP", "find_slips", "misspelt_declarations", "unknown_promises_in_assumptions"]
+__all__ = [
+    "SLIP",
+    "find_slips",
+    "misspelt_declarations",
+    "unknown_promises_in_assumptions",
+    "unread_settings",
+]

@@ -36,7 +36,7 @@ _OF_ALL_MODELS = (
     "within_boundary",
     "may_be_unused",
 )
-_OF_PROTOCOLS = ("network", "links", "timeouts", "assumes", "tones", "in_flight", "observers")
+_OF_PROTOCOLS = ("network", "links", "timeouts", "timing", "assumes", "tones", "in_flight", "observers")
 _NODE_NAMES = {
     (Envelope, "sender"),
     (Envelope, "to"),
@@ -51,7 +51,7 @@ def misspelt_declarations(system: Any) -> Iterator[Finding]:
     classes: dict[type, Collection[str]] = {}
     if isinstance(system, System):
         classes[type(system.protocol)] = _OF_ALL_MODELS + _OF_PROTOCOLS
-        classes.update(dict.fromkeys(system.node_classes, ("can_fail",)))
+        classes.update(dict.fromkeys(system.node_classes, ("can_fail", "can_crash")))
     elif isinstance(system, Shared):
         classes[type(system)] = _OF_ALL_MODELS
     bases = {

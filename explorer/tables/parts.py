@@ -96,7 +96,7 @@ class ProtocolParts:
     def _strikes(self, kind: str, struck: int | Envelope) -> bool:
         """Return whether a kind of fault may affect a node or a message, provided that budget is left."""
         name = self.names[struck] if isinstance(struck, int) else struck
-        return self.system._concerns(getattr(self.system.faults, kind), name)
+        return self.system.may_strike(kind, name)
 
     def _may_lose(self, sender: int, to: int) -> bool:
         return self.system.may_lose(self.names[sender], self.names[to])

@@ -122,7 +122,7 @@ class Scout:
             part.matters and old != new
             for part, old, new in zip(self._model.parts, before, after, strict=False)
         )
-        return not made.is_cut and (bool(made.action.writes) or any(changes))
+        return not (made.is_cut or made.is_optional) and (bool(made.action.writes) or any(changes))
 
     def _steps(self, state: Values, sources: Iterable[Source]) -> list[tuple[int, list[int]]]:
         steps: list[tuple[int, list[int]]] = []

@@ -93,7 +93,7 @@ class StepFinder:
         return found
 
     def changes(self, rows: Rows, steps: Steps, ignored: Rows | None = None) -> Mask:
-        """Return which steps change a node, a message or a variable, and are not interrupted by a crash.
+        """Return which steps change a node, a message or a variable, and are neither optional nor cut by a crash.
 
         ``ignored`` holds, for each row, the bits whose change does not count.
         """
@@ -103,13 +103,20 @@ class StepFinder:
         for word, mask in enumerate(bits[0].tolist()):
             counted = mask if ignored is None else mask & ~ignored[:, word].take(steps.at)
             found |= (steps.rows[:, word] ^ rows[:, word].take(steps.at)) & counted != 0
-        found &= ~model.moves.items["is_cut"][steps.moves]
+        found &= self._may_delay_timeouts(steps)
+        return found
+
+    def _may_delay_timeouts(self, steps: Steps) -> Mask:
+        """Return which steps are neither optional nor interrupted by a crash."""
+        moves = self.model.moves.items
+        found: Mask = ~(moves["is_cut"][steps.moves] | moves["is_optional"][steps.moves])
         return found
 
     def _is_progress(self, rows: Rows, steps: Steps) -> Mask:
         """Return which steps change the state or write a variable, even with the value that it had."""
-        moves = self.model.moves.items
-        found: Mask = self.changes(rows, steps) | moves["writes"][steps.moves] & ~moves["is_cut"][steps.moves]
+        found: Mask = self.changes(rows, steps)
+        if self.tables.cells:
+            found |= self.model.moves.items["writes"][steps.moves] & self._may_delay_timeouts(steps)
         return found
 
     def own_steps(self, rows: Rows) -> Steps:

@@ -57,11 +57,12 @@ MOVE = np.dtype(
         ("may_sleep", np.bool_),  # whether it changes the node that acts, or sends nothing
         ("is_idle", np.bool_),  # whether it is a complete step, alone in its list, that changes nothing
         ("sleeps_alone", np.bool_),  # the same for a step that may sleep; the kernel only counts both
+        ("is_optional", np.bool_),  # the kernel does not read it
     ],
     align=True,
 )
 """The kernel's record of a ``TableMove``."""
-_pack_move = struct.Struct("=5i7?x").pack
+_pack_move = struct.Struct("=5i8?").pack
 """Returns the bytes of a ``MOVE``; much faster than NumPy's conversion of tuples."""
 
 Query = tuple[int, int]
@@ -84,6 +85,8 @@ class TableMove(NamedTuple):
     """For a timeout, the index of the nodes it waits for in ``ProtocolTables.awaited``."""
     is_cut: bool = False
     """Whether a crash interrupts the step."""
+    is_optional: bool = False
+    """Whether the step need never happen, so that it delays no late timeout."""
 
 
 def continue_with(lookup: int) -> int:
@@ -381,7 +384,8 @@ class TransitionTables:
         """Append the kernel's records for the new moves."""
         records, all_puts, differences = [], list[int](), list[int]()
         first, first_put, previous = self.moves.count, self.puts.count, None
-        for number, (action, changes, puts, then, awaits, is_cut) in enumerate(self.move_list[first:], first):
+        for number, move in enumerate(self.move_list[first:], first):
+            action, changes, puts, then, awaits, is_cut, is_optional = move
             run, put, is_same = self._runs[number], first_put + len(all_puts), True
             for part, before, after in changes:
                 if after != before:
@@ -399,7 +403,7 @@ class TransitionTables:
                 may_sleep = not is_cut and not (is_same and puts)
                 is_simple = may_sleep and run == 1 and not writes
                 flags = is_fault, is_repair, is_cut, writes, may_sleep, is_simple and is_same, is_simple
-            records.append(_pack_move(run, then, put, len(puts), awaits, *flags))
+            records.append(_pack_move(run, then, put, len(puts), awaits, *flags, is_optional))
             all_puts += puts
         self.moves.add(np.frombuffer(b"".join(records), MOVE))
         self.puts.add(all_puts)

@@ -341,7 +341,7 @@ class TimedSearch(BoundedSearch):
                 prop,
                 Outcome.UNKNOWN,
                 why=f"time bounds decide promises about states and steps, not '{prop.kind.value}'; "
-                f"ask without --delay and --timeout-of",
+                f"check it without time bounds",
             )
         if position in self.found:
             number, edge, violation = self.found[position]

@@ -1,13 +1,10 @@
-"""Time bounds: message delays, timeouts and clock drift."""
+"""Applies time bounds to a system: finds the rule for each message and timeout."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from fractions import Fraction
 from math import gcd
-from typing import Any, Literal
-
-from attrs import field, frozen
 
 from everyway.inspection.classes import with_subclasses
 from everyway.language.faults import Timeouts
@@ -16,7 +13,8 @@ from everyway.language.message import Envelope, NodeId
 from everyway.language.network import Network
 from everyway.language.node import Node, Process
 from everyway.language.system import System
-from everyway.support.duration import Interval, parse_fraction, parse_interval
+from everyway.language.time.rules import Rule as Rule
+from everyway.language.time.rules import Timing as Timing
 from everyway.support.errors import UsageError, did_you_mean
 from everyway.support.naming import hyphenated, order_key
 
@@ -24,82 +22,6 @@ _MAX_TICKS = 2**48
 """The longest time in ticks; sums of clock differences must fit into 60 bits."""
 CHANNEL = ":"
 """Separates sender and receiver, as in ``coordinator:P1``."""
-
-
-@frozen(cache_hash=True)
-class Rule:
-    """The time bounds of some messages or timeouts."""
-
-    kind: Literal["delay", "timeout"]
-    name: str
-    """The messages or timeouts it applies to, as named by the user; empty for all messages."""
-    takes: Interval
-
-    def __str__(self) -> str:
-        of = f" of {self.name}" if self.name else ""
-        return f"{self.kind}{of} {self.takes}"
-
-
-def _rule(kind: Literal["delay", "timeout"], name: str, value: Any) -> Rule:
-    option = f"{kind} of {name}" if name else kind
-    return Rule(kind, name, value if isinstance(value, Interval) else parse_interval(str(value), option))
-
-
-def _delay(value: Any) -> Rule:
-    return value if isinstance(value, Rule) else _rule("delay", "", value)
-
-
-def _delays(value: Any) -> tuple[Rule, ...]:
-    return _named("delay", value)
-
-
-def _timeouts(value: Any) -> tuple[Rule, ...]:
-    return _named("timeout", value)
-
-
-def _named(kind: Literal["delay", "timeout"], value: Any) -> tuple[Rule, ...]:
-    pairs: Iterable[Any] = value.items() if isinstance(value, Mapping) else value
-    return tuple(one if isinstance(one, Rule) else _rule(kind, one[0], one[1]) for one in pairs)
-
-
-def _drift(value: Any) -> Fraction:
-    return value if isinstance(value, Fraction) else parse_fraction(str(value), "drift")
-
-
-@frozen
-class Timing:
-    """Time bounds for a check; each time is written as on the command line, or an ``Interval`` of seconds.
-
-    Args:
-        delay: the delay of all messages, e.g. ``"1..10ms"``; by default any time.
-        delays: delays by message class, by sender or receiver (a node or role), or by both, as in
-            ``"coordinator:P1"``. The last match applies.
-        timeouts: timeouts by role, node or class, optionally with a handler, as in ``"participant.stop_waiting"``.
-            The last match applies. Other timeouts may fire at any moment.
-        drift: the maximum clock drift, e.g. ``"1%"``. It affects timeouts only.
-
-    Raises ``UsageError`` for an invalid time.
-
-    >>> print(Timing("1..10ms", timeouts={"participant": "50ms"}))
-    delay 1..10 ms, timeout of participant 50 ms
-    """
-
-    delay: Rule = field(default=Rule("delay", "", Interval()), converter=_delay)
-    delays: tuple[Rule, ...] = field(default=(), converter=_delays)
-    timeouts: tuple[Rule, ...] = field(default=(), converter=_timeouts)
-    drift: Fraction = field(default=Fraction(0), converter=_drift)
-
-    @property
-    def rules(self) -> tuple[Rule, ...]:
-        """All rules that set a bound."""
-        first = () if self.delay.takes.is_any else (self.delay,)
-        return (*first, *self.delays, *self.timeouts)
-
-    def __str__(self) -> str:
-        parts = [str(rule) for rule in self.rules]
-        if self.drift:
-            parts.append(f"clocks drift by up to {float(self.drift * 100):g}%")
-        return ", ".join(parts) or "no time bounds"
 
 
 class Bounds:

@@ -12,7 +12,7 @@ from everyway.cli.preparation import ModelCommand, subject_of
 from everyway.cli.summary import STYLES, mark_of, print_run
 from everyway.cli.terminal import console, print_json, say
 from everyway.counterexamples.replay import replayed
-from everyway.explorer.check import as_system, find_property, promised
+from everyway.explorer.check import as_system, find_property, promised, refuse_declared_timing
 from everyway.invariants.property import PropertyKind
 from everyway.language import UsageError
 from everyway.proofs.reports.symbolic_json import verdict_as_json
@@ -64,6 +64,7 @@ def symbolic(
     This helps with many loosely coupled nodes that each have few states. Otherwise `everyway check` is faster.
     """
     system = as_system(subject_of(context, model), timeouts=timeouts or None, network=network or None)
+    refuse_declared_timing(system, "symbolic checking")
     promises = promised(system)
     wanted = [find_property(name, promises) for name in property]
     wanted = wanted or [prop for prop in promises if prop.kind in (PropertyKind.ALWAYS, PropertyKind.NEVER)]

@@ -21,7 +21,7 @@ from everyway.cli.options import (
 )
 from everyway.cli.preparation import ModelCommand, faults_of, subject_of
 from everyway.cli.terminal import console, print_json, say
-from everyway.cli.time_bounds import timing_of
+from everyway.cli.time_bounds import declared_timing, timing_of
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
 from everyway.explorer.check import as_system, find_property, promised
 from everyway.explorer.timed.search import DECIDED
@@ -90,7 +90,10 @@ def timing(
             f"'{prop.name}' is a promise of the kind '{prop.kind.value}'; time bounds apply only to promises about "
             f"states and steps."
         )
-    given = timing_of(time, is_drift_alone_fine=True) or Timing()
+    # The delay of all messages and the timeouts are the unknowns, so only the other declared bounds are kept.
+    declared = declared_timing(subject) or Timing()
+    kept = Timing(delays=declared.delays, drift=declared.drift)
+    given = timing_of(time, kept, is_drift_alone_fine=True) or kept
     Bounds(system, given)  # raises UsageError for invalid bounds
     unknown = parameters_of(system, given, is_delay_unknown=not any("=" not in words for words in time.delay))
     limits = Limits(max_states=DEFAULT_MAX_STATES if max_states is None else max_states)

@@ -7,7 +7,7 @@ definitions of the properties rather than any algorithm.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Container, Iterator
 from itertools import combinations, product
 from typing import Any, NamedTuple
 
@@ -117,6 +117,7 @@ class Model:
         self.cables = [(set(ends), network.value) for ends, network in case.protocol.cables]
         self.kind = "Caller" if case.protocol.has_calls else "Actor"
         self.timeouts = case.timeouts.value
+        self.optional = case.protocol.optional
         self.budgets = {kind: getattr(case.faults, kind) for kind in KINDS}
         self.futures: dict[State, set[State] | None] = {}
         self.nexts: dict[State, list[State]] = {}
@@ -137,7 +138,7 @@ class Model:
 
     def moves(self, state: State) -> list[NaiveStep]:
         """Return all enabled steps."""
-        moves = self.own_moves(state)
+        moves = [*self.own_moves(state), *self.choices(state, are_optional=True)]
         if self.timeouts == "early":
             moves += [move for name in self.names for _, _, move in self.timeouts_of(state, name)]
         elif self.timeouts == "late":
@@ -155,7 +156,7 @@ class Model:
         return moves
 
     def own_moves(self, state: State) -> list[NaiveStep]:
-        """Return the steps other than timeouts, faults and repairs."""
+        """Return the steps other than optional choices, timeouts, faults and repairs."""
         suspicions = self.suspicions(state, are_true=True)
         return [*self.choices(state), *self.deliveries(state), *suspicions, *self.drops(state)]
 
@@ -195,9 +196,9 @@ class Model:
 
     # What nodes do.
 
-    def choices(self, state: State) -> Iterator[NaiveStep]:
+    def choices(self, state: State, are_optional: bool = False) -> Iterator[NaiveStep]:
         for name in self.up(state):
-            for handler in CHOICES:
+            for handler in (handler for handler in CHOICES if (handler in self.optional) == are_optional):
                 for reply in self.offers(state, name, handler):
                     yield from self.taken(state, "choice", name, reply)
 
@@ -311,11 +312,13 @@ class Model:
                     return looked
         return looked
 
-    def timeout_replies(self, state: State, name: str) -> Iterator[tuple[set[str], set[int], Reply, str]]:
+    def timeout_replies(
+        self, state: State, name: str, without: Container[str] = ()
+    ) -> Iterator[tuple[set[str], set[int], Reply, str]]:
         """Yield a node's replies on a timeout, as (awaited nodes, touched cells, reply, callee of the closed call)."""
         if name not in self.up(state):
             return
-        for handler in TIMEOUTS:
+        for handler in (handler for handler in TIMEOUTS if handler not in without):
             awaits = self.scripts[name].awaits(state.actors[self.names.index(name)].memory)
             for reply in self.offers(state, name, handler):
                 cells = self.looked_at(state, name, handler) | {cell for cell, _ in reply.writes}
@@ -324,8 +327,10 @@ class Model:
             for reply in self.offers(state, name, CALL_TIMEOUT, callee, ended=callee):
                 yield {callee}, set(), reply, callee
 
-    def timeouts_of(self, state: State, name: str) -> Iterator[tuple[set[str], set[int], NaiveStep]]:
-        for awaits, cells, reply, ended in self.timeout_replies(state, name):
+    def timeouts_of(
+        self, state: State, name: str, without: Container[str] = ()
+    ) -> Iterator[tuple[set[str], set[int], NaiveStep]]:
+        for awaits, cells, reply, ended in self.timeout_replies(state, name, without):
             for move in self.taken(state, "timeout", name, reply, ended=ended):
                 yield awaits, cells, move
 
@@ -345,8 +350,8 @@ class Model:
 
         A timeout does not fire if its node hears from an awaited node, or from any node if it names none. A write to a
         cell that the timeout reads or writes also counts as hearing. A timeout waits for awaited nodes that can reach
-        it and are about to time out themselves. Timeouts that change nothing are ignored. One that only sends messages
-        that will be dropped delays no other, but may close a cycle of waiting nodes.
+        it and are about to time out themselves. Timeouts that are optional or change nothing are ignored. One that only
+        sends messages that will be dropped delays no other, but may close a cycle of waiting nodes.
         """
         heard = {pair for here in self.bottom_component(state) for pair in self.signs_of_life(here)}
         written = {
@@ -357,9 +362,9 @@ class Model:
             if not move.is_fault
         }
 
-        def expiring(here: State) -> Iterator[tuple[str, set[str], NaiveStep]]:
+        def expiring(here: State, without: Container[str] = ()) -> Iterator[tuple[str, set[str], NaiveStep]]:
             for name in self.up(here):
-                for named, cells, move in self.timeouts_of(here, name):
+                for named, cells, move in self.timeouts_of(here, name, without):
                     if not any(
                         (name, other) in heard
                         or (other != name and any((other, cell) in written for cell in cells))
@@ -370,7 +375,7 @@ class Model:
         changing = [
             (name, awaited, self.surviving(here) != self.surviving(move.after))
             for here in self.bottom_component(state)
-            for name, awaited, move in expiring(here)
+            for name, awaited, move in expiring(here, without=self.optional)
             if self.is_change(here, move)
         ]
         lasting = [(name, awaited) for name, awaited, lasts in changing if lasts]
@@ -813,6 +818,9 @@ class Model:
         return state._replace(left=tuple(left))
 
     def strikes(self, kind: str, words: set[str]) -> bool:
+        is_spared = any(not script.can_crash and name in words for name, script in self.scripts.items())
+        if is_spared and kind in ("crashes", "restarts", "wipes"):
+            return False
         only = self.budgets[kind].only
         return not only or any(word in words for word in only)
 

@@ -15,6 +15,7 @@ from everyway.language import EverywayError, System
 from .axes import ANY
 from .budgets import MAX_ANY, CheckedBudget, Counts, Survival, only
 from .configurations import Configuration, is_below, is_unlimited, moved
+from .coverage import with_budgets
 from .evidence import Evidence
 
 
@@ -77,13 +78,16 @@ class Extent:
         if parameters not in self._crashable:
             self._crashable[parameters] = None
             if isinstance(first := evidence.check.system, System):
-                budget = next(
+                crashes = next(
                     (one.values[0] for one in evidence.axes if one.name == "crashes"), first.faults.crashes
                 )
                 with suppress(EverywayError, ValueError):
                     is_usual = parameters == evidence.space.parameters_of(evidence.space.default)
                     system = first if is_usual else as_system(self._model_at(config))
-                    self._crashable[parameters] = sum(system._concerns(budget, name) for name in system.start)
+                    system = with_budgets(system, evolve(system.faults, crashes=crashes))
+                    self._crashable[parameters] = sum(
+                        system.may_strike("crashes", name) for name in system.start
+                    )
         return self._crashable[parameters]
 
     def _model_at(self, config: Configuration) -> Any:

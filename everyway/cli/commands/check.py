@@ -67,7 +67,7 @@ from everyway.cli.progress import progress
 from everyway.cli.ranks import MPI_PREFIX, is_started_by_mpi, ranks_of_search, relaunch_under_mpi
 from everyway.cli.summary import print_report, print_section
 from everyway.cli.terminal import console, results
-from everyway.cli.time_bounds import timing_of
+from everyway.cli.time_bounds import declared_timing, timing_of
 from everyway.cli.trust import resume_command, suggesting_resume
 from everyway.explorer import DEFAULT_MAX_STATES, Limits, Outcome
 from everyway.explorer.control.deadline import AbortedError, overtime, run_until
@@ -201,7 +201,7 @@ def check(
     if max_states is None and not (spill or ranks or on):  # these options are for larger searches
         max_states = DEFAULT_MAX_STATES
     options |= {
-        "timing": timing_of(time),
+        "timing": timing_of(time, declared_timing(subject)),
         "search": search,
         "limits": Limits(max_depth, max_states, max_seconds, memory_of(memory)),
         "engine": engine_of(engine),

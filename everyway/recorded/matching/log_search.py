@@ -42,6 +42,7 @@ from everyway.language import (
 )
 from everyway.language.handler import Occasion, handlers_for, handlers_of
 from everyway.language.network import replace_at
+from everyway.language.node import is_exempt
 from everyway.language.plain import plain_fields
 from everyway.support.naming import enumerated, shown, spaced
 
@@ -254,7 +255,7 @@ class LogSearch:
         self._at_end = at_end
         self.lost, self._max_states, self._deadline = lost, max_states, time.monotonic() + max_seconds
         kinds = [type(self.system.start[name]) for name in self.names]
-        self._can_fail = [kind.can_fail for kind in kinds]
+        self._can_crash = [not is_exempt(kind, "crashes") for kind in kinds]
         self._uses_variables = [
             any(handler.uses_variables for handler in handlers_of(kind)) for kind in kinds
         ]
@@ -440,7 +441,7 @@ class LogSearch:
         name = self.names[i]
         steps: tuple[Step, ...] = ()
         if world.is_up(name):
-            if not self._can_fail[i]:
+            if not self._can_crash[i]:
                 return
             steps = (self.system.crash(world, name),)
             world = steps[-1][1]

@@ -16,7 +16,7 @@ from attrs import evolve
 from everyway.language import LATER, Action, Event, Kind, Network, Step, Timeouts
 from everyway.language.behaviour import KINDS
 from everyway.language.handler import Handler, Occasion, handlers_for, message_handlers
-from everyway.language.node import survives
+from everyway.language.node import is_exempt, survives
 
 from . import prelude, terms
 from .bags import produces
@@ -40,7 +40,7 @@ class Steps(Promises):
         return bool(self.step_promises or self.initial.keys() & self.reads)
 
     def _can_crash(self, owner: str) -> bool:
-        return self.coverage.has("crashes") and self.classes[owner].can_fail is not False
+        return self.coverage.has("crashes") and not is_exempt(self.classes[owner], "crashes")
 
     def _tracks_up(self, owner: str) -> bool:
         """Return whether it matters that a node is down. Otherwise it may act at once after a crash."""
