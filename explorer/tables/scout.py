@@ -136,7 +136,7 @@ class Scout:
         while entry < 0:
             entry = self._entry(-entry, state)
         for number in model.moves_of(entry):
-            _, changes, puts, then, _, _ = model.move_list[number]
+            _, changes, puts, then, *_ = model.move_list[number]
             after = list(state)
             for part, old, new in changes:
                 after[part] += new - old
