@@ -1,9 +1,11 @@
-"""Finds PostgreSQL's programs, and the user that runs them."""
+"""Finds PostgreSQL's programs, and runs them as a user that they accept."""
 
 from __future__ import annotations
 
 import os
 import shutil
+import subprocess
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -36,3 +38,23 @@ def server_identity() -> dict[str, Any]:
 
     nobody = pwd.getpwnam("nobody")
     return {"user": nobody.pw_uid, "group": nobody.pw_gid, "extra_groups": []}
+
+
+def initdb_command(programs: Path) -> list[str]:
+    """Return the command that creates the data of an empty server in the folder ``data``."""
+    options = "--pgdata=data --username=postgres --auth=trust --encoding=UTF8 --no-locale --no-sync"
+    return [str(programs / "initdb"), *options.split()]
+
+
+def run_as_server(command: Sequence[str], folder: Path, environment: Mapping[str, str] | None = None) -> None:
+    """Run a command as the server's user. Raises ``UsageError`` if it fails."""
+    identity = server_identity()
+    try:
+        done = subprocess.run(
+            command, cwd=folder, env=environment, capture_output=True, text=True, check=False, **identity
+        )
+        problem = (done.stderr.strip() or f"exit code {done.returncode}") if done.returncode else ""
+    except OSError as error:
+        problem = str(error)
+    if problem:
+        raise UsageError(f"{command[0]} failed{', as the user nobody' if identity else ''}:\n{problem}")

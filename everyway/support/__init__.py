@@ -1,1 +1,1 @@
-"""Small helpers for errors, files, names, text and quantities. They import nothing else of everyway."""
+"""Small helpers for errors, files, processes, names, text and quantities. They import nothing else of everyway."""

@@ -4,13 +4,10 @@ from __future__ import annotations
 
 import os
 import shutil
-import subprocess
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 
-from everyway.language import UsageError
-from everyway.postgres.programs import find_programs, server_identity
+from everyway.postgres.programs import find_programs, initdb_command, run_as_server, server_identity
 
 from ..server_process import ServerProcess, server_environment
 from ..shim import map_page
@@ -84,15 +81,14 @@ class PostgresServer(PostgresAddress):
             for path in (folder, self._page):
                 os.chown(path, identity["user"], identity["group"])
         if self._original is None:
-            options = "--username=postgres --auth=trust --encoding=UTF8 --no-locale --no-sync --wal-segsize=1"
-            command = [str(programs / "initdb"), "--pgdata=data", *options.split()]
+            command = [*initdb_command(programs), "--wal-segsize=1"]
             if map_page(self._page).redirects and _UNICODE_LOCALE.exists():
                 command.append("--lc-ctype=C.UTF-8")  # existing tests expect upper() and ILIKE beyond ASCII
         else:
             if used_data is not None:
                 _remove_changed_files(used_data.rename(folder / "data"), self._original.folder / "data")
             command = ["cp", "-au", str(self._original.folder / "data"), "."]
-        _run(command, folder, identity)
+        run_as_server(command, folder, server_environment())
         (folder / "data" / "postmaster.pid").unlink(missing_ok=True)
         self._prepare(folder / "data")
         settings = [f"--{name}={value}" for name, value in _SETTINGS.items()]
@@ -131,21 +127,3 @@ def _remove_changed_files(copy: Path, original: Path) -> None:
                 _remove_changed_files(Path(one), original / one.name)
             else:
                 shutil.rmtree(one)
-
-
-def _run(command: list[str], folder: Path, identity: dict[str, Any]) -> None:
-    try:
-        done = subprocess.run(
-            command,
-            cwd=folder,
-            env=server_environment(),
-            capture_output=True,
-            text=True,
-            check=False,
-            **identity,
-        )
-        problem = (done.stderr.strip() or f"exit code {done.returncode}") if done.returncode else ""
-    except OSError as error:
-        problem = str(error)
-    if problem:
-        raise UsageError(f"{command[0]} failed{', as the user nobody' if identity else ''}:\n{problem}")

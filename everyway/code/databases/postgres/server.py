@@ -4,30 +4,24 @@ from __future__ import annotations
 
 import atexit
 import os
-import subprocess
+import shutil
 import tempfile
+from contextlib import suppress
 from functools import cache
+from pathlib import Path
 
 from everyway.language import UsageError
-from everyway.postgres.programs import find_programs, server_identity
+from everyway.postgres.programs import find_programs, initdb_command, run_as_server, server_identity
+from everyway.support.supervisor import Supervisor
 
-_SERVE = """
-programs=$1 folder=$2
-{
-    "$programs/initdb" --pgdata=data --username=postgres --auth=trust --encoding=UTF8 --no-locale --no-sync &&
-    "$programs/pg_ctl" start --pgdata=data --log=log --options="-h '' -k $folder -p 5432 -F \
-        -c full_page_writes=off -c synchronous_commit=off -c log_min_messages=fatal"
-} >out 2>&1 || cat out log 2>/dev/null
-exec >&- 2>&-
-read -r _
-"$programs/pg_ctl" stop --pgdata=data --mode=immediate
-rm -r "$folder"
-"""
-"""A shell script that starts a server, prints the log on failure, and removes the server when its input closes.
-
-The input closes even if the parent is killed. The parent's forks hold it open too, so they can use the server as long
-as they live.
-"""
+_SETTINGS = (
+    "--listen_addresses=",
+    "--port=5432",
+    "--fsync=off",
+    "--full_page_writes=off",
+    "--synchronous_commit=off",
+    "--log_min_messages=fatal",
+)
 
 
 @cache
@@ -48,24 +42,27 @@ def start_server() -> str:
         )
     programs, identity = find_programs("Or use a running server: postgres(..., url=...)."), server_identity()
     # Ignore TMPDIR: a socket path is limited to 103 characters, and another user must be able to reach it.
-    folder = tempfile.mkdtemp(prefix="everyway-", dir="/tmp")
+    folder = Path(tempfile.mkdtemp(prefix="everyway-", dir="/tmp"))
     if identity:
         os.chown(folder, identity["user"], identity["group"])
-    server = subprocess.Popen(
-        ["sh", "-c", _SERVE, "sh", programs, folder],
-        cwd=folder,
-        stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        start_new_session=True,  # so that Ctrl-C does not reach it
-        **identity,
-    )
-    atexit.register(server.communicate)
-    assert server.stdout is not None
-    if error_output := server.stdout.read().strip():
-        raise UsageError(
-            f"PostgreSQL in {programs} does not start{', as the user nobody' if identity else ''}:\n{error_output}"
-        )
-    # The empty hostaddr overrides PGHOSTADDR and service files, which would lead to another server.
-    return f"postgresql://postgres@/postgres?host={folder}&port=5432&hostaddr="
+    try:
+        run_as_server(initdb_command(programs), folder)
+    except BaseException:
+        shutil.rmtree(folder, ignore_errors=True)
+        raise
+    command = [str(programs / "postgres"), "-D", "data", "-k", str(folder), *_SETTINGS]
+    server = Supervisor(command, folder, "QUIT", identity=identity)
+    atexit.register(server.release)
+    for _ in server.while_starting():
+        if _is_ready(folder):
+            # The empty hostaddr overrides PGHOSTADDR and service files, which would lead to another server.
+            return f"postgresql://postgres@/postgres?host={folder}&port=5432&hostaddr="
+    user = ", as the user nobody" if identity else ""
+    raise UsageError(f"PostgreSQL in {programs} does not start{user}:\n{server.read_log()}")
+
+
+def _is_ready(folder: Path) -> bool:
+    """Return whether the server accepts connections, which it notes in the last line of its lock file."""
+    with suppress(FileNotFoundError):
+        return (folder / "data" / "postmaster.pid").read_text().rstrip().endswith("ready")
+    return False
