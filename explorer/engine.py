@@ -175,13 +175,13 @@ def _search_on_tables(
     networks: Collection[object] = ()
     obstacle = ""
     if check.reduce:
-        from .reduction.applicability import reducible_networks
+        from .dead_messages.applicability import reducible_networks
 
         networks, obstacle = reducible_networks(check.system, check.properties)
     if networks:
-        from .reduction.search import ReducedSearch
+        from .dead_messages.search import DeadMessageSearch
 
-        kind = partial(ReducedSearch, check.system, check.properties)
+        kind = partial(DeadMessageSearch, check.system, check.properties)
         if symmetry and any(interchangeable(check.system)):
             reason = "it cannot be combined with the removal of dead messages"
         symmetry = False

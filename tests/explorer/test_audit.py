@@ -24,8 +24,8 @@ from everyway import (
 from everyway.api.frontier import trace_of
 from everyway.automatic.frontier import cached_checker, tasks
 from everyway.explorer import Check, audit, explore
+from everyway.explorer.dead_messages.guesses import DeadMessages
 from everyway.explorer.diagrams.space import StateSpace
-from everyway.explorer.reduction.dead_messages import DeadMessages
 from everyway.explorer.sample import MAX_FIRST_STATES, Sample
 from everyway.explorer.tables.elements import recording
 from everyway.explorer.tables.expansion import Expander

@@ -9,7 +9,7 @@ from random_cases import tried
 from everyway import Limits, Network, Outcome, always, every_step, never, possible, recoverable
 from everyway.counterexamples.replay import replayed
 from everyway.explorer import Exploration
-from everyway.explorer.reduction.search import ReducedSearch
+from everyway.explorer.dead_messages.search import DeadMessageSearch
 from everyway.invariants import no_deadlock
 
 
@@ -52,7 +52,7 @@ def test_the_reduced_search_has_the_same_verdicts_and_node_states(case, goal, ex
     reference = Exploration(case.system(), asked, limits=Limits(max_states=300)).run()
     if not reference.is_complete:
         return
-    reduced = ReducedSearch(case.system(), asked).run()
+    reduced = DeadMessageSearch(case.system(), asked).run()
     event(f"reduced: {reduced.store.count < len(reference.states)}, repeated: {reduced.discarded.states > 0}")
     assert reduced.is_complete
     assert without_network(map(reduced.world, range(reduced.store.count))) == without_network(
@@ -73,6 +73,6 @@ def test_a_reduced_search_that_is_stopped_early_reports_only_real_violations(cas
     reference = Exploration(case.system(), asked, limits=Limits(max_states=300)).run()
     if not reference.is_complete:
         return
-    reduced = ReducedSearch(case.system(), asked, limits=Limits(max_states=most)).run()
+    reduced = DeadMessageSearch(case.system(), asked, limits=Limits(max_states=most)).run()
     for expected, verdict in zip(reference.verdicts(), reduced.verdicts(), strict=True):
         assert verdict.outcome in (expected.outcome, Outcome.UNKNOWN)

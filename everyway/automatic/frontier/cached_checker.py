@@ -23,9 +23,9 @@ from everyway.explorer.check import Check
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.memory import reduced_gc
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.dead_messages.applicability import reducible_networks
+from everyway.explorer.dead_messages.search import DeadMessageSearch
 from everyway.explorer.purity import Purity
-from everyway.explorer.reduction.applicability import reducible_networks
-from everyway.explorer.reduction.search import ReducedSearch
 from everyway.explorer.sample import MAX_FIRST_STATES, MAX_WALK_STATES
 from everyway.explorer.statistics import Statistics
 from everyway.explorer.tables.order import Beam
@@ -106,7 +106,7 @@ class CheckResult:
     """The counts from which its work is computed; all 0 if it comes from a journal that does not record them."""
     cpu_seconds: float = field(default=0.0, eq=False)
     is_reduced: bool = field(default=False, eq=False)
-    """Whether the search was a ``ReducedSearch``, which counts fewer states."""
+    """Whether the search was a ``DeadMessageSearch``, which counts fewer states."""
     difference: str = ""
     """How the search differs from the reference semantics, if the audit found that it does."""
     harmless: Mapping[str, frozenset[str]] = field(factory=dict, converter=_load_harmless, eq=False)
@@ -164,7 +164,7 @@ class _Search(TableSearch):
             self.order.depth + self.discarded.depth + 1,
             int(np.count_nonzero(self.tally.moves)),
             sum(prop.kind is PropertyKind.TEMPORAL for prop in self.properties),
-            is_reduced=isinstance(self, ReducedSearch),
+            is_reduced=isinstance(self, DeadMessageSearch),
             is_symmetric=self.symmetry is not None,
             evaluations=self.worker.property_tables.evaluations if self.counts_evaluations else 0,
         )
@@ -188,7 +188,7 @@ class _Search(TableSearch):
             yield state if self._budget is None else evolve(state, left=self._budget)
 
 
-class _ReducedSearch(_Search, ReducedSearch):
+class _DeadMessageSearch(_Search, DeadMessageSearch):
     """The same without dead messages."""
 
     @property
@@ -257,7 +257,7 @@ class CachedChecker:
         purity = Purity(system, properties) if self._tests_purity else None
         is_reduced = reduces and bool(reducible_networks(self._system, properties, faults)[0])
         symmetry = symmetry and not is_reduced and _can_use_symmetry(self._system, properties)
-        kind = partial(_ReducedSearch, faults=faults) if is_reduced else _Search
+        kind = partial(_DeadMessageSearch, faults=faults) if is_reduced else _Search
         search = kind(
             budget_of(faults) if isinstance(self._system, System) else None,
             self._system,
@@ -280,7 +280,7 @@ class CachedChecker:
             for prop in properties:
                 found = _decide(search, prop)
                 if isinstance(found, Violation):
-                    if isinstance(search, ReducedSearch) and not search.has_exact_lengths:
+                    if isinstance(search, DeadMessageSearch) and not search.has_exact_lengths:
                         found = evolve(found, is_shortest=False)
                     broken[prop.name] = found
                 elif found is Outcome.HOLDS:
@@ -325,7 +325,7 @@ class CachedChecker:
             harmless={name: delaying_faults(system) for name in invariants if name in held},
             max_work=search.max_work if is_at_limit and max_work < math.inf else 0,
             waiting=search.store.count - search.order.passed,
-            lacks_dead_messages=isinstance(search, _ReducedSearch)
+            lacks_dead_messages=isinstance(search, _DeadMessageSearch)
             and search.is_complete
             and not search.has_removed_messages,
         )

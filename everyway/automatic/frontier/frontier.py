@@ -11,8 +11,8 @@ from attrs import evolve, field, frozen
 from everyway.explorer.audit import engine_fault
 from everyway.explorer.check import Check
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.dead_messages.applicability import reducible_networks
 from everyway.explorer.implicit import is_implicit
-from everyway.explorer.reduction.applicability import reducible_networks
 from everyway.explorer.vacuity import cannot_occur
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.property import Property, PropertyKind

@@ -12,7 +12,7 @@ from typing import Any
 import numpy as np
 from attrs import frozen
 
-from everyway.explorer.reduction.dead_messages import DeadMessages
+from everyway.explorer.dead_messages.guesses import DeadMessages
 from everyway.explorer.renaming import serialize
 from everyway.explorer.tables.arrays import GrowingArray
 from everyway.explorer.tables.kernel import Mask, Numbers, Rows

@@ -29,7 +29,7 @@ from everyway.language.world import World
 from everyway.support.errors import EverywayError
 
 from .applicability import reducible_networks
-from .dead_messages import DeadMessages
+from .guesses import DeadMessages
 from .validation import Validator
 
 FIRST_VALIDATION_STATES, VALIDATION_FACTOR = 500, 6
@@ -68,7 +68,7 @@ class _Unvalidated:
         return np.zeros(len(self._order.is_expanded()), np.bool_)
 
 
-class ReducedSearch(TableSearch):
+class DeadMessageSearch(TableSearch):
     """A ``TableSearch`` with the same verdicts and fewer states. Its paths are runs of the full system.
 
     It uses neither symmetry reduction nor checkpoints.

@@ -4,7 +4,7 @@ States that differ only in such messages count as one. Which messages are dead i
 validated afterwards; after a wrong guess the search is repeated. ``docs/engine.md`` has the argument.
 
 - ``applicability.py`` says on which networks the reduction is exact.
-- ``dead_messages.py`` makes the guesses and removes the messages.
+- ``guesses.py`` makes the guesses and removes the messages.
 - ``validation.py`` checks the guesses against the steps that the search took.
 - ``search.py`` is the search, which also turns reduced paths into real ones.
 """

@@ -15,7 +15,7 @@ from everyway.explorer.tables.transitions import TableMove
 from everyway.language.message import Envelope
 from everyway.language.network import Network
 
-from .dead_messages import DeadMessages
+from .guesses import DeadMessages
 
 KEEP_MESSAGE_AFTER, KEEP_CLASS_AFTER = 2, 4
 """A message that is guessed wrong in this many searches is always kept, and so is a class whose messages are. This
