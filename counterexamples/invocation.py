@@ -12,8 +12,8 @@ from typing import Any
 
 from attrs import frozen
 
+from everyway.inspection.source import definition_of
 from everyway.language.node import Node
-from everyway.support.source_code import definition_of
 
 from .scope import Origin, Scope, UnknownValue, stored_names
 

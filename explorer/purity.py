@@ -160,7 +160,8 @@ class Purity:
             *self._slips,
             Finding(
                 "source-not-found",
-                f"{enumerated(shown)} could not be checked for dependence on set order, for lack of a source file",
+                f"{enumerated(shown)} could not be checked for dependence on set order, for lack of a source file "
+                f"that is unchanged since the import",
                 is_assumption=True,
             ),
         )

@@ -16,9 +16,9 @@ from typing import Any, NoReturn, overload
 from attrs import field, frozen
 
 from everyway.inspection.places import origin, place_in_model
+from everyway.inspection.source import function_name
 from everyway.language.node import Node
 from everyway.support.errors import EverywayError, ModelError
-from everyway.support.naming import function_name
 
 Predicate = Callable[..., Any]
 

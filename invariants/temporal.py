@@ -11,8 +11,8 @@ from typing import Any, NoReturn, overload
 
 from attrs import evolve, frozen
 
+from everyway.inspection.source import function_name
 from everyway.support.errors import ModelError
-from everyway.support.naming import function_name
 
 from .property import (
     AMBIGUOUS_STRING,

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ast
-import linecache
 import symtable
 import sys
 from collections.abc import Iterator, Sequence
@@ -17,6 +16,7 @@ from everyway.inspection.ownership import (
     Owner,
     owner_of_file,
 )
+from everyway.inspection.source import current_source
 from everyway.language.declaration import call_declaration
 from everyway.language.finding import Finding
 from everyway.language.system import System
@@ -90,7 +90,7 @@ def _unreferenced(module: ModuleType) -> Iterator[tuple[str, Property]]:
     }
     if not at_top and not in_classes:
         return
-    source = "".join(linecache.getlines(module.__file__ or ""))
+    source = current_source(module.__file__ or "").text
     if (unread := _unread_globals(source)) is None:
         return
     yield from ((name, promise) for name, promise in at_top.items() if name in unread)

@@ -10,7 +10,7 @@ from types import FrameType
 
 from everyway.inspection.ownership import Owner, owner_of
 from everyway.inspection.places import place_of
-from everyway.support.source_code import tree_of
+from everyway.inspection.source import current_source
 
 PROGRAMMING_ERRORS = (
     TypeError,
@@ -72,7 +72,7 @@ _CATCH_ALL = frozenset({"Exception", "BaseException"})
 def _handlers(file: str, first_line: int, line: int) -> list[tuple[frozenset[str], bool]]:
     """Return the handlers around a line, innermost first: the names that each catches, and whether it re-raises."""
     found: list[tuple[frozenset[str], bool]] = []
-    for node in ast.walk(tree_of(file)):  # outer statements come first
+    for node in ast.walk(current_source(file).tree):  # outer statements come first
         if not isinstance(node, (ast.Try, ast.TryStar, ast.With)) or node.lineno < first_line:
             continue
         if not node.body[0].lineno <= line <= (node.body[-1].end_lineno or 0):

@@ -1,1 +1,1 @@
-"""Inspection of Python code and objects: whose code it is, what a function refers to, and what an object holds."""
+"""Inspection of Python code and objects: whose code it is, its source, what it refers to, and what an object holds."""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ast
 import re
 from collections.abc import Callable
 from enum import Enum, Flag
@@ -12,10 +11,6 @@ from typing import Any
 
 import attrs
 
-from .source_code import definition_of
-
-MAX_LAMBDA_NAME_CHARS = 60
-"""A lambda is named by its source, truncated to this many characters."""
 _WORD_BOUNDARY = re.compile(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])")
 _SINGULAR_ENDINGS = (
     (r"(ss|sh|[nrt]ch|x)es$", r"\1"),
@@ -175,16 +170,3 @@ def truncate(text: str, length: int) -> str:
     ('coord…', 'leader')
     """
     return text if len(text) <= length else f"{text[: length - 1]}…"
-
-
-def function_name(function: Any) -> str:
-    """Return a function's name in words; for a lambda, its source, or an empty string if that is unavailable.
-
-    >>> function_name(function_name)
-    'function name'
-    """
-    name = getattr(function, "__name__", "")
-    if name != "<lambda>":
-        return name.strip("_").replace("_", " ")
-    node = definition_of(function.__code__)
-    return truncate(ast.unparse(node.body), MAX_LAMBDA_NAME_CHARS) if isinstance(node, ast.Lambda) else ""

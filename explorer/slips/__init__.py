@@ -3,7 +3,8 @@
 The promises are evaluated on a sample of states, with code that records the operands of each condition
 (``probes.py``). ``conditions.py`` then judges each condition by the kinds of its operands (``kinds.py``). A sample
 cannot show that a variable never holds another kind of value, so that takes further evidence: the form of the
-expression, a field's annotation, or what the model's code may store (``stored.py``).
+expression (``expressions.py``), a field's annotation, or what the model's code may store (``stored.py``,
+``writes.py``).
 """
 
 from .assumptions import unknown_promises_in_assumptions

@@ -11,13 +11,13 @@ from pathlib import Path
 from typing import Any
 
 from everyway.explorer.implicit import promises_of_nodes
+from everyway.inspection.source import current_source
 from everyway.invariants.property import Property
 from everyway.language.finding import Finding
 from everyway.language.system import System
 from everyway.support.errors import did_you_mean
 
 from .detection import SLIP
-from .probes import parse, source_of
 
 
 def unknown_promises_in_assumptions(system: Any, checked: Sequence[Property]) -> Iterator[Finding]:
@@ -53,7 +53,7 @@ def _names_around(method: Any) -> set[Any]:
 def _place(owner: type, name: str) -> str:
     """Return the file and line of the call of ``assume`` that has this name, or else the attribute."""
     file = getattr(sys.modules.get(owner.__module__), "__file__", None) or ""
-    for node in ast.walk(parse(source_of(file))):
+    for node in ast.walk(current_source(file).tree):
         if isinstance(node, ast.Call) and ast.unparse(node.func).endswith("assume"):
             for argument in node.args:
                 if isinstance(argument, ast.Constant) and argument.value == name:

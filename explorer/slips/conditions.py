@@ -16,15 +16,17 @@ from everyway.language.node import Node
 from everyway.language.variables import Cells
 from everyway.language.world import World
 
+from .expressions import UNRESOLVED
 from .kinds import UNKNOWN, kind_of
 from .mismatches import class_mismatch, value_mismatch
 from .misspellings import misspelt_name
 from .operands import Operand, Operands
 from .probes import CLASS_METHODS, LOOKUP_METHODS, SET_METHODS, Record, Site
-from .stored import UNRESOLVED, StoredValues
+from .stored import StoredValues
 from .truth import truth_slip, truth_slip_in_items
 
 Place = ast.expr | ast.pattern
+_CONSUMING = ("next", "pop", "popleft", "popitem", "heappop")
 _SIGNS = {ast.Lt: {-1}, ast.LtE: {-1, 0}, ast.Eq: {0}, ast.NotEq: {-1, 1}, ast.GtE: {0, 1}, ast.Gt: {1}}
 """The signs of the difference between two numbers for which each comparison is true."""
 
@@ -68,7 +70,8 @@ class _Judge:
         outcome = (
             "is always true" if isinstance(operator, (ast.NotEq, ast.IsNot, ast.NotIn)) else "is never true"
         )
-        if ast.dump(left) == ast.dump(right) and not operands.are_all(left, float):  # a test for NaN
+        is_test_for_nan = operands.are_all(left, float)
+        if ast.dump(left) == ast.dump(right) and not is_test_for_nan and not _consumes_items(left):
             return "compares a value with itself. Check the names on both sides"
         for read, written in ((left, right), (right, left)):
             if text := misspelt_name(
@@ -224,6 +227,12 @@ class _Judge:
             is_constant |= all(is_or in one for one in results)
         outcome = "is always true: one part holds" if is_or else "is never true: one part fails"
         return f"{outcome} whenever the others do not. Check the names and operators" if is_constant else ""
+
+
+def _consumes_items(node: ast.expr) -> bool:
+    """Return whether an expression takes an item from an iterator or a collection, and so differs when repeated."""
+    called = [part.func for part in ast.walk(node) if isinstance(part, ast.Call)]
+    return any(ast.unparse(function).rpartition(".")[2] in _CONSUMING for function in called)
 
 
 def _because(outcome: str, reason: str) -> str:

@@ -46,6 +46,8 @@ def value_mismatch(left: Operand, right: Operand, stored: StoredValues, *, is_pa
             or any(look_alike(*pair) for pair in product(_examples(left), _examples(right)))
             or (not is_part and _cannot_hold(left, right, stored) and _cannot_hold(right, left, stored))
         ) and not _may_be_a_union(left, right, stored)
+    if _may_fall_back(left, right, stored) or _may_fall_back(right, left, stored):
+        return ""
     # Other conditions may have hidden the states in which a field has a value of the other kind.
     if not is_slip or _has_held(left, right, stored) or _has_held(right, left, stored):
         return ""
@@ -90,6 +92,12 @@ def _has_held(operand: Operand, other: Operand, stored: StoredValues) -> bool:
     return not stored.kinds_in(operand.slots).isdisjoint(other.kinds - {NoneType} or other.kinds)
 
 
+def _may_fall_back(operand: Operand, other: Operand, stored: StoredValues) -> bool:
+    """Return whether a computed operand may be one of the other's values, as ``table.get(key, "none")`` may."""
+    is_computed = not operand.slots and not operand.is_fixed
+    return is_computed and any(map(stored.is_fallback, _distinct(other)))
+
+
 def _is_never_none(operand: Operand, other: Operand, stored: StoredValues) -> bool:
     """Return whether the other operand is the constant None, and this one cannot be None."""
     if other.kinds != {NoneType} or not other.is_constant or NoneType in operand.kinds:
@@ -97,13 +105,15 @@ def _is_never_none(operand: Operand, other: Operand, stored: StoredValues) -> bo
     if operand.is_constant:
         return operand.kinds == {property}
     is_stored = bool(operand.declared or operand.is_variable)
-    return operand.is_fixed or (is_stored and not stored.may_store(None, operand.slots))
+    return operand.is_fixed or (is_stored and NoneType not in stored.kinds_written(operand.slots))
 
 
 def _cannot_hold(operand: Operand, other: Operand, stored: StoredValues) -> bool:
     """Return whether an operand can never have one of the other's values, which are of another kind."""
     if operand.is_fixed or (operand.declared and Number not in operand.kinds):
         return True
+    if operand.is_variable and not stored.kinds_written(operand.slots).isdisjoint({UNKNOWN, *other.kinds}):
+        return False
     values = _examples(other)
     if any(isinstance(one, type) and issubclass(one, BaseException) for one in (*values, *operand.values)):
         return False  # the result of a call that raised

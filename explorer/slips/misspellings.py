@@ -14,6 +14,7 @@ from typing import Any
 import attrs
 
 from everyway.inspection.ownership import Owner, namespace_of, owner_of_class
+from everyway.inspection.source import current_source
 from everyway.language.action import Action
 from everyway.language.finding import Finding
 from everyway.language.handler import handlers_of
@@ -22,8 +23,6 @@ from everyway.language.node import Node
 from everyway.language.shared import Act, Shared, inherited_action_names
 from everyway.language.system import System
 from everyway.language.world import World
-
-from .probes import source_of
 
 MIN_SIMILARITY = 0.85
 _OF_ALL_MODELS = (
@@ -62,7 +61,7 @@ def misspelt_declarations(system: Any) -> Iterator[Finding]:
         used |= inherited_action_names(base) if issubclass(base, Shared) else set()
         for name in vars(base):
             if name not in used and not name.startswith("_") and (meant := _near_miss(name, known)):
-                sources = (source_of(namespace_of(one).get("__file__") or "") for one in bases)
+                sources = (current_source(namespace_of(one).get("__file__") or "").text for one in bases)
                 if meant not in vars(base) and not any(re.search(rf"[.'\"]{name}\b", one) for one in sources):
                     yield Finding(
                         "misspelt-name",

@@ -3,22 +3,27 @@
 from __future__ import annotations
 
 import ast
+import inspect
 from collections.abc import Iterable, Iterator, Mapping, Set, ValuesView
 from functools import lru_cache
-from types import NoneType
+from types import FunctionType, NoneType
 from typing import Any
 
 from attrs import frozen
 
+from everyway.inspection.source import Definition, definition_of
 from everyway.language.message import Envelope
 from everyway.language.shared import State
 from everyway.language.variables import Cells
 from everyway.language.world import World
 
+from .expressions import UNRESOLVED, resolve
 from .kinds import STRUCTURAL, Kind, annotation_of, classes_in, item_classes_in, kind_of
 from .probes import Record, Site, namespaces
-from .stored import UNRESOLVED, Slot, resolve
+from .stored import Slot
 
+MAX_INDIRECTIONS = 6
+"""How many variables, calls and comprehensions are followed to the origin of a collection."""
 _OF_FIXED_TYPE = ast.Compare | ast.JoinedStr | ast.Lambda | ast.Tuple | ast.List | ast.Set | ast.Dict
 _BUILTINS_OF_FIXED_TYPE = (len, sum, sorted, any, all, isinstance)
 Comprehension = ast.GeneratorExp | ast.ListComp | ast.SetComp | ast.DictComp
@@ -110,6 +115,47 @@ class Operands:
                     return clause.iter if is_key else None
         return None
 
+    def is_never_empty(self, node: ast.expr) -> bool:
+        """Return whether the form of an expression shows that its length is the same in every state.
+
+        Such a collection is never empty, if it was not in the sample.
+        """
+        return self._has_fixed_length(node, self._function, self._names, MAX_INDIRECTIONS)
+
+    def _has_fixed_length(
+        self, node: ast.expr, function: ast.AST, names: Mapping[str, Any], depth: int
+    ) -> bool:
+        if self.are_all(node, (World, Cells)) or isinstance(resolve(node, names), (tuple, list, Set, range)):
+            return True
+        if depth == 0:
+            return False
+        sources: list[ast.expr] = []
+        match node:
+            case ast.Tuple(items) | ast.List(items):
+                return ast.Starred not in map(type, items)
+            case ast.Call(ast.Attribute(_, "nodes")) if not self.owners(node) or self.owners(node) == [World]:
+                return True
+            case ast.ListComp(_, loops) | ast.GeneratorExp(_, loops) if not any(loop.ifs for loop in loops):
+                sources = [loop.iter for loop in loops]
+            case ast.Call(ast.Name("list" | "tuple" | "sorted"), [items]) | ast.Call(
+                ast.Attribute(items, "values" | "items" | "keys")
+            ):
+                sources = [items]
+            case ast.Name(name):
+                sources = _values_assigned_to(name, function)
+            case ast.Call(called) if isinstance(callee := self._callee(node, called, names), FunctionType):
+                if (definition := definition_of(callee.__code__)) is not None:
+                    function, names, sources = definition, callee.__globals__, _returned_by(definition)
+        return bool(sources) and all(
+            self._has_fixed_length(source, function, names, depth - 1) for source in sources
+        )
+
+    def _callee(self, call: ast.expr, called: ast.expr, names: Mapping[str, Any]) -> Any:
+        """Return the global function that is called, or the method if all its objects had one class."""
+        if isinstance(called, ast.Attribute) and len(owners := self.owners(call)) == 1:
+            return inspect.getattr_static(owners[0], called.attr, UNRESOLVED)
+        return resolve(called, names)
+
     def are_all(self, node: ast.expr, classes: type | tuple[type, ...]) -> bool:
         """Return whether an expression was evaluated, and always to an instance of these classes."""
         found = set(map(type, self._record.values.get(node, ())))
@@ -164,6 +210,31 @@ def _assigned_names(function: ast.AST) -> set[str]:
     return {
         one.id for one in ast.walk(function) if isinstance(one, ast.Name) and isinstance(one.ctx, ast.Store)
     }
+
+
+def _values_assigned_to(name: str, function: ast.AST) -> list[ast.expr]:
+    """Return the values of a local variable; none unless plain assignments alone bind it, and no method is called."""
+    values = []
+    for parent in ast.walk(function):
+        if isinstance(parent, ast.arg) and parent.arg == name:
+            return []
+        for child in ast.iter_child_nodes(parent):
+            if not isinstance(child, ast.Name) or child.id != name:
+                continue
+            if isinstance(parent, ast.Assign) and child in parent.targets:
+                values.append(parent.value)
+            elif not isinstance(child.ctx, ast.Load) or isinstance(parent, ast.Attribute):
+                return []
+    return values
+
+
+def _returned_by(function: Definition) -> list[ast.expr]:
+    """Return the expressions that a function returns; none if it may also return None without saying so."""
+    if isinstance(function, ast.Lambda):
+        return [function.body]
+    if not isinstance(function.body[-1], ast.Return):
+        return []
+    return [node.value or ast.Constant(None) for node in ast.walk(function) if isinstance(node, ast.Return)]
 
 
 def _distinct(values: Iterable[Any]) -> list[Any]:

@@ -7,19 +7,16 @@ argument. The conditions themselves run unchanged.
 from __future__ import annotations
 
 import ast
-import linecache
 import sys
-import warnings
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
-from functools import cache
 from types import CodeType, FunctionType
 from typing import Any
 
 from attrs import frozen
 
-from everyway.language.purity.determinism import codes_in, position_of
+from everyway.inspection.source import SourceFile, recompile
 
 HOOKS = "__everyway_probes__"
 """The global variable through which instrumented functions call this module."""
@@ -105,8 +102,8 @@ def probed(functions: Iterable[FunctionType]) -> Iterator[None]:
     try:
         for function in dict.fromkeys(functions):
             code, file = function.__code__, function.__code__.co_filename
-            new = _compile(file, source_of(file)).get(position_of(code))
-            if new is not None and _interface(new) == _interface(code):
+            new = recompile(code, _instrument)
+            if new is not None:
                 function.__globals__[HOOKS], namespaces[file] = sys.modules[__name__], function.__globals__
                 plain[function], function.__code__ = code, new
         yield
@@ -115,29 +112,9 @@ def probed(functions: Iterable[FunctionType]) -> Iterator[None]:
             function.__code__ = code
 
 
-def source_of(file: str) -> str:
-    """Return the text of a source file; empty if there is none."""
-    return "".join(linecache.getlines(file))
-
-
-def _interface(code: CodeType) -> tuple[Any, ...]:
-    return code.co_freevars, code.co_varnames[: code.co_argcount + code.co_kwonlyargcount]
-
-
-@cache
-def parse(source: str) -> ast.Module:
-    """Return the syntax tree of a file, which must not be changed; an empty one if the file is being edited."""
-    try:
-        with warnings.catch_warnings(action="ignore"):  # the import has shown them
-            return ast.parse(source)
-    except (SyntaxError, ValueError):
-        return ast.Module([], [])
-
-
-@cache
-def _compile(file: str, source: str) -> dict[tuple[str, int, int], CodeType]:
-    """Return the instrumented code of a file's functions, by position."""
-    tree = parse(source)
+def _instrument(source: SourceFile) -> ast.Module:
+    """Return a file's instrumented syntax tree, and register its sites, which refer to the shared tree."""
+    file, tree = source.name, source.tree
     hooks: dict[ast.AST, str] = {}
     for function, node in _nodes_in_functions(tree, None):
         sites = [(Site(file, function, one, is_truth_test=True), [one]) for one in _tested_by(node)]
@@ -149,13 +126,13 @@ def _compile(file: str, source: str) -> dict[tuple[str, int, int], CodeType]:
                 hooks.setdefault(operand, "see")
         if isinstance(node, (ast.For, ast.comprehension)) and isinstance(node.iter, ast.Attribute):
             hooks.setdefault(node.iter, "see")
+        for loop in node.generators if isinstance(node, ast.ListComp) else ():
+            for part in _with_parts(loop.iter):
+                hooks.setdefault(part, "see")
         if (iterated := _iterated_by(node)) in hooks:
             hooks[iterated] = "see_items"
-    try:
-        with warnings.catch_warnings(action="ignore"):
-            return codes_in(compile(_with_hooks(tree, hooks), file, "exec", dont_inherit=True))
-    except (SyntaxError, ValueError):
-        return {}
+    instrumented: ast.Module = _with_hooks(tree, hooks)
+    return instrumented
 
 
 def _nodes_in_functions(node: ast.AST, function: Function | None) -> Iterator[tuple[Function, ast.AST]]:

@@ -3,27 +3,26 @@
 from __future__ import annotations
 
 import ast
-import builtins
-import inspect
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from enum import Enum
-from functools import cache, cached_property
+from functools import cached_property
 from types import FunctionType
 from typing import Any
 
 import attrs
 
 from everyway.inspection.references import closure_of
-from everyway.language.node import Node
+from everyway.inspection.source import definition_of
 from everyway.language.shared import State
 from everyway.language.system import System
 from everyway.language.world import World
 
+from .expressions import ANYTHING, DISPLAYS, UNRESOLVED, fallbacks_in, resolve
 from .kinds import Kind, kind_of, unions_in
-from .probes import Record, parse, source_of
+from .probes import Record
+from .writes import Writes
 
-UNRESOLVED: Any = object()
 _DECLARATIONS = ("promises", "variables", "nodes")
 """The methods of a model that compute no steps. The initial values that they return are in the sample."""
 MAX_PARTS = 20_000
@@ -35,12 +34,6 @@ Slot = tuple[type | None, str]
 
 class _Fragment(str):
     """A constant part of an f-string."""
-
-    __slots__ = ()
-
-
-class _Cleared(str):
-    """The name of a keyword argument or a variable that is given None."""
 
     __slots__ = ()
 
@@ -60,15 +53,25 @@ class StoredValues:
     ) -> None:
         self.system, self._functions, self._states, self._record = system, functions, states, record
 
-    def may_store(self, value: Any, slots: Collection[Slot] = ()) -> bool:
-        """Return whether the model may store a value, or an instance of its class, in these slots or else anywhere."""
-        if isinstance(self.system, System) and any(node._runs() for node in self.system.start.values()):
-            return True  # production code computes its results in any way
-        if value is None:
-            fields = {name for owner, name in self._kinds_by_slot if not owner or issubclass(owner, Node)}
-            others = fields - {name for _, name in slots} if slots else ()
-            if any(isinstance(one, _Cleared) and one not in others for one in self._constants):
-                return True
+    def kinds_written(self, slots: Collection[Slot]) -> set[Kind]:
+        """Return the kinds that the model's code may write to some fields or variables.
+
+        These are any kinds if there are no slots, or if no write to a variable is found: a library may write it.
+        """
+        found: set[Kind] = set() if slots and not self._runs_production_code else {*ANYTHING}
+        for owner, name in slots:
+            written = self._writes.kinds_written_to(name)
+            found |= ANYTHING if owner is None and not written else written
+        return found
+
+    def is_fallback(self, value: Any) -> bool:
+        """Return whether some function may use a constant in place of a value from the state."""
+        return any(type(constant) is type(value) and constant == value for constant in self._fallbacks)
+
+    def may_store(self, value: Any) -> bool:
+        """Return whether the model's code has a value other than None, or its class, among its constants."""
+        if self._runs_production_code:
+            return True
         if isinstance(value, str) and any(
             isinstance(one, _Fragment) and one in value for one in self._constants
         ):
@@ -90,6 +93,25 @@ class StoredValues:
     def declares_union(self, one: Kind, other: Kind) -> bool:
         """Return whether a field of the state is annotated with a union of two kinds."""
         return any({one, other} <= union for union in self._unions)
+
+    @cached_property
+    def _runs_production_code(self) -> bool:
+        """Whether nodes run production code, which computes its results in any way."""
+        return isinstance(self.system, System) and any(node._runs() for node in self.system.start.values())
+
+    @cached_property
+    def _writes(self) -> Writes:
+        return Writes(function for function in self._functions if function.__name__ not in _DECLARATIONS)
+
+    @cached_property
+    def _fallbacks(self) -> list[Any]:
+        found = []
+        for function in self._functions:
+            definition = definition_of(function.__code__)
+            for node in fallbacks_in(definition) if definition else ():
+                is_empty_tuple = isinstance(node, ast.Tuple) and not node.elts
+                found.append(() if is_empty_tuple else resolve(node, function.__globals__))
+        return found
 
     @cached_property
     def _state_parts(self) -> list[Any]:
@@ -136,44 +158,18 @@ class StoredValues:
             found += [one for one in _parts([owner, *shared]) if isinstance(one, (str, int, float, Enum))]
         for function in self._functions:
             code = function.__code__
-            for node in _functions_by_line(source_of(code.co_filename)).get(code.co_firstlineno, ()):
-                if node not in promises and code.co_name not in _DECLARATIONS:
-                    hidden = dict.fromkeys(code.co_varnames[: code.co_argcount], UNRESOLVED)
-                    found += _constants_in(node, function.__globals__ | hidden)
-                    found += closure_of(function).values()
+            node = definition_of(code)
+            if node is not None and node not in promises and code.co_name not in _DECLARATIONS:
+                hidden = dict.fromkeys(code.co_varnames[: code.co_argcount], UNRESOLVED)
+                found += _constants_in(node, function.__globals__ | hidden)
+                found += closure_of(function).values()
         return [one for one in _parts(found) if one is not UNRESOLVED]
-
-
-@cache
-def _functions_by_line(source: str) -> dict[int, list[ast.AST]]:
-    found: dict[int, list[ast.AST]] = {}
-    for node in ast.walk(parse(source)):
-        if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda)):
-            first = min(one.lineno for one in (node, *getattr(node, "decorator_list", ())))
-            found.setdefault(first, []).append(node)
-    return found
-
-
-_DISPLAYS: Mapping[type, type] = {
-    ast.Tuple: tuple,
-    ast.List: list,
-    ast.ListComp: list,
-    ast.Set: set,
-    ast.SetComp: set,
-    ast.Dict: dict,
-    ast.DictComp: dict,
-}
 
 
 def _constants_in(node: ast.AST, names: Mapping[str, Any]) -> Iterator[Any]:
     """Yield the constants and the classes of collections in a piece of code, except those that it only tests for."""
     match node:
-        case ast.Compare() | ast.pattern() | ast.arg() | ast.Return(ast.Constant(None)):
-            return
-        case ast.keyword(str(name), ast.Constant(None)) | ast.Assign(
-            [ast.Attribute(_, name) | ast.Subscript(ast.Attribute(_, name))], ast.Constant(None)
-        ):
-            yield _Cleared(name)
+        case ast.Compare() | ast.pattern() | ast.arg():
             return
         case ast.JoinedStr(parts):
             texts = (str(one.value) for one in parts if isinstance(one, ast.Constant))
@@ -183,26 +179,11 @@ def _constants_in(node: ast.AST, names: Mapping[str, Any]) -> Iterator[Any]:
             if (value := resolve(node, names)) is not UNRESOLVED:
                 yield value
                 return
-    if type(node) in _DISPLAYS:
-        yield _DISPLAYS[type(node)]
+    if type(node) in DISPLAYS:
+        yield DISPLAYS[type(node)]
     for child in ast.iter_child_nodes(node):
         if child not in (getattr(node, "returns", None), *getattr(node, "decorator_list", ())):
             yield from _constants_in(child, names)
-
-
-def resolve(node: ast.AST, names: Mapping[str, Any]) -> Any:
-    """Return the value of a literal, or of a global name with attributes; otherwise ``UNRESOLVED``. It runs no code."""
-    match node:
-        case ast.Constant(value):
-            return value
-        case ast.UnaryOp(ast.USub(), ast.Constant(int(number) | float(number))):
-            return -number
-        case ast.Name(name):
-            return names.get(name, vars(builtins).get(name, UNRESOLVED))
-        case ast.Attribute(owner, name) if (found := resolve(owner, names)) is not UNRESOLVED:
-            members = getattr(found, "__members__", {}) if isinstance(found, type) else {}
-            return members[name] if name in members else inspect.getattr_static(found, name, UNRESOLVED)
-    return UNRESOLVED
 
 
 def _parts(values: Sequence[Any]) -> Iterator[Any]:

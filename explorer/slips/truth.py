@@ -6,7 +6,7 @@ import ast
 from collections.abc import Iterator
 from enum import Enum
 from numbers import Number
-from types import FunctionType
+from types import FunctionType, NoneType
 from typing import Any
 
 from everyway.invariants.property import Property
@@ -28,14 +28,14 @@ def truth_slip(node: ast.expr, function: Function, operands: Operands, stored: S
     match node:
         case ast.UnaryOp(ast.Invert(), inverted) if operands.are_all(inverted, bool):
             return "is always true: ~ turns a bool into -1 or -2. Write 'not'"
-        case ast.Name(name) if any(_is_call_of(name, one) for one in ast.walk(function)):
+        case ast.Name() | ast.Attribute() if any(_is_call_of(node, part) for part in ast.walk(function)):
             return ""  # an optional function, as in "extra and extra(world)"
         case ast.Call(ast.Attribute(owner, "values" | "keys" | "items")) if operands.are_all(owner, Cells):
             return "is always true: every key has a value. Apply any(...) or all(...) to it"
     if operand.values and (
         _is_literal(node)
         or _is_true_by_class(operand, stored)
-        or (_is_computed(node, function) and all(map(_wraps_truth_values, operand.values)))
+        or (all(map(_wraps_truth_values, operand.values)) and operands.is_never_empty(node))
     ):
         return f"is always true: it is {describe(operand)}. {advice_on_truth(operand)}"
     reasons = [one for one in operand.values if isinstance(one, str) and " " in one]
@@ -71,8 +71,8 @@ def truth_slip_in_items(node: ast.expr, operands: Operands) -> str:
     return ""
 
 
-def _is_call_of(name: str, node: ast.AST) -> bool:
-    return isinstance(node, ast.Call) and isinstance(node.func, ast.Name) and node.func.id == name
+def _is_call_of(function: ast.expr, node: ast.AST) -> bool:
+    return isinstance(node, ast.Call) and ast.dump(node.func) == ast.dump(function)
 
 
 def _is_literal(node: ast.expr) -> bool:
@@ -93,24 +93,14 @@ def _is_true_by_class(operand: Operand, stored: StoredValues) -> bool:
         and not any({"__bool__", "__len__"} & vars(base).keys() for base in cls.__mro__)
         for cls in operand.classes
     )
-    # Any other expression may be None in a state outside the sample.
+    # Any other expression may be None, or another false value, in a state outside the sample.
+    written = stored.kinds_written(operand.slots)
     is_closed = (
         operand.is_fixed
-        or operand.declared
-        or (operand.is_variable and are_true and not stored.may_store(None, operand.slots))
+        or (bool(operand.declared) and NoneType not in written)
+        or (operand.is_variable and written <= operand.kinds)
     )
-    return bool(are_true and is_closed) and stored.kinds_in(operand.slots) <= operand.kinds
-
-
-def _is_computed(node: ast.expr, function: Function) -> bool:
-    """Return whether an expression is a call, a tuple or a comprehension, or a name that a function assigns one to."""
-    sources = [node]
-    if isinstance(node, ast.Name):
-        assignments = (one for one in ast.walk(function) if isinstance(one, ast.Assign))
-        sources = [one.value for one in assignments if getattr(one.targets[0], "id", "") == node.id]
-    if any(isinstance(one, ast.ListComp) and any(loop.ifs for loop in one.generators) for one in sources):
-        return False  # the code may ask whether any item passed the filter
-    return bool(sources) and all(isinstance(one, (ast.Call, ast.Tuple, ast.ListComp)) for one in sources)
+    return are_true and is_closed and stored.kinds_in(operand.slots) <= operand.kinds
 
 
 def _wraps_truth_values(value: Any) -> bool:

@@ -21,7 +21,7 @@ import time
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from contextlib import contextmanager
 from enum import Enum
-from functools import cache, lru_cache, partial
+from functools import lru_cache, partial
 from pathlib import Path
 from types import BuiltinFunctionType, CodeType, FunctionType, MethodType
 from typing import Any, NoReturn
@@ -29,13 +29,10 @@ from typing import Any, NoReturn
 import attrs
 
 from everyway.inspection.factories import default_factories, omitted_factories
-from everyway.inspection.references import (
-    nested_codes,
-)
+from everyway.inspection.source import SourceFile, recompile
 from everyway.language.declaration import constructor_fields
 from everyway.support.errors import ModelError
 from everyway.support.naming import element_order_key
-from everyway.support.source_code import source_of
 
 from .dropped_steps import check_discarded as check_discarded
 from .dropped_steps import discarded_expressions
@@ -349,34 +346,18 @@ _REPLACEMENTS: dict[Any, Any] = {id: lambda value: ~id(value), hash: _changed_ha
 # Instrumentation.
 
 
-@cache
-def _instrumented(file: str, source: str) -> dict[tuple[str, int, int], CodeType]:
-    """Return the instrumented code of a file's functions by name, first line and column; empty without source."""
-    try:
-        tree = ast.parse(source)
-        tree = _Instrumenter(discarded_expressions(tree)).visit(tree)
-        module = compile(tree, file, "exec", dont_inherit=True)
-    except (SyntaxError, ValueError):  # not Python, or being edited
-        return {}
-    return codes_in(module)
-
-
-def codes_in(module: CodeType) -> dict[tuple[str, int, int], CodeType]:
-    """Return the code objects of all functions in a module's code, keyed by ``position_of``."""
-    return {position_of(code): code for code in nested_codes(module)}
-
-
-def position_of(code: CodeType) -> tuple[str, int, int]:
-    """Return a function's name, line and, as several lambdas may share a line, column."""
-    columns = [column for line, _, column, _ in code.co_positions() if line == code.co_firstlineno and column]
-    return code.co_name, code.co_firstlineno, min(columns, default=0) if code.co_name == "<lambda>" else 0
+def _instrument(source: SourceFile) -> ast.Module:
+    tree = source.parse()
+    _Instrumenter(discarded_expressions(tree)).visit(tree)
+    return tree
 
 
 def instrumented_code(function: FunctionType) -> CodeType | None:
     """Return a function's instrumented code; None if its source is not available."""
     code = function.__code__
-    found = _instrumented(code.co_filename, source_of(code.co_filename)).get(position_of(code))
-    if found is None or found.co_freevars != code.co_freevars or found.co_varnames != code.co_varnames:
+    found = recompile(code, _instrument)
+    # pytest adds variables when it rewrites an assertion, whose message the instrumented code would not reproduce.
+    if found is None or found.co_varnames != code.co_varnames:
         return None
     function.__globals__[HOOKS] = sys.modules[__name__]
     return found

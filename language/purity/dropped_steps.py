@@ -19,10 +19,10 @@ from pathlib import Path
 from types import FunctionType, GeneratorType
 from typing import Any, NoReturn
 
+from everyway.inspection.source import source_of
 from everyway.language.node import Node, Process
 from everyway.language.step import LATER, Step
 from everyway.support.errors import ModelError
-from everyway.support.source_code import tree_of
 
 _NODE_METHODS = frozenset({"become", "send", "stay", "call", "answer"})
 """The methods of a node that return a step."""
@@ -153,10 +153,11 @@ def check_methods(kind: type[Node], functions: dict[FunctionType, None]) -> None
             type(method) is FunctionType
             and method in functions
             and _NODE_METHODS & set(method.__code__.co_names)
+            and (source := source_of(method.__code__)) is not None
         ):
             code = method.__code__
             lines = {line for _, _, line in code.co_lines()}
-            for line, name in _dropped_chains(tree_of(code.co_filename)):
+            for line, name in _dropped_chains(source.tree):
                 is_inherited = getattr(kind, name, None) is getattr(Process, name)
                 if line in lines and name in code.co_names and is_inherited:
                     _refuse(code.co_filename, line)

@@ -8,7 +8,8 @@ import pytest
 from attrs import frozen
 
 from everyway import Node, Protocol, volatile
-from everyway.support.naming import function_name, order_key
+from everyway.inspection.source import function_name
+from everyway.support.naming import order_key
 
 
 def test_names_are_sorted_by_their_numbers_and_never_in_the_same_place():

@@ -11,7 +11,7 @@ import inspect
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
-from functools import cache, lru_cache
+from functools import cache, lru_cache, partial
 from pathlib import Path
 from types import CodeType, FunctionType
 from typing import Any
@@ -20,14 +20,13 @@ import attrs
 from attrs import frozen
 
 from everyway.explorer.check import as_system
+from everyway.inspection.source import SourceFile, source_of
 from everyway.language import Model, Node, System
 from everyway.language.declaration import own_annotations
 from everyway.language.node import SURVIVES, survives
-from everyway.language.purity.determinism import codes_in, position_of
 from everyway.language.purity.model_code import ModelCode
 from everyway.language.shared import Shared
 from everyway.support.naming import truncate
-from everyway.support.source_code import definition_of, tree_of
 
 MAX_QUOTE_LENGTH = 60
 """The maximum length of quoted source code."""
@@ -120,20 +119,22 @@ def _production_code(system: System) -> Iterable[FunctionType]:
 
 
 def _mutants_in(name: str, function: FunctionType) -> Iterator[Mutant]:
-    file = function.__code__.co_filename
-    definition = definition_of(function.__code__)
-    if definition is None or isinstance(definition, ast.Lambda):
+    source = source_of(function.__code__)
+    definition = None if source is None else source.definition(function.__code__)
+    if source is None or definition is None or isinstance(definition, ast.Lambda):
         return
     for number, (node, words, _, _) in enumerate(_edits(definition)):
+        yield Mutant(words, name, source.name, node.lineno, partial(_apply, source, function, number))
 
-        def change(number: int = number) -> Callable[[], object] | None:
-            code = _edited(file, function.__code__, number)
-            if code is None:
-                return None
-            plain, function.__code__ = function.__code__, code
-            return lambda: setattr(function, "__code__", plain)
 
-        yield Mutant(words, name, file, node.lineno, change)
+def _apply(source: SourceFile, function: FunctionType, number: int) -> Callable[[], object] | None:
+    """Change a function's code, and return what undoes that; None if the result does not fit its closure."""
+    plain = function.__code__
+    mutated = _mutated_code(source, plain, number)
+    if mutated is None:
+        return None
+    function.__code__ = mutated
+    return lambda: setattr(function, "__code__", plain)
 
 
 def _volatile_mutant(kind: type[Node], field: attrs.Attribute[Any]) -> Mutant:
@@ -217,22 +218,12 @@ def _quoted(node: ast.AST) -> str:
 
 
 @lru_cache(maxsize=64)
-def _edited(file: str, code: CodeType, number: int) -> CodeType | None:
-    """Return a function's code with one edit applied; None if it is not compatible with the function's closure."""
-    tree, definition = tree_of(file), definition_of(code)
-    if definition is None or isinstance(definition, ast.Lambda):
-        return None
-    node, _, name, value = list(_edits(definition))[number]
-    before = getattr(node, name)
-    setattr(node, name, value)
-    try:
-        found = codes_in(compile(tree, file, "exec", dont_inherit=True)).get(position_of(code))
-    finally:
-        setattr(node, name, before)
-    if found is None or found.co_freevars != code.co_freevars:
-        return None
-    # Rename it, or the purity test would compare its results with those of the unchanged source.
-    return found.replace(co_name=f"{code.co_name} (changed)")
+def _mutated_code(source: SourceFile, code: CodeType, number: int) -> CodeType | None:
+    """Return a function's code with one of its ``_edits`` applied."""
+    definition = source.definition(code)
+    assert definition is not None  # the edit was found in it
+    node, _, attribute, value = list(_edits(definition))[number]
+    return source.mutated(code, node, attribute, value)
 
 
 def _clear_caches(file: str) -> None:

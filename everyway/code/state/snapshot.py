@@ -39,8 +39,8 @@ from everyway.inspection.attributes import (
 from everyway.inspection.references import (
     read_cell,
 )
+from everyway.inspection.source import position_of
 from everyway.language import ModelError
-from everyway.language.purity.determinism import position_of
 
 _BY_IDENTITY = (
     types.ModuleType,

@@ -9,14 +9,11 @@ from __future__ import annotations
 
 import ast
 import copy
-import warnings
 from collections.abc import Iterable, Iterator, Sequence
-from functools import cache
 from types import CodeType, FunctionType
 from typing import Any
 
-from everyway.language.purity.determinism import codes_in, position_of
-from everyway.support.source_code import source_of
+from everyway.inspection.source import SourceFile, recompile
 
 from . import hooks
 
@@ -38,14 +35,10 @@ class Instrumentation:
         self._swaps: list[tuple[FunctionType, CodeType, CodeType]] = []
         for function in functions:
             code = function.__code__
-            plain, instrumented = _compile(code.co_filename, source_of(code.co_filename))
-            # The file may have been edited since it was imported.
-            position = position_of(code)
-            if plain.get(position) == code:
-                new = instrumented.get(position)
-                if new is not None and new != code and new.co_freevars == code.co_freevars:
-                    function.__globals__[HOOKS] = hooks
-                    self._swaps.append((function, code, new))
+            new = recompile(code, _instrument)
+            if new is not None and new != code:
+                function.__globals__[HOOKS] = hooks
+                self._swaps.append((function, code, new))
 
     def __enter__(self) -> None:
         for function, _, code in self._swaps:
@@ -56,16 +49,10 @@ class Instrumentation:
             function.__code__ = code
 
 
-@cache
-def _compile(file: str, source: str) -> tuple[dict[Any, CodeType], dict[Any, CodeType]]:
-    """Return the plain and the instrumented code of a file's functions, by position."""
-    try:
-        with warnings.catch_warnings(action="ignore"):  # the import has shown those that concern the user
-            tree = ast.fix_missing_locations(_Rewriter().visit(ast.parse(source)))
-            plain, instrumented = (compile(one, file, "exec", dont_inherit=True) for one in (source, tree))
-        return codes_in(plain), codes_in(instrumented)
-    except (SyntaxError, ValueError):
-        return {}, {}
+def _instrument(source: SourceFile) -> ast.Module:
+    tree = source.parse()
+    _Rewriter().visit(tree)
+    return ast.fix_missing_locations(tree)
 
 
 class _Rewriter(ast.NodeTransformer):

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import ast
-import linecache
 from collections.abc import Sequence
 from functools import cache
 from types import CodeType
 from typing import Any, NamedTuple
 
-from everyway.inspection.references import nested_codes
+from everyway.inspection import source
 
 from .paths import refusal_at
 
@@ -20,39 +19,12 @@ _NEW = ast.List | ast.Set | ast.Dict | ast.BinOp | ast.ListComp | ast.SetComp | 
 _READING = ast.Compare | ast.BinOp | ast.UnaryOp | ast.Subscript | ast.Starred | ast.comprehension
 
 
-def _fingerprint(code: CodeType) -> tuple[Any, ...]:
-    constants = tuple(_fingerprint(one) if isinstance(one, CodeType) else one for one in code.co_consts)
-    return code.co_firstlineno, code.co_code, code.co_names, code.co_varnames, constants
-
-
-@cache
-def _parse(source: str) -> tuple[dict[tuple[str, int], list[Any]], set[tuple[Any, ...]]]:
-    """Return the functions of a module by their names and first lines, and the fingerprints of their code."""
-    found: dict[tuple[str, int], list[Any]] = {}
-    try:
-        tree = ast.parse(source)
-    except SyntaxError:
-        return found, set()
-    for node in (one for one in ast.walk(tree) if isinstance(one, Definition)):
-        first = min(one.lineno for one in (node, *getattr(node, "decorator_list", ())))
-        found.setdefault((getattr(node, "name", "<lambda>"), first), []).append(node)
-    return found, set(map(_fingerprint, nested_codes(compile(tree, "", "exec", dont_inherit=True))))
-
-
-def _is_within(node: Any, position: tuple[int, Any]) -> bool:
-    return bool((node.lineno, node.col_offset) <= position <= (node.end_lineno, node.end_col_offset))
-
-
 def definition_of(code: CodeType) -> Any:
-    """Return the syntax tree of a function. Raises ``Refusal`` unless the source on disk compiles to this code."""
-    definitions, codes = _parse("".join(linecache.getlines(code.co_filename)))
-    if len(found := definitions.get((code.co_name, code.co_firstlineno), [])) > 1:  # lambdas on one line
-        spans = [(line, column) for line, _, column, end in code.co_positions() if line and end]
-        found = [one for one in found if spans and all(_is_within(one.body, at) for at in spans)]
-    is_from_pytest = any(name.startswith("@py") for one in nested_codes(code) for name in one.co_names)
-    if not found or not (is_from_pytest or _fingerprint(code) in codes):
+    """Return the syntax tree of a function. Raises ``Refusal`` unless its source compiles to exactly this code."""
+    definition = source.definition_of(code)
+    if not isinstance(definition, Definition):
         raise refusal_at(code, f"the function {code.co_name}, whose source is missing or has changed")
-    return found[-1]
+    return definition
 
 
 class Change(NamedTuple):

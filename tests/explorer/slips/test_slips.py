@@ -215,6 +215,17 @@ def matches_messages(world):
                 return one.to[:1], "x"[0:1]
 
 
+def flags_of_live_clients(world):
+    return [one.is_inside for one in world.live(Client)]
+
+
+def removes_the_flags(world):
+    flags = [one.is_inside for one in clients(world)]
+    while not world.is_up("a") and any(flags):
+        flags.pop()
+    return not flags
+
+
 def slips_of(model, condition, kind=ew.always):
     """Return the notices about a condition, in a promise that holds whatever the condition returns."""
     promise = kind(lambda *states: (condition(*states), True)[1], name="safe")
@@ -345,6 +356,7 @@ OF_VARIABLES = [
     (lambda s: s.queue == 2, "Use len(...)"),
     (lambda s: "0" in s.queue, "compares a string with an int"),
     (lambda s: s.wants["p"] == "yes", "compares a bool with a string"),
+    (lambda s: not [wish for wish in s.wants.values()], "it is a list"),  # noqa: C416
     (lambda s: all(s.wants), "tests the keys, not the values. Write s.wants.values()"),
     (lambda s: all(s.wants.items()), "tests pairs, which are always true. Write s.wants.values()"),
     (lambda s: all(zip(s.wants.values(), s.pc, strict=True)), "tests the tuples of zip"),
@@ -438,6 +450,15 @@ SOUND_OF_NODES = [
     lambda w: (w["a"].entries >= 0 and w["a"].entries <= 0) or w["a"].entries > 1 or w["a"].entries < 1,
     lambda w: w["a"].entries <= w["b"].entries and w["a"].entries > 0,
     matches_messages,
+    lambda w: bool([one.is_inside for one in w.live(Client)]),
+    lambda w: not tuple(one.is_inside for one in w.live(Client) if one.id == "a"),
+    lambda w: not flags_of_live_clients(w),
+    lambda w: {"a": w["a"].entries, "b": 7}.get(w["a"].id, "missing") == "missing",
+    lambda w: next((one for one in w if w.is_up(one)), "nobody") != "nobody",
+    lambda w: next((one for one in w if w.is_up(one)), False) is False,
+    lambda w: (entries := iter(one.entries for one in clients(w)), next(entries) == next(entries))[1],
+    lambda w: None not in w["a"].log,
+    removes_the_flags,
 ]
 SOUND_OF_VARIABLES = [
     lambda s: s.step > 0 and s.last is not None and s.last,
@@ -456,6 +477,59 @@ SOUND_OF_VARIABLES = [
     ids=lambda one: f"line {one.__code__.co_firstlineno}" if hasattr(one, "__code__") else "",
 )
 def test_a_condition_that_another_protocol_could_change_is_no_slip(model, condition):
+    assert slips_of(model(), condition) == []
+
+
+class Found(Message):
+    number: int
+
+
+@frozen
+class Reader(Node):
+    table: Map[str, int] = durable(Map({"key": 1}))
+    found: int = durable(0)
+    phase: Phase = durable(Phase.IDLE)
+
+    @ew.choice
+    def read(self):
+        if not self.found:
+            step = self.become(found=self.table.get("key"), phase={1: Phase.INSIDE}.get(self.found + 1))
+            return step.send(self.id, Found(self.table.get("key")))
+
+    @ew.on(Found)
+    def ignore(self):
+        return self.stay()
+
+
+@frozen
+class Reading(Protocol):
+    def nodes(self):
+        return {"reader": Reader()}
+
+
+@frozen
+class Lookup(Shared):
+    def variables(self):
+        return {"table": Map({"key": 1}), "found": 0, "copy": 0, "phase": Phase.IDLE, "result": 0}
+
+    @ew.action
+    def read(self, now):
+        now.found = now.table.get("key")
+        now.copy, now.result = now.found, 1
+        now.phase = Phase.INSIDE if now.found else ()
+        if now.found > 1:
+            now.result = str(now.found)
+
+
+@pytest.mark.parametrize(
+    ("model", "condition"),
+    [
+        (Lookup, lambda s: s.found is not None and s.copy is not None and s.phase and s.result != "two"),
+        (Reading, lambda w: w["reader"].found is not None and w["reader"].phase and True),
+        (Reading, lambda w: all(one.message.number is not None for one in w.in_flight(Found))),
+    ],
+)
+def test_a_value_that_the_code_can_compute_is_no_slip_although_no_state_has_it(model, condition):
     assert slips_of(model(), condition) == []
 
 

@@ -1,0 +1,230 @@
+"""Finds the source of a running function, and compiles changed versions of it.
+
+A file may be saved again after its import. So a text counts as a function's source only if compiling it gives exactly
+the code that is running. Without such a text the function has no source, and callers must do without.
+"""
+
+from __future__ import annotations
+import __future__
+
+import ast
+import linecache
+import sys
+import warnings
+from collections import defaultdict
+from collections.abc import Callable, Iterator
+from functools import cached_property
+from types import CodeType
+from typing import Any
+
+from everyway.support.naming import truncate
+
+from .references import nested_codes
+
+MAX_LAMBDA_NAME_CHARS = 60
+"""A lambda is named by its source, truncated to this many characters."""
+
+Definition = ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda
+Position = tuple[str, int, int]
+Transform = Callable[["SourceFile"], ast.Module]
+"""Returns a changed syntax tree of a file. It starts from ``parse()``, or copies what it changes of ``tree``."""
+
+
+class SourceFile:
+    """One version of the text of a source file."""
+
+    def __init__(self, name: str, text: str) -> None:
+        self.name, self.text = name, text
+        self._transformed: dict[Transform, dict[Position, CodeType]] = {}
+        self._originals: dict[CodeType, CodeType] = {}
+        """For code that is known to come from this text, also by a transform, the code that the text compiles to."""
+
+    def parse(self) -> ast.Module:
+        """Return a new syntax tree; an empty one if the text is not Python."""
+        try:
+            with warnings.catch_warnings(action="ignore"):  # the import has shown them
+                return ast.parse(self.text)
+        except (SyntaxError, ValueError):
+            return ast.Module([], [])
+
+    @cached_property
+    def tree(self) -> ast.Module:
+        """The syntax tree that all callers share, and must not change."""
+        return self.parse()
+
+    def defines(self, code: CodeType) -> bool:
+        """Return whether a function's code was compiled from this text."""
+        if code not in self._originals and self._compiles_to(code):
+            self._originals[code] = code
+        return code in self._originals
+
+    def _compiles_to(self, code: CodeType) -> bool:
+        if code in self._plain_codes:
+            return True
+        if (code.co_name, code.co_firstlineno) not in self._definitions:
+            return False
+        return code in self._codes_under_pytest or code in self._codes_in_a_notebook
+
+    @cached_property
+    def _plain_codes(self) -> set[CodeType]:
+        return set(self._compile(self.tree))
+
+    @cached_property
+    def _codes_under_pytest(self) -> set[CodeType]:
+        """The code of a test module, in which pytest has rewritten the assertions."""
+        rewrite = sys.modules.get("_pytest.assertion.rewrite")
+        if rewrite is None:
+            return set()
+        tree = self.parse()
+        with warnings.catch_warnings(action="ignore"):
+            rewrite.rewrite_asserts(tree, self.text.encode(), self.name)
+        return set(self._compile(tree))
+
+    @cached_property
+    def _codes_in_a_notebook(self) -> set[CodeType]:
+        """The code of a cell. IPython compiles each statement alone, with the future imports of earlier cells."""
+        return {
+            code
+            for statement in self.tree.body
+            for flags in (0, __future__.annotations.compiler_flag)
+            for code in self._compile(ast.Module([statement], []), flags)
+        }
+
+    def _compile(self, tree: ast.Module, flags: int = 0) -> Iterator[CodeType]:
+        """Yield the code of the functions in a tree, outer ones first; none if the tree does not compile."""
+        flags |= ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
+        try:
+            with warnings.catch_warnings(action="ignore"):
+                module = compile(tree, self.name, "exec", flags, dont_inherit=True)
+        except (SyntaxError, ValueError):
+            return
+        yield from nested_codes(module)
+
+    def definition(self, code: CodeType) -> Definition | None:
+        """Return the node of ``tree`` for code that this text ``defines``; None for a comprehension's code."""
+        original = self._originals[code]
+        candidates = self._definitions.get((original.co_name, original.co_firstlineno), [])
+        if len(candidates) > 1:  # lambdas on one line
+            candidates = [node for node in candidates if _has_instructions_of(node, original)]
+        return candidates[-1] if candidates else None
+
+    @cached_property
+    def _definitions(self) -> dict[tuple[str, int], list[Definition]]:
+        """The functions by the name and first line of their code, outer ones first."""
+        found: dict[tuple[str, int], list[Definition]] = {}
+        for node in ast.walk(self.tree):
+            if isinstance(node, Definition):
+                first = (getattr(node, "decorator_list", None) or [node])[0]
+                found.setdefault((getattr(node, "name", "<lambda>"), first.lineno), []).append(node)
+        return found
+
+    def transformed(self, code: CodeType, transform: Transform) -> CodeType | None:
+        """Return what a transform makes of code that this text ``defines``; None if it cannot replace that code."""
+        if transform not in self._transformed:
+            codes = self._transformed[transform] = self._by_position(transform(self))
+            # Transformed code creates closures, whose source must be found too.
+            for plain in self._plain_codes:
+                if (changed := _replacement(plain, codes)) is not None:
+                    self._originals.setdefault(changed, plain)
+        original = self._originals[code]
+        changed = _replacement(original, self._transformed[transform])
+        if changed is not None:
+            self._originals.setdefault(changed, original)
+        return changed
+
+    def mutated(self, code: CodeType, node: ast.AST, attribute: str, value: Any) -> CodeType | None:
+        """Return a function's code as if a node of ``tree`` had another value; None if it cannot replace that code.
+
+        Unlike transformed code, the result behaves differently, so this text is not its source.
+        """
+        before = getattr(node, attribute)
+        setattr(node, attribute, value)
+        try:
+            return _replacement(self._originals[code], self._by_position(self.tree))
+        finally:
+            setattr(node, attribute, before)
+
+    def _by_position(self, tree: ast.Module) -> dict[Position, CodeType]:
+        codes: dict[Position, CodeType] = {}
+        for code in self._compile(tree):
+            # A lambda that a transform adds may have the position of the lambda around it, which comes first.
+            codes.setdefault(position_of(code), code)
+        return codes
+
+
+def _has_instructions_of(node: Definition, code: CodeType) -> bool:
+    """Return whether all instructions of a lambda's code lie in the body of a node."""
+    if not isinstance(node, ast.Lambda):
+        return False
+    body = node.body
+    whole = (node.lineno, node.end_lineno, node.col_offset, node.end_col_offset)
+    # The instructions that enter and leave the function have no columns, or those of the whole lambda.
+    starts = [(span[0], span[2]) for span in code.co_positions() if span[3] and span != whole]
+    first, last = (body.lineno, body.col_offset), (body.end_lineno, body.end_col_offset)
+    return bool(starts) and all(first <= start < last for start in starts)
+
+
+def _replacement(code: CodeType, changed: dict[Position, CodeType]) -> CodeType | None:
+    found = changed.get(position_of(code))
+    return found if found is not None and _interface(found) == _interface(code) else None
+
+
+def _interface(code: CodeType) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    return code.co_freevars, code.co_varnames[: code.co_argcount + code.co_kwonlyargcount]
+
+
+def position_of(code: CodeType) -> Position:
+    """Return a function's name, line and, as several lambdas may share a line, column."""
+    if code.co_name != "<lambda>":
+        return code.co_name, code.co_firstlineno, 0
+    columns = [column for line, _, column, _ in code.co_positions() if line == code.co_firstlineno and column]
+    return code.co_name, code.co_firstlineno, min(columns, default=0)
+
+
+_versions: dict[str, dict[str, SourceFile]] = defaultdict(dict)
+"""The versions of each file that have been read, by their text. Code from before an edit still needs the old one."""
+
+
+def current_source(file: str) -> SourceFile:
+    """Return a file as Python last read it, which need not be what was imported; its text is empty if it has none."""
+    text = "".join(linecache.getlines(file))
+    versions = _versions[file]
+    if text not in versions:
+        versions[text] = SourceFile(file, text)
+    return versions[text]
+
+
+def source_of(code: CodeType) -> SourceFile | None:
+    """Return the version of its file that a function's code was compiled from; None if that is not available."""
+    current_source(code.co_filename)  # keep what Python has cached, which the next lines may discard
+    for version in reversed(_versions[code.co_filename].values()):
+        if version.defines(code):
+            return version
+    linecache.checkcache(code.co_filename)  # the module may have been reloaded
+    latest = current_source(code.co_filename)
+    return latest if latest.defines(code) else None
+
+
+def definition_of(code: CodeType) -> Definition | None:
+    """Return the shared syntax tree of a function; None if its source is not available."""
+    source = source_of(code)
+    return None if source is None else source.definition(code)
+
+
+def recompile(code: CodeType, transform: Transform) -> CodeType | None:
+    """Return code that can replace a function's, compiled from a transform of its file; None without source."""
+    source = source_of(code)
+    return None if source is None else source.transformed(code, transform)
+
+
+def function_name(function: Callable[..., Any]) -> str:
+    """Return a function's name in words; for a lambda, its source, or an empty string if that is unavailable.
+
+    >>> function_name(function_name)
+    'function name'
+    """
+    name = getattr(function, "__name__", "")
+    if name != "<lambda>":
+        return name.strip("_").replace("_", " ")
+    node = definition_of(function.__code__)
+    return truncate(ast.unparse(node.body), MAX_LAMBDA_NAME_CHARS) if isinstance(node, ast.Lambda) else ""
