@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Collection
 from enum import Enum
 from functools import lru_cache
-from typing import Any, TypeAlias
+from typing import Any, Self, TypeAlias
 
 import attrs
 from attrs import frozen
 
 from everyway.support.naming import hyphenated, order_key, shown
 
-from .declaration import freeze_in_place, is_undecorated
+from .declaration import freeze_on_first_use
 
 NodeId: TypeAlias = str
 """A node's name, unique in its protocol, e.g. ``"C"`` or ``"P1"``."""
@@ -34,8 +33,12 @@ class Message:
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
-        if is_undecorated(cls, sys._getframe(1)):
-            freeze_in_place(cls)
+        freeze_on_first_use(cls)
+
+    def __new__(cls, /, *_arguments: Any, **_named: Any) -> Self:
+        """Create a message. The first one of a class without ``@frozen`` gives that class its ``__init__``."""
+        _ = cls.__attrs_attrs__
+        return super().__new__(cls)
 
     def __str__(self) -> str:
         # Stored schedules contain this text, so it must not change.

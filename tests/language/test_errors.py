@@ -1,7 +1,6 @@
 """Every model error is reported with its location, its cause and a fix."""
 
 from enum import Enum, Flag
-from typing import final
 
 import pytest
 from attrs import frozen
@@ -177,9 +176,10 @@ def test_sending_a_message_with_an_unhashable_field_names_the_field():
 
 
 def test_sending_a_message_whose_fields_attrs_does_not_know_is_refused():
-    @final
     class Ballot(Message):
         paper: str = "yes"
+
+        def __init__(self): ...
 
     text = complaint(lambda self: self.send("P2", Ballot()))
     assert "Ballot declares the field 'paper', but the class is not decorated with @frozen" in text

@@ -1,7 +1,7 @@
 """What a first model is likely to contain: messages without ``@frozen``, and alternatives in the order of a set."""
 
 import pickle
-from typing import ClassVar
+from typing import ClassVar, Generic, TypeVar, final
 
 import pytest
 from attrs import evolve, field, fields, frozen
@@ -32,6 +32,48 @@ def test_a_message_without_frozen_is_a_frozen_value():
     assert pickle.loads(pickle.dumps(LateVote(4, delay=2))) == LateVote(4, delay=2)
     with pytest.raises(FrozenInstanceError):
         Vote(1).term = 2
+
+
+def test_a_message_is_frozen_wherever_it_is_defined():
+    T = TypeVar("T")
+    for _ in range(20):  # Python specialises the code that runs often
+
+        class Proposal(Message, Generic[T]):
+            value: T
+
+        @final
+        class Refused(Message):
+            reason: str
+
+        class Accepted(Proposal[int]):
+            ballot: int = 0
+
+        class Renamed(Accepted): ...
+
+        assert Refused("late") != Refused("early")
+        assert (str(Renamed(1, 2)), Proposal[int](1)) == ("renamed 1 2", Proposal(1))
+    made = type("Made", (Message,), {"__annotations__": {"term": int}})
+    assert made(1) == made(term=1) != made(2)
+
+
+def test_a_message_is_unpickled_before_any_was_created(monkeypatch):
+    def define():
+        kind = type("Sent", (Message,), {"__annotations__": {"term": int}, "__module__": __name__})
+        monkeypatch.setitem(globals(), "Sent", kind)
+        return kind
+
+    stored = pickle.dumps(define()(3))
+    kind = define()
+    assert pickle.loads(stored) == kind(3)
+
+
+def test_invalid_fields_of_a_message_are_reported():
+    class Late(Message):
+        term: int = 0
+        reason: str
+
+    with pytest.raises(ModelError, match="the fields of Late are invalid"):
+        Late(1, "slow")
 
 
 def test_a_decorator_keeps_its_options():
