@@ -84,6 +84,23 @@ def test_a_checkpoint_of_29bda4e_continues(everyway, stored, name, model, words)
     assert result(report) == result(run(everyway, "check", *words.split()))
 
 
+@pytest.mark.parametrize(
+    ("name", "model", "words"),
+    [
+        ("2pc", [], "2pc --crashes 1"),
+        ("faults", [], "3pc --participants 1 --cuts 1 --crashes 1 --restarts 1 --wipes 1"),
+        ("unlimited", [], "2pc --participants 1 --losses any --crashes any"),
+        ("symmetric", [], "2pc --participants 3 --partitions 1 --losses 1"),
+        ("shared", [], "job-table --jobs 4"),
+        ("counters", ["counters.py"], "counters.py"),
+    ],
+)
+def test_a_checkpoint_of_4098ef5_continues(everyway, stored, name, model, words):
+    report = run(everyway, "resume", stored(f"4098ef5/{name}"), *model)
+    assert report["statistics"]["checkpoint_error"] is None
+    assert result(report) == result(run(everyway, "check", *words.split()))
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "model", "words", "reason"),
@@ -110,7 +127,7 @@ def test_an_outdated_checkpoint_is_kept_and_its_check_starts_again(
     assert before.items() <= files_in(folder).items()
 
 
-@pytest.mark.parametrize("release", ["0c5600c", "ed677c3", "29bda4e"])
+@pytest.mark.parametrize("release", ["0c5600c", "ed677c3", "29bda4e", "4098ef5"])
 def test_the_api_ends_with_the_verdicts_that_the_release_reported(stored, release):
     released = json.loads((STORED / release / "2pc.json").read_text(encoding="utf-8"))
     report = check(TwoPhaseCommit(), crashes=1, checkpoints=stored(f"{release}/2pc"), resumes=True)
@@ -154,7 +171,7 @@ def recalled(folder, asked):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", ["ed677c3", "29bda4e"])
+@pytest.mark.parametrize("release", ["ed677c3", "c4f9a64", "29bda4e", "4098ef5"])
 def test_a_journal_of_a_release_continues(everyway, stored, caplog, release):
     folder = stored(f"{release}/counters-climb")
     keys = stored_keys(folder)
@@ -164,8 +181,9 @@ def test_a_journal_of_a_release_continues(everyway, stored, caplog, release):
 
 
 @pytest.mark.slow
-def test_a_journal_of_29bda4e_keeps_its_results_under_faults(stored):
-    folder, asked = stored("29bda4e/2pc-climb"), Check.of(TwoPhaseCommit, "agreement", deadlock=False)
+@pytest.mark.parametrize("release", ["29bda4e", "4098ef5"])
+def test_a_journal_keeps_its_results_under_faults(stored, release):
+    folder, asked = stored(f"{release}/2pc-climb"), Check.of(TwoPhaseCommit, "agreement", deadlock=False)
     keys = stored_keys(folder)
     assert recalled(folder, asked) == (keys, "")
 

@@ -34,11 +34,15 @@ MODULES = [
     "everyway.proofs.language",
     "everyway.proofs.bridge",
     "everyway.proofs.induction",
+    "everyway.proofs.houdini",
     "everyway.json_report",
+    "everyway.conforms",
+    "everyway.invariants.quantified",
+    "everyway.live",
 ]
 COMMANDS = {
     "check": "check 2pc --participants 2 --crashes 1 --json",
-    "plain check": "check gray-lamport --json --on 1 --within {seconds}s",
+    "plain check": "check gray-lamport --json --on 1 --max-work {work}",
     "simulate": "simulate 2pc --participants 2 --walks 5 --seed 1 --json",
 }
 LATE_KEYS = (
@@ -46,7 +50,7 @@ LATE_KEYS = (
     ".promises[].survives[].faults.partitions",
     ".strength.noticed",
 )
-"""Keys that the automatic search has only once it has come far enough, which takes longer on a loaded machine."""
+"""Keys that the automatic search has only once it has done enough work."""
 KEYED_BY_MODEL = (
     *("taken", "spent", "sent", "values", "parameters", "premises"),
     *("changes", "before", "after", "grown", "state", "fields"),
@@ -172,11 +176,11 @@ def surface():
     os.environ.update(COLUMNS="250", TERMINAL_WIDTH="250", NO_COLOR="1")
     found = dict([*api(), *flags(), *library_models()])
     for name, line in COMMANDS.items():
-        for seconds in (2, 6, 20, 60):
-            text, code = run(line.format(seconds=seconds).split())
+        for work in (3, 10, 30, 100):
+            text, code = run(line.format(work=work).split())
             add_json_keys(found, f"json {name}: ", json.loads(text))
             found[f"exit {name}"] = {"code": code}
-            if "{seconds}" not in line or all(f"json {name}: {key}" in found for key in LATE_KEYS):
+            if "{work}" not in line or all(f"json {name}: {key}" in found for key in LATE_KEYS):
                 break
     return dict(sorted(found.items()))
 
@@ -196,6 +200,14 @@ def breaks(old, new):
     for key, facts in new.items():
         if facts.get("default") == "required" and key not in old and key.partition("(")[0] in old:
             yield f"required {key}"
+
+
+def json_breaks(old, new):
+    """Return the keys that an ``old`` JSON report has and a ``new`` one lacks, or holds with another type."""
+    old_keys, new_keys = {}, {}
+    add_json_keys(old_keys, "", old)
+    add_json_keys(new_keys, "", new)
+    return list(breaks(old_keys, new_keys))
 
 
 if __name__ == "__main__":

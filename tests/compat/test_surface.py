@@ -31,6 +31,14 @@ def test_everything_that_ed677c3_offered_still_works(current):
     assert list(breaks(released("ed677c3"), current)) == []
 
 
+@pytest.mark.parametrize("commit", ["29bda4e", "4098ef5"])
+def test_everything_that_a_later_release_offered_still_works(current, commit):
+    # Which faults a combination of the automatic search names is a result, and not a part of the schema.
+    is_result = re.compile(r"json plain check: .*\[\]\.faults\.").match
+    old = {key: facts for key, facts in released(commit).items() if not is_result(key)}
+    assert list(breaks(old, current)) == []
+
+
 def conflict(change, old, newer):
     """Return the subject of a break with an ``old`` release if a ``newer`` one requires it, and else None."""
     found = re.fullmatch(r"changed (.+): (position|default|value) (.+) -> (.+)", change)

@@ -1,9 +1,12 @@
-"""Writes the stored searches of a release. Run it with that release's Python:
+"""Writes the files that users store with a release. Run it with that release's Python:
 
     python -P tests/compat/stored/generate.py COMMIT
 
 Each folder holds a search that was stopped early. The files are the release's own, except that the working directory
-in them is replaced by ".", and that older checkpoints and locks are left out.
+in them is replaced by ".", and that older checkpoints and locks are left out. From 29bda4e on, ``reports`` holds JSON
+reports, and ``live`` what the tests in ``application`` save; these need PostgreSQL, Redis and Flask.
+
+c4f9a64 is no release. It writes ``everyway-climb/2``, which release 0.3 promised to read.
 """
 
 import hashlib
@@ -43,7 +46,39 @@ SEARCHES = {
         "counters-climb": "counters.py --within 60s --on 1",
         "2pc-climb": "2pc --property agreement --max-work 1 --on 1",
     },
+    "c4f9a64": {"counters-climb": "counters.py --within 60s --on 1"},
+    "4098ef5": {
+        "2pc": "2pc --crashes 1 --max-states 40",
+        "faults": "3pc --participants 1 --cuts 1 --crashes 1 --restarts 1 --wipes 1 --max-states 60",
+        "unlimited": "2pc --participants 1 --losses any --crashes any --max-states 20",
+        "symmetric": "2pc --participants 3 --partitions 1 --losses 1 --max-states 60",
+        "shared": "job-table --jobs 4 --max-states 50",
+        "counters": "counters.py --max-states 10",
+        "counters-climb": "counters.py --within 60s --on 1",
+        "2pc-climb": "2pc --property agreement --max-work 1 --on 1",
+    },
 }
+REPORTS = {
+    "29bda4e": {
+        "claims": "claims 2pc.blocking --on 1 --json",
+        "history": "history history.txt --object register --json",
+        "logs": "explain 2pc P1.jsonl --json",
+        "brief": "check 2pc --crashes 1 --brief",
+        "error": "check no-such-model --json",
+    },
+}
+REPORTS["4098ef5"] = REPORTS["29bda4e"] | {"prove-protocol": "prove --model gray-lamport --json"}
+LEMMAS = {"4098ef5": {"gray-lamport": "--model gray-lamport", "2pc": "--model 2pc --property agreement"}}
+REGRESSION_TESTS = {
+    "4098ef5": {
+        "blocking": "2pc --crashes 1",
+        "cut": "3pc --cuts 2 --property agreement",
+        "wipe": "paxos --wipes 1 --property agreement",
+        "any_losses": "2pc --variant as-noted --losses any",
+        "duel": "duel --crashes 0",
+    },
+}
+"""They go to ``../as_test_COMMIT``."""
 REPORTED = "2pc --crashes 1 --json"
 """The release's report on this check is kept too: a resumed search must end with the same result."""
 
@@ -56,9 +91,9 @@ main()
 """
 
 
-def check(commit, words, folder):
+def run(commit, words, folder):
     program = ["-c", ALWAYS_DUE] if commit == "0c5600c" else ["-m", "everyway"]
-    command = [sys.executable, "-BP", *program, "check", *words.split()]
+    command = [sys.executable, "-BP", *program, *words.split()]
     return subprocess.run(command, cwd=folder, stdout=subprocess.PIPE, text=True, check=False).stdout
 
 
@@ -96,14 +131,42 @@ def make_portable(folder):
         shutil.rmtree(file.parent)
 
 
+def save_live_files(commit, scratch):
+    folder = shutil.copytree(HERE / "application", scratch / "application")
+    pytest = [sys.executable, "-B", "-m", "pytest", "-q"]
+    subprocess.run([*pytest, "live_cases.py"], cwd=folder, check=True)
+    if commit != "29bda4e":
+        options = ["--races", "--races-accept=Likes are approximate.", "--races-json=races.json"]
+        subprocess.run([*pytest, "race_cases.py", *options], cwd=folder, check=True)
+    for file in folder.iterdir():
+        if file.suffix in (".schedule", ".json", ".toml"):
+            save(HERE / commit / "live" / file.name, file.read_text().replace(str(folder), "."))
+
+
+def save(path, text):
+    path.parent.mkdir(exist_ok=True)
+    path.write_text(text)
+
+
 def main(commit):
     shutil.rmtree(HERE / commit, ignore_errors=True)
     with tempfile.TemporaryDirectory() as scratch:
         folder = shutil.copytree(HERE / "models", Path(scratch, "models"))
         for name, words in SEARCHES[commit].items():
-            check(commit, f"{words} --quiet --checkpoint {name}", folder)
+            run(commit, f"check {words} --quiet --checkpoint {name}", folder)
             make_portable(shutil.copytree(folder / name, HERE / commit / name))
-        (HERE / commit / "2pc.json").write_text(check(commit, REPORTED, folder))
+        if "2pc" in SEARCHES[commit]:
+            save(HERE / commit / "2pc.json", run(commit, f"check {REPORTED}", folder))
+        for name, words in REPORTS.get(commit, {}).items():
+            save(HERE / commit / "reports" / f"{name}.json", run(commit, words, folder))
+        for name, words in LEMMAS.get(commit, {}).items():
+            run(commit, f"prove {words} --save-lemmas lemmas-{name}.json", folder)
+            save(HERE / commit / "lemmas" / f"{name}.json", (folder / f"lemmas-{name}.json").read_text())
+        for name, words in REGRESSION_TESTS.get(commit, {}).items():
+            run(commit, f"check {words} --quiet --as-test test_{name}.py", folder)
+            save(HERE.parent / f"as_test_{commit}" / f"{name}.py", (folder / f"test_{name}.py").read_text())
+        if commit in REPORTS:
+            save_live_files(commit, Path(scratch))
 
 
 if __name__ == "__main__":
