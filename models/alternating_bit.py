@@ -157,7 +157,7 @@ def everything_is_delivered(world: World) -> Any:
 
 
 @frozen
-@deprecated.retry_limit("retries", 2)
+@deprecated.with_retry_limit("retries", 2)
 class AlternatingBit(Protocol):
     """The alternating-bit protocol: one bit per packet gives reliable delivery despite loss and duplication."""
 

@@ -23,21 +23,10 @@ C = TypeVar("C", bound=type[Protocol])
 # Parameters.
 
 
-def retry_limit(name: str, default: int) -> Callable[[C], C]:
-    """Return a class decorator that lets a protocol accept a former limit on retries, and ignore it.
-
-    Apply it below ``@frozen``. attrs then creates the class anew, which gives it the metaclass of its new base.
-    """
+def retry_limit(name: str, default: int) -> Parameter:
+    """Return a former parameter that limited how often a node sends a message again."""
     help = "deprecated, and has no effect: nodes retry without limit"
-
-    def decorate(protocol: C) -> C:
-        kind: Any = protocol
-        kind.__bases__ = (_WithRetryLimit,)
-        kind._retry_limit = Parameter(name, int, default, help, bounds=(default, default))
-        setattr(kind, name, default)
-        return protocol
-
-    return decorate
+    return Parameter(name, int, default, help, bounds=(default, default))
 
 
 class _IgnoresRetryLimit(ABCMeta):
@@ -67,7 +56,7 @@ class _IgnoresRetryLimit(ABCMeta):
         return signature.replace(parameters=sorted(parameters, key=lambda one: one.kind))
 
 
-class _WithRetryLimit(Protocol, metaclass=_IgnoresRetryLimit):
+class WithRetryLimit(Protocol, metaclass=_IgnoresRetryLimit):
     """A protocol that accepts its former limit on retries as its last parameter, and ignores it.
 
     The limit is not a field, so it shifts no field of a subclass and appears in no report.
@@ -75,6 +64,11 @@ class _WithRetryLimit(Protocol, metaclass=_IgnoresRetryLimit):
 
     __slots__ = ()
     _retry_limit: ClassVar[Parameter]
+
+    def __init_subclass__(cls, **kwargs: Any) -> None:
+        super().__init_subclass__(**kwargs)
+        if limit := vars(cls).get("_retry_limit"):
+            setattr(cls, limit.name, limit.default)
 
     @classmethod
     def _ignored_limit(cls) -> Parameter | None:
@@ -85,6 +79,21 @@ class _WithRetryLimit(Protocol, metaclass=_IgnoresRetryLimit):
     def parameters(cls) -> tuple[Parameter, ...]:
         limit = cls._ignored_limit()
         return super().parameters() + (() if limit is None else (limit,))
+
+
+def with_retry_limit(name: str, default: int) -> Callable[[C], C]:
+    """Return a class decorator that makes a protocol a ``WithRetryLimit``, so that its definition need not.
+
+    Apply it below ``@frozen``. attrs then creates the class anew, which gives it the metaclass of its new base.
+    """
+
+    def decorate(protocol: C) -> C:
+        kind: Any = protocol
+        kind.__bases__ = (WithRetryLimit,)
+        kind._retry_limit = retry_limit(name, default)
+        return protocol
+
+    return decorate
 
 
 # Functions.

@@ -304,7 +304,7 @@ def a_message_comes_twice(world: World) -> bool:
 
 
 @frozen
-@deprecated.retry_limit("retries", 1)
+@deprecated.with_retry_limit("retries", 1)
 class Outbox(Protocol):
     """The transactional outbox: a commit in one database eventually takes effect in another, exactly once."""
 

@@ -214,7 +214,7 @@ def what_was_seen_is_taken_back(world: World) -> bool:
 
 
 @frozen
-@deprecated.retry_limit("retries", 2)
+@deprecated.with_retry_limit("retries", 2)
 class Saga(Protocol):
     """A saga: steps at several services, compensated if one is refused. Eventually atomic, but not isolated."""
 

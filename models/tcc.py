@@ -216,7 +216,7 @@ def it_is_called_off(world: World) -> bool:
 
 
 @frozen
-@deprecated.retry_limit("retries", 1)
+@deprecated.with_retry_limit("retries", 1)
 class Tcc(Protocol):
     """Try-confirm-cancel: reservations at several services are either all confirmed or all cancelled."""
 

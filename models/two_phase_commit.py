@@ -182,7 +182,7 @@ class Participant(Node):
 
 
 @frozen
-@deprecated.retry_limit("inquiries", 1)
+@deprecated.with_retry_limit("inquiries", 1)
 class TwoPhaseCommit(Protocol):
     """Two-phase commit: all participants commit or all abort, but they block if the coordinator crashes."""
 
