@@ -294,7 +294,8 @@ class Behaviour:
                 )
             raise ModelError(
                 f"{_place(invocation, handler)} changed the message that it was given.\n"
-                f"A handler is pure: the same message may be delivered again, and in other runs."
+                f"A handler is pure: the same message may be delivered again, and in other runs.",
+                code="assignment",
             )
         return self._in_fixed_order(invocation, handler, result)
 

@@ -344,7 +344,7 @@ class _CaseBuilder:
             return ()
 
     def _call_handlers(self, state: Node, given: Input) -> Sequence[HandlerOutcome]:
-        behaviour = self._system._behaviour
+        behaviour = self._system.behaviour
         found: list[HandlerOutcome] = []
         if given.envelope:
             found += _expect_outcomes(behaviour.on_delivery(state, given.envelope))

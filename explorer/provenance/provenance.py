@@ -92,7 +92,7 @@ class Provenance:
         with recording_inputs(enabled=not type(model).__module__.startswith("everyway.")) as inputs:
             if isinstance(system, System):
                 call_declaration(model, "nodes")  # again, to see which files it reads
-                roots |= {"the nodes": system._starts, "the observers": system._memory}
+                roots |= {"the nodes": system.starts, "the observers": system._memory}
             else:
                 roots["the variables"] = layout_of(system)[1]
         folder = str(next(iter(files.values())).resolve().parent) if files else ""

@@ -47,7 +47,7 @@ class ProtocolParts:
 
     def __init__(self, system: System, time_limit: TimeLimit) -> None:
         self.system, self.time_limit, self.model = system, time_limit, TransitionTables()
-        self.names, self._behaviour = system.roster.names, system._behaviour
+        self.names, self._behaviour = system.roster.names, system.behaviour
         self._position, self.layout = system.roster.position, system.roster.layout
         self.is_within: Callable[[Rows], Mask] | None = None
         """Returns which states are within the model's boundary, if it has one. Set by ``PropertyTables``."""
@@ -84,7 +84,7 @@ class ProtocolParts:
 
     def _node_values(self, world: World) -> Iterator[tuple[Node, bool, Node | None]]:
         """Yield the fields of each node's ``NodeValue``."""
-        initial = self.system._starts[world.start].values() if self._resets_nodes else repeat(None)
+        initial = self.system.starts[world.start].values() if self._resets_nodes else repeat(None)
         return zip(world.states, world.up, initial, strict=False)
 
     def _node_number(self, part: int, state: Node, is_up: bool, initial: Node | None) -> int:

@@ -140,7 +140,7 @@ class Automata:
                 f"counters and collections for every possible message, or use `everyway check`."
             )
         state = self.values[node][value]
-        behaviour, outcomes = self.system._behaviour, ()  # type: tuple[Any, Any]
+        behaviour, outcomes = self.system.behaviour, ()  # type: tuple[Any, Any]
         try:
             if takes >= 0:
                 outcomes = behaviour.on_delivery(state, self.envelopes[takes])

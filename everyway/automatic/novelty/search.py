@@ -204,7 +204,7 @@ class NoveltySearch(BoundedSearch):
         self._tables.time_limit, self._model.memory = self.time_limit, self.memory
         system = self._tables.system
         # Repeating handler calls to test their purity would double the time. A violation is replayed instead.
-        with system._behaviour.postponed_confirmation() if isinstance(system, System) else nullcontext():
+        with system.behaviour.postponed_confirmation() if isinstance(system, System) else nullcontext():
             return self.run()
 
     def _search(self) -> None:

@@ -403,27 +403,35 @@ def _identities(arguments: Arguments) -> Hashable:
 
 
 def symmetry_of(tables: ProtocolParts) -> Symmetry | None:
-    """Return the declared symmetry, restricted to nodes that faults and networks treat alike; None if there is none.
+    """Return the symmetry of ``symmetric_groups``; None if there is none.
 
     Raises ``NotSymmetricError`` if the declaration cannot hold.
     """
-    system = tables.system
-    groups: list[list[int]] = []
-    for declared in interchangeable(system):
-        alike: dict[Any, list[int]] = {}
-        for name in declared:
-            treated = _treated(system, name) if isinstance(system, System) else ()
-            alike.setdefault(treated, []).append(tables.names.index(name))
-        groups += [sorted(group) for group in alike.values() if len(group) > 1]
-    if len({i for group in groups for i in group}) != sum(map(len, groups)):
-        raise NotSymmetricError("a node is in two groups")
+    groups = [sorted(map(tables.names.index, group)) for group in symmetric_groups(tables.system)]
     if not groups:
         return None
-    if isinstance(system, System) and (unknown := system.faults.other_than(SOUND_FAULTS)):
-        raise NotSymmetricError(f"it is not known to be sound under {enumerated(unknown)}")
     made = Symmetry(tables, groups)
     made.check_starts()
     return made
+
+
+def symmetric_groups(system: System | Shared) -> list[list[str]]:
+    """Return the declared groups, divided into those of nodes that faults and networks treat alike.
+
+    Raises ``NotSymmetricError`` if the declaration cannot hold.
+    """
+    groups: list[list[str]] = []
+    for declared in interchangeable(system):
+        alike: dict[Any, list[str]] = {}
+        for name in declared:
+            treated = _treated(system, name) if isinstance(system, System) else ()
+            alike.setdefault(treated, []).append(name)
+        groups += [group for group in alike.values() if len(group) > 1]
+    if len({name for group in groups for name in group}) != sum(map(len, groups)):
+        raise NotSymmetricError("a node is in two groups")
+    if groups and isinstance(system, System) and (unknown := system.faults.other_than(SOUND_FAULTS)):
+        raise NotSymmetricError(f"it is not known to be sound under {enumerated(unknown)}")
+    return groups
 
 
 def interchangeable(system: System | Shared) -> Sequence[Sequence[str]]:
