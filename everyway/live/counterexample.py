@@ -20,7 +20,13 @@ from .shim import SECOND
 MAX_CHIP_CHARACTERS = 22
 _HASH = re.compile(r"\b(?=\d*[a-f])([0-9a-f]{8})[0-9a-f-]{24,}\b")
 """A hash or UUID. Diagrams show its first digits only, which leaves room for the answer."""
-_KINDS = {Move.STEP: Kind.CHOICE, Move.LOSS: Kind.CHOICE, Move.CRASH: Kind.CRASH, Move.RESTART: Kind.RESTART}
+_KINDS = {
+    Move.STEP: Kind.CHOICE,
+    Move.LOSS: Kind.CHOICE,
+    Move.DROP: Kind.CHOICE,
+    Move.CRASH: Kind.CRASH,
+    Move.RESTART: Kind.RESTART,
+}
 _PROMISES = {
     "check": "The check must pass after every schedule.",
     "exception": "No actor may raise an exception that is not in raises=.",

@@ -23,5 +23,9 @@ class EndlessError(Exception):
     """A schedule exceeded the limit on steps."""
 
 
+class LongWaitError(Exception):
+    """Actors that seemed stuck went on after the clock had been moved far ahead, so the schedule must be run again."""
+
+
 class NeedsCopyError(Exception):
     """A schedule may change PostgreSQL's schema, so it must be run again on a copy of the test's server."""

@@ -152,10 +152,14 @@ class Link:
     def _flush(self) -> None:
         data, self._output = bytes(self._output), bytearray()
         if data and self.is_open and self.loses_answer:
-            self.execution.deliver(self, None)
-            self.close(drop_requests=True)
+            self.disrupt()
         elif data and self.is_open:
             self.execution.deliver(self, data)
+
+    def disrupt(self) -> None:
+        """Break the connection. The requests that the server has not executed are lost."""
+        self.execution.deliver(self, None)
+        self.close(drop_requests=True)
 
     def close(self, *, drop_requests: bool) -> None:
         """Note that the actor's end is gone. Unless they are dropped, the requests that it sent still arrive."""

@@ -23,6 +23,11 @@ def explain_refusal(page: Page, who: str) -> str:
             f"statically or not with glibc, is written in Go, or changes its user. It was not started. Run it "
             f"before verify(), or use another build of it."
         )
+    if page.refusal == Refusal.TIMER:
+        return (
+            f"{who} called {what}, whose timer would run in real time. Use a timeout, a sleep or setitimer(), "
+            f"which follow the virtual clock."
+        )
     if page.refusal == Refusal.ADDRESS:
         return (
             f"{who} tried to reach {what}, which is not a server of everyway.live. Take addresses from "

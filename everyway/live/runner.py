@@ -20,7 +20,7 @@ from .actors.process import Launcher
 from .actors.zygote import Zygote
 from .connection_log import Inherited
 from .environment.session import Session
-from .errors import DivergedError, NeedsCopyError, UnsupportedError
+from .errors import DivergedError, LongWaitError, NeedsCopyError, UnsupportedError
 from .execution import Execution
 from .postgres.libraries import outside_test_transactions
 from .scenario import Scenario
@@ -129,8 +129,14 @@ class Runner:
             )
 
         forks = self._cache.forks
-        while (result := self._execute(copy(policy), fork, give_up, is_recording)) is None:
-            self.stores.switch_to_postgres_copy()
+        result, probes_waits = None, True
+        while result is None:
+            try:
+                result = self._execute(copy(policy), fork, give_up, is_recording, probes_waits)
+            except NeedsCopyError:
+                self.stores.switch_to_postgres_copy()
+            except LongWaitError:
+                probes_waits = False
         self._files.verify()
         self._refuse_requests_of_threads()
         result.may_have_read_ids = self.stores.may_have_read_ids
@@ -155,20 +161,19 @@ class Runner:
         fork: Callable[[Actor], CachedProcess],
         give_up: float,
         is_recording: bool,
-    ) -> ScheduleResult | None:
-        """Run a schedule and reset the servers. Returns None if it must be run again on a copy of PostgreSQL."""
+        probes_waits: bool,
+    ) -> ScheduleResult:
+        """Run a schedule and reset the servers."""
         execution = Execution(self.scenario, self.stores, self._inherited, fork, give_up)
         self.execution, execution.judge = execution, self.judge
         try:
             execution.vary(self.variation)
-            result = Scheduler(execution, is_recording=is_recording).run(policy)
-        except BaseException as error:
+            result = Scheduler(execution, is_recording=is_recording, probes_waits=probes_waits).run(policy)
+        except BaseException:
             execution.is_broken = True
             execution.close()
             with suppress(UnsupportedError):  # the first error is the one to report
                 self.stores.reset()
-            if isinstance(error, NeedsCopyError):
-                return None
             raise
         execution.close()
         self.stores.reset()

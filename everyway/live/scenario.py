@@ -26,7 +26,7 @@ CHECK = "check"
 _BUDGETS = {
     "crashes": (Move.CRASH, "crash", "crashes"),
     "restarts": (Move.RESTART, "restart", "restarts"),
-    "losses": (Move.LOSS, "lost answer", "lost answers"),
+    "losses": (Move.LOSS, "lost request or answer", "lost requests or answers"),
     "pauses": (Move.PAUSE, "pause", "pauses"),
     "premature": (Move.PREMATURE, "premature timer", "premature timers"),
 }
@@ -40,7 +40,7 @@ class LiveOptions(TypedDict, total=False):
     restarts: int | str | Budget
     """A crashed actor starts again from the beginning, with fresh memory."""
     losses: int | str | Budget
-    """A request is executed, but the connection breaks before its answer arrives."""
+    """A connection breaks, either before a request is executed or before its answer arrives."""
     pauses: int | str | Budget
     """The time ``pause_for`` passes while an actor is about to send a request."""
     pause_for: Duration
@@ -222,7 +222,8 @@ def _parse_names(names: Any, option: str) -> tuple[str, ...]:
 
 def _widen_budget(budget: Budget, move: Move, actors: Collection[str], saved: Sequence[str]) -> Budget:
     """Return a budget that also allows the faults of one kind in a saved schedule, whose actors may be renamed."""
-    pattern = re.compile(rf"({'|'.join(map(re.escape, actors))}|[^:]+) \[{move}\](: |$)")
+    moves = "|".join(other for other in Move if other.budget is move)
+    pattern = re.compile(rf"({'|'.join(map(re.escape, actors))}|[^:]+) \[({moves})\](: |$)")
     struck = [found[1] for found in map(pattern.match, saved) if found]
     only = (*budget.only, *(name for name in struck if name in actors)) if budget.only else ()
     return at_most(max(budget.count, len(struck)), *dict.fromkeys(only)) if struck else budget

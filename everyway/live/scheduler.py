@@ -13,7 +13,7 @@ from everyway.support.naming import counted, enumerated
 
 from .actors.messages import Exit
 from .audits.timestamps import mentions_time
-from .errors import EndlessError, OutOfTimeError
+from .errors import EndlessError, LongWaitError, OutOfTimeError, UnsupportedError
 from .events import CallSite, LiveEvent, ScheduleFailure, UnsentRequest
 from .execution import OVERSLEEP, Execution
 from .link import Link
@@ -27,6 +27,10 @@ from .variation import Merging
 
 IDLE_WAITS_PER_STEP = 10
 """Times ``max_steps``, how often actors may wake without sending anything before each time counts as a step."""
+IDLE_WAITS_BEFORE_PROBE = 1000
+"""After this many in a row, actors that wait for a server are tested for whether they would ever go on."""
+PROBE_SECONDS = tuple(4**power for power in range(14))
+"""The jumps of the clock in that test, which add up to almost three years."""
 
 
 @define
@@ -83,11 +87,11 @@ def _pending_request(link: Link) -> UnsentRequest | None:
 
 
 class Scheduler:
-    """Runs an ``Execution`` to its end."""
+    """Runs an ``Execution`` to its end. With ``probes_waits``, ``run`` may raise ``LongWaitError``."""
 
-    def __init__(self, execution: Execution, *, is_recording: bool) -> None:
+    def __init__(self, execution: Execution, *, is_recording: bool, probes_waits: bool) -> None:
         self._execution, self._scenario = execution, execution.scenario
-        self._is_recording = is_recording
+        self._is_recording, self._probes_waits = is_recording, probes_waits
         self._spent: Counter[Move] = Counter()
         self._result = ScheduleResult()
         self._idle_waits = 0
@@ -97,7 +101,7 @@ class Scheduler:
         execution, result = self._execution, self._result
         result.ticks = policy.ticks
         if policy.ticks and self._is_recording:
-            result.events.append(LiveEvent(TICK, 0, ""))
+            result.events.append(LiveEvent(TICK, 0, "a microsecond"))
         for actor in execution.actors.values():
             if policy.ticks:  # an actor may read the clock before its first request
                 execution.tick()
@@ -155,7 +159,7 @@ class Scheduler:
                 options.append(option)
                 is_between_steps |= link.is_open and not link.step.is_server_side
                 if link.is_open and link.step.is_request and self._may(Move.LOSS, name):
-                    options.append(option._replace(move=Move.LOSS))
+                    options += [option._replace(move=Move.LOSS), option._replace(move=Move.DROP)]
                 may_pause |= link.is_open and self._may(Move.PAUSE, name)
                 may_delay |= self._may(Move.PREMATURE, name)
             if is_between_steps and self._may(Move.CRASH, name):
@@ -206,8 +210,8 @@ class Scheduler:
             execution.event = LiveEvent(choice, execution.now - execution.stores.start.now, choice.label)
             self._result.events.append(execution.event)
         if choice.move not in (Move.STEP, Move.WAIT):
-            self._spent[choice.move] += 1
-            execution.touch([Access("budget", choice.move, Mode.EXCLUSIVE)])
+            self._spent[choice.move.budget] += 1
+            execution.touch([Access("budget", choice.move.budget, Mode.EXCLUSIVE)])
         if choice.actor == CLOCK:
             self._advance_clock(choice.move)
         else:
@@ -242,7 +246,10 @@ class Scheduler:
             )
             self._result.uses_postgres |= isinstance(link, PostgresLink)
             link.loses_answer |= choice.move is Move.LOSS
-            link.advance(delay_answer=self._scenario.interleave and actor.is_concurrent)
+            if choice.move is Move.DROP:
+                link.disrupt()
+            else:
+                link.advance(delay_answer=self._scenario.interleave and actor.is_concurrent)
         execution.settle()
         execution.touch(actor.waits_for())
         if self._served_at_once():  # no step can come between the two, so this one has the effects of both
@@ -253,18 +260,40 @@ class Scheduler:
         execution.touch([EVERYTHING])
         self._result.has_timers |= move is Move.WAIT
         self._fire_timers(move)
-        while move is Move.WAIT and self._is_still_idle():  # psycopg wakes ten times a second while it waits
+        # psycopg wakes ten times a second while it waits.
+        merges = move is Move.WAIT and execution.variation.merging is not Merging.NEVER
+        limit = IDLE_WAITS_PER_STEP * self._scenario.max_steps
+        probe_at, must_probe = min(limit, self._idle_waits + IDLE_WAITS_BEFORE_PROBE), False
+        while merges and not must_probe and self._idle_waits < limit and self._is_idle():
             self._idle_waits += 1
             self._fire_timers(move)
+            must_probe = self._idle_waits == probe_at and self._may_be_stuck()
         execution.note(request=lambda: f"{(execution.now - before) / SECOND:.4g} s")
+        if must_probe:
+            self._probe_waits()
 
-    def _is_still_idle(self) -> bool:
+    def _is_idle(self) -> bool:
+        return self._execution.failure is None and self._options() == (Option(CLOCK, Move.WAIT),)
+
+    def _may_be_stuck(self) -> bool:
+        """Return whether all actors that should end wait for a lock, a key or a message."""
+        actors = [self._execution.actors[name] for name in self._unfinished()]
         return (
-            self._execution.variation.merging is not Merging.NEVER
-            and self._execution.failure is None
-            and self._idle_waits < IDLE_WAITS_PER_STEP * self._scenario.max_steps
-            and self._options() == (Option(CLOCK, Move.WAIT),)
+            self._probes_waits
+            and self._is_idle()
+            and bool(actors)
+            and all(actor.waits_for() for actor in actors)
         )
+
+    def _probe_waits(self) -> None:
+        """Fail the schedule if no timeout ends the waits within years. Otherwise the jumps have spoilt it."""
+        execution, waiting = self._execution, self._unfinished()
+        for seconds in PROBE_SECONDS:
+            execution.set_clock(execution.now + seconds * SECOND)
+            self._fire_timers(Move.WAIT)
+            if not self._is_idle() or self._unfinished() != waiting:
+                raise LongWaitError
+        self._fail_as_stuck(waiting)
 
     def _fire_timers(self, move: Move) -> None:
         execution = self._execution
@@ -294,9 +323,7 @@ class Scheduler:
                 f"schedule. Check that the code uses DATABASE_URL, PGHOST or REDIS_URL, and is not mocked."
             )
         if stuck := self._unfinished():
-            execution.failure = ScheduleFailure(
-                "stuck", "; ".join(map(self._describe_wait, stuck)), tuple(stuck)
-            )
+            self._fail_as_stuck(stuck)
             return
         ending = execution.run_check(self._result.check_requests if self._is_recording else None)
         if ending is not None and ending.exit in (Exit.RETURNED, Exit.REJECTED):
@@ -311,6 +338,18 @@ class Scheduler:
                     "Return what happened or pass it to live.record(), and read it in check(run)."
                 )
         self._result.outcome = execution.outcome()
+
+    def _fail_as_stuck(self, names: list[str]) -> None:
+        execution, options = self._execution, self._options()
+        for name in names:
+            execution.wake(execution.actors[name])
+            if execution.actors[name].process is None or self._options() != options:
+                raise UnsupportedError(
+                    f"{name} waits for another actor through the operating system, as with a semaphore, a lock of "
+                    f"multiprocessing or a pipe. Such waits cannot be scheduled. Use a lock in PostgreSQL or Redis, "
+                    f"or fcntl.flock()."
+                )
+        execution.failure = ScheduleFailure("stuck", "; ".join(map(self._describe_wait, names)), tuple(names))
 
     def _describe_wait(self, name: str) -> str:
         for link in self._execution.actors[name].links:

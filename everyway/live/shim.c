@@ -56,6 +56,7 @@
 #define WAKE_SIGNAL (SIGRTMIN + 5)
 #define FIRST_VIRTUAL_PID 5000000 /* above the largest real process id */
 #define HELPER_WAIT (SECOND / 4)  /* the longest real wait of a sleep in the test */
+#define MAX_SPINS 100             /* rounds of a loop that polls without waiting and reads the clock */
 #define CONNECT_KEY 0x65766572    /* an extra argument that marks the connect() calls of this library */
 #define NANOSECONDS(t) ((t)->tv_sec * SECOND + (t)->tv_nsec)
 #define REAL(name) ({ static __typeof__(hook_##name) *real; if (!real) real = dlsym(RTLD_NEXT, #name); real; })
@@ -63,7 +64,7 @@
 enum role { NONE, SERVER, TEST, ACTOR, HELPER };
 enum guard { OFF, SOCKETS, SOCKETS_AND_PROGRAMS };
 enum route { POSTGRES_SOCKET_ROUTE, POSTGRES_PORT_ROUTE, REDIS_PORT_ROUTE }; /* as in routes.py */
-enum refusal { ALLOWED, ADDRESS, PROGRAM, URL, POSTGRES, REDIS, ENCRYPTED };
+enum refusal { ALLOWED, ADDRESS, PROGRAM, URL, POSTGRES, REDIS, ENCRYPTED, TIMER };
 
 static volatile struct page {
   int64_t now;          /* nanoseconds since 1970; 0 selects the real time */
@@ -72,6 +73,7 @@ static volatile struct page {
   int32_t attached;     /* the number of programs that have loaded this library */
   int32_t sleep_advances; /* whether a sleep of the test's main thread advances the clock */
   int32_t has_effects;  /* set by an actor that changes something outside the servers */
+  int32_t has_read_time, has_drawn; /* set by an actor that reads the time of day, or draws random numbers */
   int32_t route_count;
   int32_t guard;        /* enum guard, for the test */
   int32_t has_helpers;  /* whether the test has started a thread or a process under the guard */
@@ -87,7 +89,7 @@ static volatile struct page {
   char folder[ADDRESS_BYTES]; /* contains the files of all servers */
   char proxy[ADDRESS_BYTES];
   struct { char address[ADDRESS_BYTES], path[ADDRESS_BYTES]; } routes[MAX_ROUTES];
-  struct { int32_t pid, tid; int64_t deadline; } timers[MAX_TIMERS];
+  struct { int32_t pid, tid; int64_t deadline, interval; } timers[MAX_TIMERS]; /* the interval of a wait is -1 */
 } *page;
 
 static enum role role;
@@ -195,9 +197,27 @@ static int is_monotonic(clockid_t id) {
 static int64_t origin(clockid_t id) { return is_time_of_day(id) ? 0 : page->boot; }
 static struct timespec as_timespec(int64_t t) { return (struct timespec){t / SECOND, t % SECOND}; }
 
+/* multiprocessing implements a timeout of 0 as a loop that polls until the clock is strictly past the deadline. To let
+   that end without a step of the scheduler, one reading after many such rounds is a microsecond ahead. */
+static __thread __attribute__((tls_model("initial-exec"))) struct { int has_polled, rounds; } spin;
+
+static int note_poll(int ready) {
+  spin.has_polled = !ready;
+  if (ready) spin.rounds = 0;
+  return ready;
+}
+
+static int64_t lead_of_clock(void) {
+  if (!spin.has_polled) return 0;
+  spin.has_polled = 0;
+  spin.rounds = (spin.rounds + 1) % MAX_SPINS;
+  return spin.rounds ? 0 : 1000;
+}
+
 static int hook_clock_gettime(clockid_t id, struct timespec *t) {
   if (is_time_of_day(id) ? role != NONE && page->now : role == ACTOR && is_monotonic(id)) {
-    *t = as_timespec(page->now - origin(id));
+    if (role == ACTOR && is_time_of_day(id)) page->has_read_time = 1;
+    *t = as_timespec(page->now - origin(id) + (role == ACTOR ? lead_of_clock() : 0));
     return 0;
   }
   /* dlsym allocates, and Redis's allocator reads the clock while it starts. */
@@ -225,6 +245,7 @@ static int publish_deadline(int64_t deadline) {
     if (__sync_bool_compare_and_swap(&page->timers[slot].pid, 0, real_pid())) {
       page->timers[slot].tid = syscall(SYS_gettid);
       page->timers[slot].deadline = deadline;
+      page->timers[slot].interval = -1;
       return slot;
     }
   abort();
@@ -238,7 +259,8 @@ static int publish_deadline(int64_t deadline) {
   result < 0 && errno == EINTR && page->now >= deadline ? (timed_out) : result; })
 
 static int hook_poll(struct pollfd *set, nfds_t size, int ms) {
-  if (role != ACTOR || ms <= 0) return REAL(poll)(set, size, ms);
+  if (role != ACTOR || ms < 0) return REAL(poll)(set, size, ms);
+  if (!ms) return note_poll(REAL(poll)(set, size, 0));
   return WAIT_UNTIL(page->now + ms * 1000000LL, REAL(poll)(set, size, -1), REAL(poll)(set, size, 0));
 }
 
@@ -259,7 +281,8 @@ static int hook_epoll_wait(int fd, struct epoll_event *events, int size, int ms)
 }
 
 static int hook_select(int size, fd_set *r, fd_set *w, fd_set *x, struct timeval *t) {
-  if (role != ACTOR || !t || !(t->tv_sec || t->tv_usec)) return REAL(select)(size, r, w, x, t);
+  if (role != ACTOR || !t) return REAL(select)(size, r, w, x, t);
+  if (!t->tv_sec && !t->tv_usec) return note_poll(REAL(select)(size, r, w, x, t));
   return WAIT_UNTIL(page->now + t->tv_sec * SECOND + t->tv_usec * 1000LL, REAL(select)(size, r, w, x, NULL),
                     REAL(select)(size, r, w, x, &(struct timeval){0}));
 }
@@ -316,6 +339,76 @@ static int hook_sem_timedwait(sem_t *semaphore, const struct timespec *t) {
   return REAL(sem_timedwait)(semaphore, &end);
 }
 
+static int hook_sigtimedwait(const sigset_t *set, siginfo_t *info, const struct timespec *t) {
+  if (role != ACTOR || !t || !NANOSECONDS(t)) return REAL(sigtimedwait)(set, info, t);
+  return WAIT_UNTIL(page->now + NANOSECONDS(t), sigwaitinfo(set, info), (errno = EAGAIN, -1));
+}
+
+/* Alarms. That of a process is a timer of its main thread, which turns the scheduler's signal into SIGALRM. It is kept
+   in the page under the real process id, so it survives exec and is not inherited by a fork, as in the kernel. */
+
+static int find_alarm(void) {
+  pid_t pid = real_pid();
+  for (int slot = 0; slot < MAX_TIMERS; slot++)
+    if (page->timers[slot].pid == pid && page->timers[slot].interval >= 0) return slot;
+  return -1;
+}
+
+static void handle_wake_signal(int number) {
+  int slot = syscall(SYS_gettid) == real_pid() ? find_alarm() : -1;
+  if (slot < 0 || page->now < page->timers[slot].deadline) return;
+  int64_t interval = page->timers[slot].interval, late = page->now - page->timers[slot].deadline;
+  if (interval) page->timers[slot].deadline += (late / interval + 1) * interval;
+  else page->timers[slot].pid = 0;
+  syscall(SYS_kill, real_pid(), SIGALRM);
+}
+
+static int64_t from_timeval(struct timeval t) { return t.tv_sec * SECOND + t.tv_usec * 1000LL; }
+static struct timeval as_timeval(int64_t t) { return (struct timeval){t / SECOND, t % SECOND / 1000}; }
+
+static int hook_getitimer(int which, struct itimerval *out) {
+  if (role != ACTOR || which != ITIMER_REAL) return REAL(getitimer)(which, out);
+  int slot = find_alarm();
+  *out = (struct itimerval){0};
+  if (slot < 0) return 0;
+  int64_t left = page->timers[slot].deadline - page->now;
+  out->it_value = as_timeval(left < 1000 ? 1000 : left); /* 0 would mean that there is none */
+  out->it_interval = as_timeval(page->timers[slot].interval);
+  return 0;
+}
+
+static int hook_setitimer(int which, const struct itimerval *wanted, struct itimerval *previous) {
+  if (role != ACTOR || which != ITIMER_REAL) return REAL(setitimer)(which, wanted, previous);
+  int64_t delay = wanted ? from_timeval(wanted->it_value) : 0, interval = wanted ? from_timeval(wanted->it_interval) : 0;
+  if (delay < 0 || interval < 0) return errno = EINVAL, -1;
+  if (previous) hook_getitimer(which, previous);
+  int slot = find_alarm();
+  if (slot >= 0) page->timers[slot].pid = 0;
+  if (!delay) return 0;
+  slot = publish_deadline(page->now + delay);
+  page->timers[slot].tid = real_pid();
+  page->timers[slot].interval = interval;
+  return 0;
+}
+
+static unsigned hook_alarm(unsigned seconds) {
+  if (role != ACTOR) return REAL(alarm)(seconds);
+  struct itimerval previous;
+  hook_setitimer(ITIMER_REAL, &(struct itimerval){.it_value.tv_sec = seconds}, &previous);
+  time_t rounded = previous.it_value.tv_sec + (previous.it_value.tv_usec >= 500000);
+  return rounded ? rounded : previous.it_value.tv_usec > 0;
+}
+
+/* The kernel's other timers would run in real time. Without timer_create(), programs such as timeout use alarm(). */
+static int hook_timer_create(clockid_t id, struct sigevent *event, timer_t *timer) {
+  return role == ACTOR ? errno = ENOSYS, -1 : REAL(timer_create)(id, event, timer);
+}
+
+static int hook_timerfd_settime(int fd, int flags, const struct itimerspec *wanted, struct itimerspec *previous) {
+  if (role == ACTOR && NANOSECONDS(&wanted->it_value)) return refuse(TIMER, "timerfd_settime()");
+  return REAL(timerfd_settime)(fd, flags, wanted, previous);
+}
+
 /* Entropy. */
 
 static uint64_t mix(uint64_t z) { /* SplitMix64 */
@@ -326,6 +419,7 @@ static uint64_t mix(uint64_t z) { /* SplitMix64 */
 
 static int fill_with_seeded_bytes(void *out, size_t size) {
   volatile uint64_t *state = role == ACTOR ? &entropy : role == SERVER && page->entropy ? &page->entropy : NULL;
+  if (role == ACTOR) page->has_drawn = 1;
   for (size_t i = 0; state && i < size; i++) ((char *)out)[i] = mix(*state += 0x9e3779b97f4a7c15);
   return state != NULL;
 }
@@ -848,6 +942,7 @@ static void *hook_dlopen(const char *path, int flags) {
 }
 
 #define COMMON_HOOKS(X) \
+  X(sigtimedwait) X(getitimer) X(setitimer) X(alarm) X(timer_create) X(timerfd_settime) \
   X(clock_gettime) X(gettimeofday) X(time) X(poll) X(__poll_chk) X(ppoll) X(epoll_pwait) X(epoll_wait) X(select) \
   X(clock_nanosleep) X(nanosleep) X(usleep) X(sem_clockwait) X(sem_timedwait) X(getrandom) X(getentropy) \
   X(connect) X(getaddrinfo) X(setsockopt) X(sendto) X(send) X(sendmsg) X(write) X(writev) X(getloadavg) \
@@ -920,7 +1015,6 @@ void everyway_patch(void) {
 
 /* Roles. */
 
-static void ignore_signal(int number) {}
 static void count_fork(void) { forks++; }
 
 static void reseed_child(void) { entropy = mix(entropy + forks); }
@@ -939,7 +1033,7 @@ int everyway_attach(const char *path, int new_role, uint64_t seed) {
   int earlier = __sync_fetch_and_add(&page->attached, 1);
   if (role == ACTOR) {
     entropy = mix(seed + earlier); /* each program that an actor starts gets other numbers */
-    sigaction(WAKE_SIGNAL, &(struct sigaction){.sa_handler = ignore_signal}, NULL);
+    sigaction(WAKE_SIGNAL, &(struct sigaction){.sa_handler = handle_wake_signal}, NULL);
     pthread_atfork(count_fork, NULL, reseed_child);
   }
   return 0;

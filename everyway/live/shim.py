@@ -52,6 +52,7 @@ class Refusal(IntEnum):
     POSTGRES = 4
     REDIS = 5
     ENCRYPTED = 6
+    TIMER = 7
 
 
 class _Route(ctypes.Structure):
@@ -59,7 +60,12 @@ class _Route(ctypes.Structure):
 
 
 class _Timer(ctypes.Structure):
-    _fields_ = (("pid", ctypes.c_int32), ("tid", ctypes.c_int32), ("deadline", ctypes.c_int64))
+    _fields_ = (
+        ("pid", ctypes.c_int32),
+        ("tid", ctypes.c_int32),
+        ("deadline", ctypes.c_int64),
+        ("interval", ctypes.c_int64),
+    )
 
 
 class Page(ctypes.Structure):
@@ -72,6 +78,8 @@ class Page(ctypes.Structure):
         ("attached", ctypes.c_int32),
         ("sleep_advances", ctypes.c_int32),
         ("has_effects", ctypes.c_int32),
+        ("has_read_time", ctypes.c_int32),
+        ("has_drawn", ctypes.c_int32),
         ("route_count", ctypes.c_int32),
         ("guard", ctypes.c_int32),
         ("has_helpers", ctypes.c_int32),

@@ -158,7 +158,10 @@ class ActorProcess:
                 pause = min(1.5 * pause, MAX_POLL_SECONDS)
             elif not self._read() | self._write():
                 return threads
-        raise OutOfTimeError(f"{self._name} was busy")
+        raise OutOfTimeError(
+            f"{self._name} was busy. The clock stands still until an actor sleeps, so a loop that only reads it "
+            f"never ends"
+        )
 
     def _read(self) -> bool:
         has_read = False
@@ -205,9 +208,9 @@ class ActorProcess:
 
     def _next_timer(self, threads: set[tuple[int, int]]) -> tuple[int, int, int, int] | None:
         """Return the earliest timer as deadline, slot, process and thread."""
-        slots = enumerate(struct.iter_unpack("iiq", memoryview(self.page).cast("B")[Page.timers.offset :]))
+        slots = enumerate(struct.iter_unpack("iiqq", memoryview(self.page).cast("B")[Page.timers.offset :]))
         return min(
-            ((at, slot, pid, tid) for slot, (pid, tid, at) in slots if (pid, tid) in threads), default=None
+            ((at, slot, pid, tid) for slot, (pid, tid, at, _) in slots if (pid, tid) in threads), default=None
         )
 
     def call_site(self, connection: int) -> CallSite:

@@ -22,13 +22,14 @@ MAX_UNFOLDED_STEPS = 10
 """In a schedule up to this length without a conflict, only the clock's steps are folded."""
 MAX_SHOWN_STEPS = 30
 MAX_CHECK_REQUESTS, MAX_OTHER_CONFLICTS, MAX_FOLD_TARGETS = 2, 2, 3
+_LOSSES = {Move.LOSS: "the answer is lost", Move.DROP: "the connection breaks before it is executed"}
 PHRASES = {
     Move.CRASH: "crashes",
     Move.RESTART: "restarts",
     Move.WAIT: "{} pass",
     Move.PAUSE: "{} pass while the actors are paused",
     Move.PREMATURE: "{} pass while a request is pending",
-    Move.TICK: "from here on, each step takes a microsecond",
+    Move.TICK: "from here on, each step takes {}",
 }
 
 
@@ -111,7 +112,7 @@ class _Describer:
                 f"crashes before {one}" for one in (self.request(pending), unsent.request)
             )
         asked = next((self._events[one.step - 1] for one in operations if one.ended == number), event)
-        endings = ["the answer is lost"] * (move is Move.LOSS) + [event.ending]
+        endings = [_LOSSES.get(move, ""), event.ending]
         answers = [self.answer(event, asked), *(truncate(one, MAX_ANSWER_CHARACTERS) for one in endings)]
         if later := next((one.ended for one in operations if one.step == number < one.ended), 0):
             answers[0] += f"; in step {later}: {self.answer(self._events[later - 1], event)}"

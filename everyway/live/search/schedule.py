@@ -22,6 +22,8 @@ class Move(StrEnum):
     STEP = "step"
     LOSS = "loss"
     """The same step, but its answer is lost."""
+    DROP = "drop"
+    """The connection breaks before the request is executed. It uses the budget of ``LOSS``."""
     CRASH = "crash"
     RESTART = "restart"
     WAIT = "wait"
@@ -32,8 +34,13 @@ class Move(StrEnum):
     TICK = "tick"
     """From here on the clock advances with every step. Only a schedule's first step can be this one."""
 
+    @property
+    def budget(self) -> Move:
+        """The move under which the budget of this one is kept."""
+        return Move.LOSS if self is Move.DROP else self
 
-FAULTS = frozenset({Move.LOSS, Move.CRASH, Move.PAUSE, Move.PREMATURE, Move.TICK})
+
+FAULTS = frozenset({Move.LOSS, Move.DROP, Move.CRASH, Move.PAUSE, Move.PREMATURE, Move.TICK})
 
 
 class Option(NamedTuple):

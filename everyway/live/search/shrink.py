@@ -39,7 +39,7 @@ def _complexity(steps: Sequence[Option]) -> tuple[int, int, int]:
 def _candidates(steps: list[Option]) -> Iterator[list[Option]]:
     for index, step in enumerate(steps):
         if step.move in FAULTS:
-            instead = [step._replace(move=Move.STEP)] if step.move is Move.LOSS else []
+            instead = [step._replace(move=Move.STEP)] if step.move.budget is Move.LOSS else []
             yield [*steps[:index], *instead, *steps[index + 1 :]]
     blocks = [list(block) for _, block in itertools.groupby(steps, key=lambda step: step.actor)]
     for count in range(len(blocks) - 1):  # default choices from here on
