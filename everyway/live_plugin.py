@@ -59,8 +59,14 @@ def _session(config: pytest.Config) -> Session:
         from .live.environment.session import Session
 
         _sessions[config] = Session()
-        config.add_cleanup(lambda: _sessions.pop(config).close())
+        config.add_cleanup(lambda: _end_session(_sessions.pop(config)))
     return _sessions[config]
+
+
+def _end_session(session: Session) -> None:
+    if not session.page.redirects:  # under --races, the servers and the guard last as long as the process
+        session.close()
+        session.guard_exit_handlers()
 
 
 @pytest.hookimpl(hookwrapper=True)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import textwrap
 
-from .shim import Page, Refusal
+from .shim import Page, Refusal, Role
 
 _SERVERS = {
     Refusal.POSTGRES: "a PostgreSQL server",
@@ -27,6 +27,17 @@ def explain_refusal(page: Page, who: str) -> str:
         return (
             f"{who} called {what}, whose timer would run in real time. Use a timeout, a sleep or setitimer(), "
             f"which follow the virtual clock."
+        )
+    if page.refusal == Refusal.FOLDER:
+        return (
+            f"{who} tried to rename the folder {what}. Actors change only private copies of files, and a folder "
+            f"that existed before verify() is not copied. Create it inside the actor."
+        )
+    if page.refused_role == Role.SERVER:
+        return textwrap.fill(
+            f"The private server tried to connect to {what}, as for dblink, postgres_fdw, a subscription or "
+            f"MIGRATE. It was stopped, since it may connect only to itself. Use the address in DATABASE_URL.",
+            79,
         )
     if page.refusal == Refusal.ADDRESS:
         return (

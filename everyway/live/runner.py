@@ -70,7 +70,7 @@ class Runner:
             addresses = [route.address for route in session.page.routes[: session.page.route_count]]
             boot, redirects = self.stores.start.now - uptime * SECOND, bool(session.page.redirects)
             self._launcher = Launcher(
-                zygote.address, actors, addresses, boot, redirects, self.scenario.is_recorded
+                zygote.address, actors, session.folder, addresses, boot, redirects, self.scenario.is_recorded
             )
             self._folder, self._cleanup = folder, stack.pop_all()
         return self
@@ -172,10 +172,12 @@ class Runner:
         except BaseException:
             execution.is_broken = True
             execution.close()
+            self._files.end_schedule()
             with suppress(UnsupportedError):  # the first error is the one to report
                 self.stores.reset()
             raise
         execution.close()
+        self._files.end_schedule()
         self.stores.reset()
         return result
 

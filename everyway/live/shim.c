@@ -1,21 +1,25 @@
-/* Replaces the C library's clocks, timed waits, entropy and connect() for everyway.live. Linux with glibc only.
+/* Replaces the C library's clocks, timed waits, entropy, connect() and file functions for everyway.live.
+   Linux with glibc only.
 
    Servers and commands load this library through LD_PRELOAD. Python is already running when a test begins, so there
    everyway_patch() rewrites the global offset tables of the loaded objects instead, which has the same effect.
 
    What a hook does depends on the role of the process:
-     SERVER  The time of day and the entropy come from the shared page.
-     TEST    So does the time of day. Connections to the servers' aliases are redirected, and logged. While the guard
-             is on, nothing can be sent to another PostgreSQL or Redis.
+     SERVER  The time of day and the entropy come from the shared page. It can connect to nothing but itself.
+     TEST    The time of day is the page's. Connections to the servers' aliases are redirected, and logged. While the
+             guard is on, nothing can be sent to another PostgreSQL or Redis.
      HELPER  A program that the test started while the guard was on. Only the guard applies.
      ACTOR   All clocks are virtual. A timed wait publishes its deadline and blocks until the scheduler signals the
              thread. Connections lead to the proxy or are refused, and so are programs that would not load this library.
+             Changes to files go to private copies.
 
-   Under pytest --races, what is meant for another PostgreSQL or Redis goes to ours instead, in every role but SERVER.
+   Under pytest --races, what is meant for another PostgreSQL or Redis goes to ours instead.
 
    shim.py mirrors struct page. */
 #define _GNU_SOURCE
+#include <alloca.h>
 #include <arpa/inet.h>
+#include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -38,6 +42,7 @@
 #include <sys/epoll.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
@@ -58,13 +63,14 @@
 #define HELPER_WAIT (SECOND / 4)  /* the longest real wait of a sleep in the test */
 #define MAX_SPINS 100             /* rounds of a loop that polls without waiting and reads the clock */
 #define CONNECT_KEY 0x65766572    /* an extra argument that marks the connect() calls of this library */
+#define IO_URING_SETUP 425        /* the number of a system call that old headers lack */
 #define NANOSECONDS(t) ((t)->tv_sec * SECOND + (t)->tv_nsec)
 #define REAL(name) ({ static __typeof__(hook_##name) *real; if (!real) real = dlsym(RTLD_NEXT, #name); real; })
 
 enum role { NONE, SERVER, TEST, ACTOR, HELPER };
 enum guard { OFF, SOCKETS, SOCKETS_AND_PROGRAMS };
 enum route { POSTGRES_SOCKET_ROUTE, POSTGRES_PORT_ROUTE, REDIS_PORT_ROUTE }; /* as in routes.py */
-enum refusal { ALLOWED, ADDRESS, PROGRAM, URL, POSTGRES, REDIS, ENCRYPTED, TIMER };
+enum refusal { ALLOWED, ADDRESS, PROGRAM, URL, POSTGRES, REDIS, ENCRYPTED, TIMER, FOLDER };
 
 static volatile struct page {
   int64_t now;          /* nanoseconds since 1970; 0 selects the real time */
@@ -88,6 +94,7 @@ static volatile struct page {
   char refused[256];    /* the first address or program that was refused */
   char folder[ADDRESS_BYTES]; /* contains the files of all servers */
   char proxy[ADDRESS_BYTES];
+  char files[ADDRESS_BYTES];  /* for an actor: the folder with the private files of its schedule */
   struct { char address[ADDRESS_BYTES], path[ADDRESS_BYTES]; } routes[MAX_ROUTES];
   struct { int32_t pid, tid; int64_t deadline, interval; } timers[MAX_TIMERS]; /* the interval of a wait is -1 */
 } *page;
@@ -104,6 +111,8 @@ int64_t everyway_source(void) { return SOURCE; }
 void everyway_patch(void);
 
 static int refuse(enum refusal why, const char *what) {
+  if ((role == TEST || role == HELPER) && !page->route_count) /* the session has ended, and cannot report it */
+    dprintf(STDERR_FILENO, "everyway stopped code outside the tests from using %s, which is no private server.\n", what);
   if (!page->refused[0]) {
     page->refusal = why, page->refused_role = role, page->refused_tid = syscall(SYS_gettid);
     snprintf((char *)page->refused, sizeof page->refused, "%.255s", *what ? what : "a socket");
@@ -170,11 +179,6 @@ static const char *with_real_pid(const char *path, char *buffer, size_t room) {
   pid_t pid = role == ACTOR && path && !strncmp(path, "/proc/", 6) ? strtol(path + 6, &rest, 10) : 0;
   if (to_real(pid) == pid) return path;
   return snprintf(buffer, room, "/proc/%d%s", to_real(pid), rest), buffer;
-}
-
-static int hook_open64(const char *path, int flags, mode_t mode) {
-  char buffer[256];
-  return REAL(open64)(with_real_pid(path, buffer, sizeof buffer), flags, mode);
 }
 
 static int hook_pthread_create(pthread_t *thread, const pthread_attr_t *options, void *(*run)(void *), void *argument) {
@@ -449,8 +453,6 @@ static long hook_syscall(long number, long a, long b, long c, long d, long e, lo
 static const char *without_entropy(const char *path) {
   return role == SERVER && path && !strcmp(path, "/dev/urandom") ? "/dev/zero" : path;
 }
-static FILE *hook_fopen(const char *path, const char *mode) { return REAL(fopen)(without_entropy(path), mode); }
-static FILE *hook_fopen64(const char *path, const char *mode) { return REAL(fopen64)(without_entropy(path), mode); }
 
 /* Connections. */
 
@@ -478,7 +480,10 @@ static int find_route(const char *address) {
   return -1;
 }
 
-static int is_in_folder(const char *path) { return !strncmp(path, (char *)page->folder, strlen((char *)page->folder)); }
+static int is_in_folder(const char *path) {
+  return page->folder[0] && !strncmp(path, (char *)page->folder, strlen((char *)page->folder));
+}
+
 static int is_redirecting(void) { return role >= TEST && page->redirects; }
 
 /* Returns the route of the server that the code at `caller` expects on a port, or -1. */
@@ -532,8 +537,24 @@ int everyway_connect_to_proxy(int fd, int route, int64_t inherited) {
   return write(fd, header, sizeof header) == sizeof header ? 0 : -1;
 }
 
+/* For dblink, postgres_fdw, subscriptions, COPY PROGRAM, and Redis's REPLICAOF and MIGRATE. An address of the private
+   PostgreSQL leads to the server that asks, so that a copy cannot change its original. */
+static int connect_from_server(int fd, const struct sockaddr *to, socklen_t size, void *caller) {
+  char address[ADDRESS_BYTES + 1];
+  int type = 0;
+  getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &(socklen_t){sizeof type});
+  if (type != SOCK_STREAM) return syscall(SYS_connect, fd, to, size); /* the statistics of PostgreSQL 14 */
+  format_address(to, size, address, sizeof address);
+  int route = is_in_folder(address) && strstr(address, ".s.PGSQL.") ? POSTGRES_SOCKET_ROUTE : find_route(address);
+  if (route < 0 && page->redirects) route = find_substitute(address, caller);
+  if (route != POSTGRES_SOCKET_ROUTE && route != POSTGRES_PORT_ROUTE) return refuse(ADDRESS, address);
+  if (reconnect(fd, (char[ADDRESS_BYTES]){"../.s.PGSQL.5432"})) return -1; /* it works in the folder of its data */
+  return note_route(fd, route), 0;
+}
+
 static int hook_connect(int fd, const struct sockaddr *to, socklen_t size) {
   char address[ADDRESS_BYTES + 1];
+  if (role == SERVER && to) return connect_from_server(fd, to, size, __builtin_return_address(0));
   if ((role != TEST && role != ACTOR && !is_redirecting()) || !to) return REAL(connect)(fd, to, size);
   format_address(to, size, address, sizeof address);
   int route = find_route(address);
@@ -551,6 +572,10 @@ static int hook_connect(int fd, const struct sockaddr *to, socklen_t size) {
 void everyway_forbid_direct_connections(void) {
   struct sock_filter rules[] = {
     BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+    /* libuv would bypass the hooks with these two. Without them it calls the C library. */
+    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_statx, 1, 0),
+    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IO_URING_SETUP, 0, 1),
+    BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS),
     BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_connect, 0, 3),
     BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[3])),
     BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, CONNECT_KEY, 1, 0),
@@ -566,7 +591,7 @@ void everyway_forbid_direct_connections(void) {
 static int hook_getaddrinfo(const char *host, const char *port, const struct addrinfo *hints, struct addrinfo **out) {
   struct in6_addr number;
   char own[256] = "";
-  if (host && is_redirecting() && guess_route(port, __builtin_return_address(0)) >= 0) host = "127.0.0.1";
+  if (host && role != NONE && page->redirects && guess_route(port, __builtin_return_address(0)) >= 0) host = "127.0.0.1";
   if (role != ACTOR || !host || inet_pton(AF_INET, host, &number) || inet_pton(AF_INET6, host, &number))
     return REAL(getaddrinfo)(host, port, hints, out);
   gethostname(own, sizeof own - 1);
@@ -761,6 +786,428 @@ static ssize_t hook_sendmsg(int fd, const struct msghdr *message, int flags) {
   return note_sent(fd, message->msg_iov, message->msg_iovlen, REAL(sendmsg)(fd, message, flags));
 }
 
+/* Private files. An actor reads the real files, but changes only copies, which all processes of one schedule share.
+
+   The copy of /a/b is FILES/copies/a/b, and takes precedence. A link in FILES/removed names each path that was removed
+   or renamed; it hides the original and all below it. The parents of both kinds of path have copies, so nothing has
+   changed below a folder without one. actors/private_files.py reads and removes FILES after each schedule.
+
+   This section makes its own system calls, because in a program that preloads the library, names lead to the hooks. */
+
+#define MAX_LINKS 40
+#define MAX_LOG_BYTES (4 << 20) /* the copy of a longer file starts empty if it is only appended to */
+#define COPY_BYTES (PATH_MAX + 2 * ADDRESS_BYTES)
+
+static char private_folder[ADDRESS_BYTES]; /* FILES, with a final slash; empty if files are real */
+
+struct place {
+  char name[PATH_MAX];   /* absolute and without links; empty for the root */
+  char copy[COPY_BYTES];
+  int has_copy, has_original, is_hidden;
+  struct stat status;    /* of the copy if there is one, and otherwise of the original */
+};
+
+static int fail(int error) { return errno = error, -1; }
+static int exists(const struct place *place) { return place->has_copy || place->has_original; }
+static int is_folder(const struct place *place) { return exists(place) && S_ISDIR(place->status.st_mode); }
+static const char *original(const struct place *place) { return *place->name ? place->name : "/"; }
+static int raw_open(const char *path, int flags, mode_t mode) { return syscall(SYS_openat, AT_FDCWD, path, flags, mode); }
+
+static int raw_lstat(const char *path, struct stat *out) {
+  return syscall(SYS_newfstatat, AT_FDCWD, path, out, AT_SYMLINK_NOFOLLOW);
+}
+
+static int read_link(const char *path, char out[PATH_MAX]) {
+  ssize_t size = syscall(SYS_readlinkat, AT_FDCWD, path, out, PATH_MAX - 1);
+  return size < 0 ? -1 : (out[size] = 0);
+}
+
+/* Turns the path of a copy or of a listing into that of its original. */
+static void strip_private_folder(char *path) {
+  size_t length = strlen(private_folder);
+  if (!length || strncmp(path, private_folder, length)) return;
+  const char *rest = strchrnul(path + length, '/');
+  memmove(path, *rest ? rest : "/", *rest ? strlen(rest) + 1 : 2);
+}
+
+static const char *removal_mark(const char *name, char out[2 * ADDRESS_BYTES]) {
+  uint64_t hash = 0;
+  for (; *name; name++) hash = mix(hash + (unsigned char)*name);
+  return sprintf(out, "%sremoved/%lx", private_folder, hash), out;
+}
+
+/* Fills in the rest of a place from its name. `is_hidden` must be that of its parent. */
+static void look_up(struct place *place) {
+  char mark[2 * ADDRESS_BYTES];
+  struct stat status;
+  sprintf(place->copy, "%scopies%s", private_folder, place->name);
+  place->is_hidden = place->is_hidden || !raw_lstat(removal_mark(place->name, mark), &status);
+  place->has_original = !place->is_hidden && !raw_lstat(original(place), &place->status);
+  place->has_copy = !raw_lstat(place->copy, &status);
+  if (place->has_copy) place->status = status;
+}
+
+/* Returns the path at which a place is read. A folder keeps its identity when it gets a copy. */
+static const char *visible_path(const struct place *place) {
+  if (place->has_original && (!place->has_copy || is_folder(place))) return original(place);
+  return place->has_copy || place->is_hidden ? place->copy : original(place);
+}
+
+/* Follows a path as the kernel would if the copies were the files. Returns 1 if it may lead to a file of the user's, 0
+   if it must be passed on as it is, and -1 after an error. */
+static int resolve(int folder, const char *path, int follows_last, struct place *place) {
+  char pending[2 * PATH_MAX + 2] = "", text[PATH_MAX];
+  if (!*private_folder || !path || !*path || strlen(path) >= PATH_MAX) return 0;
+  if (*path != '/') {
+    sprintf(text, folder == AT_FDCWD ? "/proc/self/cwd" : "/proc/self/fd/%d", folder);
+    if (read_link(text, pending) || *pending != '/') return 0;
+    strcat(pending, "/");
+  }
+  strip_private_folder(strcat(pending, path));
+  if (is_in_folder(pending)) return 0;
+  *place->name = place->is_hidden = 0;
+  look_up(place);
+  int links = 0;
+  for (char *next = pending; *(next += strspn(next, "/"));) {
+    size_t length = strcspn(next, "/"), used = strlen(place->name);
+    char *rest = next + length;
+    if (!is_folder(place)) return fail(exists(place) ? ENOTDIR : ENOENT);
+    if (used + length + 2 > PATH_MAX) return fail(ENAMETOOLONG);
+    if (length == 1 && *next == '.') {
+      next = rest;
+      continue;
+    }
+    if (length == 2 && !strncmp(next, "..", 2)) {
+      sprintf(text, "%.*s", (int)(used ? strrchr(place->name, '/') - place->name : 0), place->name);
+    } else {
+      sprintf(place->name + used, "/%.*s", (int)length, next);
+      look_up(place);
+      if (!exists(place) || !S_ISLNK(place->status.st_mode) || (!follows_last && !*rest)) {
+        next = rest;
+        continue;
+      }
+      if (++links > MAX_LINKS) return fail(ELOOP);
+      if (read_link(visible_path(place), text)) return -1;
+      /* A descriptor of a pipe or of a deleted file has no path. */
+      if (!strncmp(place->name, "/proc/", 6) && (strstr(text, ":[") || strstr(text, " (deleted)"))) return 0;
+      strip_private_folder(text);
+      if (*text != '/') {
+        if (used + strlen(text) + 2 > PATH_MAX) return fail(ENAMETOOLONG);
+        memmove(text + used + 1, text, strlen(text) + 1);
+        memcpy(text, place->name, used + 1);
+      }
+    }
+    /* Start again from the root, with `text` in place of all that has been followed. */
+    if (strlen(text) + strlen(rest) >= sizeof pending) return fail(ENAMETOOLONG);
+    memmove(pending + strlen(text), rest, strlen(rest) + 1);
+    next = memcpy(pending, text, strlen(text));
+    *place->name = place->is_hidden = 0;
+    look_up(place);
+  }
+  return strncmp(place->name, "/proc/", 6) && !is_in_folder(place->name);
+}
+
+static void make_parents(char *path) {
+  for (char *slash = path + strlen(private_folder) - 1; slash; slash = strchr(slash + 1, '/')) {
+    *slash = 0;
+    syscall(SYS_mkdirat, AT_FDCWD, path, 0755);
+    *slash = '/';
+  }
+}
+
+static int copy_file(const struct place *place, int with_content) {
+  int target = raw_open(place->copy, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  if (target < 0) return errno == EEXIST ? 0 : -1; /* another thread was faster */
+  int source = with_content ? raw_open(place->name, O_RDONLY | O_CLOEXEC, 0) : -1;
+  ssize_t copied = 0;
+  while (with_content && (copied = sendfile(target, source, NULL, 1 << 30)) > 0) {}
+  int error = errno;
+  fchmod(target, place->status.st_mode);
+  futimens(target, (struct timespec[]){place->status.st_atim, place->status.st_mtim});
+  close(source), close(target);
+  if (copied < 0) syscall(SYS_unlinkat, AT_FDCWD, place->copy, 0);
+  return copied < 0 ? fail(error) : 0;
+}
+
+/* Prepares a place for a change: its parents get copies, and so does the place itself if it exists. */
+static int make_copy(struct place *place, int with_content) {
+  char target[PATH_MAX];
+  if (place->has_copy) return 0;
+  make_parents(place->copy);
+  if (!place->has_original) return 0;
+  if (S_ISREG(place->status.st_mode)) return copy_file(place, with_content);
+  if (S_ISDIR(place->status.st_mode)) return syscall(SYS_mkdirat, AT_FDCWD, place->copy, 0755);
+  if (!S_ISLNK(place->status.st_mode)) return fail(EACCES);
+  return read_link(place->name, target) ? -1 : syscall(SYS_symlinkat, target, AT_FDCWD, place->copy);
+}
+
+static int hide_original(struct place *place) {
+  char mark[2 * ADDRESS_BYTES];
+  if (!place->has_original) return 0;
+  make_parents(place->copy);
+  make_parents((char *)removal_mark(place->name, mark));
+  return syscall(SYS_symlinkat, place->name, AT_FDCWD, mark);
+}
+
+/* Counts the entries that `folder`, the original or the copy of a place, has left. Given a `listing`, creates an
+   empty entry of the same type in it for each. */
+static int list_entries(const struct place *place, const char *folder, int listing) {
+  char records[4096] __attribute__((aligned(8))), name[COPY_BYTES], mark[2 * ADDRESS_BYTES];
+  struct stat status;
+  int fd = raw_open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC, 0), count = 0;
+  for (ssize_t size; (size = syscall(SYS_getdents64, fd, records, sizeof records)) > 0;)
+    for (struct dirent64 *entry = (void *)records; (char *)entry < records + size; entry = (void *)entry + entry->d_reclen) {
+      if (!strcmp(entry->d_name, ".") || !strcmp(entry->d_name, "..")) continue;
+      sprintf(name, "%s/%s", place->name, entry->d_name);
+      if (folder != place->copy && !raw_lstat(removal_mark(name, mark), &status)) continue;
+      count++;
+      if (listing < 0 || syscall(SYS_newfstatat, fd, entry->d_name, &status, AT_SYMLINK_NOFOLLOW)) continue;
+      if (S_ISDIR(status.st_mode)) syscall(SYS_mkdirat, listing, entry->d_name, 0755);
+      else if (S_ISLNK(status.st_mode)) syscall(SYS_symlinkat, ".", listing, entry->d_name);
+      else syscall(SYS_mknodat, listing, entry->d_name, S_IFREG | 0600, 0);
+    }
+  close(fd);
+  return count;
+}
+
+static int list_folder(const struct place *place, int listing) {
+  int copies = place->has_copy ? list_entries(place, place->copy, listing) : 0;
+  return copies + (place->has_original ? list_entries(place, original(place), listing) : 0);
+}
+
+/* READ and LIST follow a final link. So do CHANGE, which keeps the content, and the two after it. */
+enum intent { READ, READ_LINK, LIST, CHANGE, APPEND, OVERWRITE, CHANGE_LINK, CREATE };
+
+static int has_private_files(void) { return *private_folder && !syscall(SYS_faccessat, AT_FDCWD, private_folder, F_OK); }
+
+/* Returns the path to use instead of `path`, which may point into `place`, or NULL after an error. */
+static const char *private_path(int folder, const char *path, enum intent intent, struct place *place) {
+  static int listings;
+  int error = errno, follows = intent != READ_LINK && intent < CHANGE_LINK;
+  int found = intent < CHANGE && !has_private_files() ? 0 : resolve(folder, path, follows, place);
+  if (found <= 0) return found ? NULL : (errno = error, path);
+  if (intent == CREATE && exists(place)) return fail(EEXIST), NULL;
+  if (intent == LIST && is_folder(place) && place->has_copy && place->has_original) {
+    char listing[COPY_BYTES];
+    sprintf(listing, "%slisting-%d-%d%s/", private_folder, real_pid(), __sync_fetch_and_add(&listings, 1), place->name);
+    make_parents(listing);
+    int fd = raw_open(listing, O_RDONLY | O_DIRECTORY | O_CLOEXEC, 0);
+    list_folder(place, fd);
+    close(fd);
+    return errno = error, strcpy(place->copy, listing);
+  }
+  if (intent < CHANGE || (exists(place) && S_ISCHR(place->status.st_mode))) return errno = error, visible_path(place);
+  int is_long_log = intent == APPEND && exists(place) && place->status.st_size > MAX_LOG_BYTES;
+  return make_copy(place, intent != OVERWRITE && !is_long_log) ? NULL : (errno = error, place->copy);
+}
+
+/* Evaluates `call` with `path` replaced. The test and the servers do not pay for the place on their stacks. */
+#define WITH_PRIVATE(folder, path, intent, failure, call) \
+  (!*private_folder || !path || (path = private_path(folder, path, intent, alloca(sizeof(struct place)))) ? (call) : (failure))
+
+static enum intent intent_of_flags(int flags) {
+  if ((flags & O_CREAT) && (flags & O_EXCL)) return CREATE;
+  if ((flags & O_ACCMODE) == O_RDONLY && !(flags & (O_CREAT | O_TRUNC))) return flags & O_NOFOLLOW ? READ_LINK : READ;
+  if (flags & O_NOFOLLOW) return CHANGE_LINK;
+  return flags & O_TRUNC ? OVERWRITE : (flags & O_ACCMODE) == O_WRONLY && (flags & O_APPEND) ? APPEND : CHANGE;
+}
+
+static int flags_of_mode(const char *mode) {
+  int access = strchr(mode, '+') ? O_RDWR : *mode == 'r' ? O_RDONLY : O_WRONLY;
+  if (*mode == 'r') return access;
+  return access | O_CREAT | (*mode == 'w' ? O_TRUNC : O_APPEND) | (strchr(mode, 'x') ? O_EXCL : 0);
+}
+
+/* During a schedule, a server writes nothing outside the session's folder, as COPY TO and lo_export() would. */
+static int is_export(const char *path, int flags) {
+  if (role != SERVER || !page->entropy || !path || *path != '/' || intent_of_flags(flags) < CHANGE) return 0;
+  return strncmp(path, "/dev/", 5) && !is_in_folder(path);
+}
+
+static int hook_openat(int folder, const char *path, int flags, mode_t mode) {
+  char buffer[256];
+  if (is_export(path, flags)) return fail(EACCES);
+  if (!*private_folder) return syscall(SYS_openat, folder, path, flags, mode); /* an allocator may be starting */
+  path = with_real_pid(path, buffer, sizeof buffer);
+  return WITH_PRIVATE(folder, path, intent_of_flags(flags), -1, syscall(SYS_openat, folder, path, flags, mode));
+}
+
+static int hook_open(const char *path, int flags, mode_t mode) { return hook_openat(AT_FDCWD, path, flags, mode); }
+static int hook_creat(const char *path, mode_t mode) { return hook_open(path, O_WRONLY | O_CREAT | O_TRUNC, mode); }
+
+static FILE *hook_fopen(const char *path, const char *mode) {
+  if (is_export(path, flags_of_mode(mode))) return fail(EACCES), NULL;
+  return WITH_PRIVATE(AT_FDCWD, path, intent_of_flags(flags_of_mode(mode)), NULL, REAL(fopen)(without_entropy(path), mode));
+}
+
+static FILE *hook_freopen(const char *path, const char *mode, FILE *file) {
+  return WITH_PRIVATE(AT_FDCWD, path, intent_of_flags(flags_of_mode(mode)), NULL, REAL(freopen)(path, mode, file));
+}
+
+static enum intent reading(int flags) { return flags & AT_SYMLINK_NOFOLLOW ? READ_LINK : READ; }
+static enum intent changing(int flags) { return flags & AT_SYMLINK_NOFOLLOW ? CHANGE_LINK : CHANGE; }
+
+static int hook_fstatat(int folder, const char *path, void *out, int flags) {
+  return WITH_PRIVATE(folder, path, reading(flags), -1, syscall(SYS_newfstatat, folder, path, out, flags));
+}
+static int hook_stat(const char *path, void *out) { return hook_fstatat(AT_FDCWD, path, out, 0); }
+static int hook_lstat(const char *path, void *out) { return hook_fstatat(AT_FDCWD, path, out, AT_SYMLINK_NOFOLLOW); }
+/* Programs that were built for glibc 2.32 or older call these. */
+static int hook___xstat(int version, const char *path, void *out) { return hook_stat(path, out); }
+static int hook___lxstat(int version, const char *path, void *out) { return hook_lstat(path, out); }
+static int hook___fxstatat(int version, int folder, const char *path, void *out, int flags) {
+  return hook_fstatat(folder, path, out, flags);
+}
+
+static ssize_t hook_readlinkat(int folder, const char *path, char *out, size_t room) {
+  return WITH_PRIVATE(folder, path, READ_LINK, -1, syscall(SYS_readlinkat, folder, path, out, room));
+}
+static ssize_t hook_readlink(const char *path, char *out, size_t room) { return hook_readlinkat(AT_FDCWD, path, out, room); }
+
+/* The functions that only need their path replaced. All their other arguments are passed in registers, like a long. */
+#define PATH_FUNCTIONS(X) \
+  X(access, READ) X(eaccess, READ) X(euidaccess, READ) X(chdir, READ) X(statvfs, READ) X(statvfs64, READ) \
+  X(getxattr, READ) X(lgetxattr, READ_LINK) X(listxattr, READ) X(llistxattr, READ_LINK) X(scandir, LIST) \
+  X(scandir64, LIST) X(chmod, CHANGE) X(chown, CHANGE) X(lchown, CHANGE_LINK) X(truncate, CHANGE) X(truncate64, CHANGE) \
+  X(utime, CHANGE) X(utimes, CHANGE) X(lutimes, CHANGE_LINK) X(setxattr, CHANGE) X(lsetxattr, CHANGE_LINK) \
+  X(removexattr, CHANGE) X(lremovexattr, CHANGE_LINK) X(mkdir, CREATE) X(mkfifo, CREATE) X(mknod, CREATE)
+#define PATH_AT_FUNCTIONS(X) \
+  X(faccessat, reading(b)) X(statx, reading(a)) X(fchmodat, changing(b)) X(fchownat, changing(c)) \
+  X(utimensat, changing(b)) X(mkdirat, CREATE) X(mkfifoat, CREATE) X(mknodat, CREATE)
+#define PATH_HOOK(name, intent) static long hook_##name(const char *path, long a, long b, long c, long d) { \
+  return WITH_PRIVATE(AT_FDCWD, path, intent, -1, REAL(name)(path, a, b, c, d)); }
+#define PATH_AT_HOOK(name, intent) static long hook_##name(int folder, const char *path, long a, long b, long c) { \
+  return WITH_PRIVATE(folder, path, intent, -1, REAL(name)(folder, path, a, b, c)); }
+PATH_FUNCTIONS(PATH_HOOK) PATH_AT_FUNCTIONS(PATH_AT_HOOK)
+
+static DIR *hook_opendir(const char *path) { return WITH_PRIVATE(AT_FDCWD, path, LIST, NULL, REAL(opendir)(path)); }
+
+static DIR *hook_fdopendir(int fd) {
+  const char *path = ".";
+  int listing = has_private_files() ? WITH_PRIVATE(fd, path, LIST, -1, *path == '/' ? raw_open(path, O_RDONLY, 0) : -1) : -1;
+  if (listing >= 0) dup3(listing, fd, O_CLOEXEC), close(listing);
+  return REAL(fdopendir)(fd);
+}
+
+static char *hook_getcwd(char *out, size_t room) {
+  if ((out = REAL(getcwd)(out, room))) strip_private_folder(out);
+  return out;
+}
+
+static char *hook_realpath(const char *path, char *out) {
+  struct place *place = alloca(sizeof *place);
+  int found = has_private_files() ? resolve(AT_FDCWD, path, 1, place) : 0;
+  if (!found) return out ? REAL(realpath)(path, out) : canonicalize_file_name(path); /* dlsym may find an old version */
+  if (found > 0 && !exists(place)) found = fail(ENOENT);
+  return found < 0 ? NULL : out ? strcpy(out, original(place)) : strdup(original(place));
+}
+
+static int hook_symlinkat(const char *target, int folder, const char *path) {
+  return WITH_PRIVATE(folder, path, CREATE, -1, syscall(SYS_symlinkat, target, folder, path));
+}
+static int hook_symlink(const char *target, const char *path) { return hook_symlinkat(target, AT_FDCWD, path); }
+
+static int hook_linkat(int from_folder, const char *from, int folder, const char *path, int flags) {
+  return WITH_PRIVATE(from_folder, from, flags & AT_SYMLINK_FOLLOW ? CHANGE : CHANGE_LINK, -1,
+                      WITH_PRIVATE(folder, path, CREATE, -1, syscall(SYS_linkat, from_folder, from, folder, path, flags)));
+}
+static int hook_link(const char *from, const char *path) { return hook_linkat(AT_FDCWD, from, AT_FDCWD, path, 0); }
+
+static int remove_place(struct place *place, int flags) {
+  if (!exists(place)) return fail(ENOENT);
+  if (is_folder(place) != !!(flags & AT_REMOVEDIR)) return fail(is_folder(place) ? EISDIR : ENOTDIR);
+  if (is_folder(place) && list_folder(place, -1)) return fail(ENOTEMPTY);
+  return place->has_copy && syscall(SYS_unlinkat, AT_FDCWD, place->copy, flags) ? -1 : hide_original(place);
+}
+
+static int hook_unlinkat(int folder, const char *path, int flags) {
+  struct place *place = *private_folder ? alloca(sizeof *place) : NULL;
+  int found = resolve(folder, path, 0, place);
+  return found > 0 ? remove_place(place, flags) : found ? -1 : syscall(SYS_unlinkat, folder, path, flags);
+}
+static int hook_unlink(const char *path) { return hook_unlinkat(AT_FDCWD, path, 0); }
+static int hook_rmdir(const char *path) { return hook_unlinkat(AT_FDCWD, path, AT_REMOVEDIR); }
+static int hook_remove(const char *path) { return !hook_unlink(path) ? 0 : errno == EISDIR ? hook_rmdir(path) : -1; }
+
+static int hook_renameat2(int from_folder, const char *from, int folder, const char *path, unsigned flags) {
+  struct place *places = *private_folder ? alloca(2 * sizeof *places) : NULL, *source = places, *target = places + !!places;
+  int has_source = resolve(from_folder, from, 0, source), has_target = has_source < 0 ? -1 : resolve(folder, path, 0, target);
+  if (has_target < 0) return -1;
+  if (!has_source && !has_target) return syscall(SYS_renameat2, from_folder, from, folder, path, flags);
+  if (!has_source || !has_target) return fail(EXDEV);
+  if (flags & ~RENAME_NOREPLACE) return fail(EINVAL);
+  if (!exists(source)) return fail(ENOENT);
+  if (flags && exists(target)) return fail(EEXIST);
+  if (!strcmp(source->name, target->name)) return 0;
+  if (is_folder(source) && source->has_original) return refuse(FOLDER, source->name);
+  if (make_copy(source, 1) || (exists(target) && remove_place(target, is_folder(source) ? AT_REMOVEDIR : 0))) return -1;
+  make_parents(target->copy);
+  return syscall(SYS_renameat2, AT_FDCWD, source->copy, AT_FDCWD, target->copy, 0) ? -1 : hide_original(source);
+}
+static int hook_renameat(int from_folder, const char *from, int folder, const char *path) {
+  return hook_renameat2(from_folder, from, folder, path, 0);
+}
+static int hook_rename(const char *from, const char *path) { return hook_renameat(AT_FDCWD, from, AT_FDCWD, path); }
+
+/* The C library completes the template of a temporary name, and would create it without calling the hooks. */
+static void complete_template(char *template, const char *path, int suffix) {
+  if (template != path) memcpy(strchr(template, 0) - suffix - 6, strchr(path, 0) - suffix - 6, 6);
+}
+
+static int hook_mkostemps(char *template, int suffix, int flags) {
+  const char *path = template;
+  int fd = WITH_PRIVATE(AT_FDCWD, path, CREATE, -1, REAL(mkostemps)((char *)path, suffix, flags));
+  if (fd >= 0) complete_template(template, path, suffix);
+  return fd;
+}
+static int hook_mkostemp(char *template, int flags) { return hook_mkostemps(template, 0, flags); }
+static int hook_mkstemps(char *template, int suffix) { return hook_mkostemps(template, suffix, 0); }
+static int hook_mkstemp(char *template) { return hook_mkostemps(template, 0, 0); }
+
+static char *hook_mkdtemp(char *template) {
+  const char *path = template;
+  if (!WITH_PRIVATE(AT_FDCWD, path, CREATE, NULL, REAL(mkdtemp)((char *)path))) return NULL;
+  return complete_template(template, path, 0), template;
+}
+
+static FILE *hook_tmpfile(void) {
+  return *private_folder ? fdopen(hook_open(P_tmpdir, O_RDWR | O_TMPFILE, 0600), "w+") : REAL(tmpfile)();
+}
+
+/* Gives a process that is no actor private files. */
+void everyway_keep_files_private(const char *folder) { snprintf(private_folder, sizeof private_folder, "%s", folder); }
+
+/* Makes the kernel refuse each write to a file that bypasses the hooks, in this process and all its descendants. This
+   is a second line of defence, which needs version 2 of Landlock (Linux 5.19). Old headers lack its definitions. */
+void everyway_forbid_direct_writes(void) {
+  enum { CREATE_RULESET = 444, ADD_RULE = 445, RESTRICT_SELF = 446, ASK_VERSION = 1, PATH_BENEATH = 1 };
+  enum { WRITE_FILE = 1 << 1, REMOVE_OR_MAKE = 0x1ff << 4, MOVE = 1 << 13, TRUNCATE = 1 << 14 };
+  long version = syscall(CREATE_RULESET, NULL, 0, ASK_VERSION);
+  if (version < 2) return;
+  uint64_t writes = WRITE_FILE | REMOVE_OR_MAKE | MOVE | (version >= 3 ? TRUNCATE : 0);
+  int rules = syscall(CREATE_RULESET, &writes, sizeof writes, 0);
+  for (const char **folder = (const char *[]){"/dev", "/proc", (char *)page->folder, NULL}; *folder; folder++) {
+    struct __attribute__((packed)) { uint64_t allowed; int32_t fd; } rule = {writes, raw_open(*folder, O_PATH, 0)};
+    syscall(ADD_RULE, rules, PATH_BENEATH, &rule, 0);
+    close(rule.fd);
+  }
+  prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L);
+  syscall(RESTRICT_SELF, rules, 0);
+  close(rules);
+}
+
+/* Other names of the same functions, each with the hook that serves it. */
+#define SYNONYMS(X) \
+  X(open64, open) X(__open_2, open) X(__open64_2, open) X(openat64, openat) X(__openat_2, openat) X(__openat64_2, openat) \
+  X(creat64, creat) X(fopen64, fopen) X(freopen64, freopen) X(stat64, stat) X(lstat64, lstat) X(fstatat64, fstatat) \
+  X(__xstat64, __xstat) X(__lxstat64, __lxstat) X(__fxstatat64, __fxstatat) X(mkstemp64, mkstemp) X(mkostemp64, mkostemp) \
+  X(mkstemps64, mkstemps) X(mkostemps64, mkostemps) X(tmpfile64, tmpfile)
+#define FILE_HOOKS(X) \
+  X(open) X(openat) X(creat) X(fopen) X(freopen) X(stat) X(lstat) X(fstatat) X(__xstat) X(__lxstat) X(__fxstatat) \
+  X(readlink) X(readlinkat) X(opendir) X(fdopendir) X(getcwd) X(realpath) X(symlink) X(symlinkat) X(link) X(linkat) \
+  X(unlink) X(unlinkat) X(rmdir) X(remove) X(rename) X(renameat) X(renameat2) X(mkstemp) X(mkostemp) X(mkstemps) \
+  X(mkostemps) X(mkdtemp) X(tmpfile) PATH_FUNCTIONS(X) PATH_AT_FUNCTIONS(X)
+
 /* Programs. Each loads this library too, whatever environment it is given. These hooks may run between vfork() and
    exec, so they use the stack only. */
 
@@ -830,7 +1277,7 @@ static int is_foreign_url(const char *text) {
     return 0;
   for (int route = 0; route < page->route_count; route++)
     if (strstr(text, (char *)page->routes[route].address)) return 0;
-  return !memmem(text, strlen(text), (char *)page->folder, strlen((char *)page->folder) - 1);
+  return !page->folder[0] || !memmem(text, strlen(text), (char *)page->folder, strlen((char *)page->folder) - 1);
 }
 
 /* The test may run programs that cannot be guarded, such as docker, unless it points them to another server. */
@@ -848,8 +1295,10 @@ static int launch(struct launch how, char *const *given) {
     return launch_as_given(how, given);
   note_helper();
   char found[PATH_MAX];
+  struct place program;
+  if (strchr(how.name, '/') && private_path(AT_FDCWD, how.name, READ, &program) == program.copy) how.name = program.copy;
   const char *path = how.searches ? search_path(how.name, found) : how.name, *others = "";
-  if (!is_hookable(path, 4)) {
+  if (!is_hookable(path, 4) || access(library, R_OK)) {
     /* ctypes.util.find_library() runs ldconfig, which only lists files. */
     if (role == ACTOR ? !strcmp(path, "/sbin/ldconfig") : !names_foreign_server(how.arguments, given))
       return launch_as_given(how, given);
@@ -949,20 +1398,23 @@ static void *hook_dlopen(const char *path, int flags) {
   X(getpid) X(getppid) X(getpgid) X(getpgrp) X(getsid) X(setpgid) X(kill) X(killpg) X(wait) X(waitpid) X(wait3) \
   X(wait4) X(waitid) X(execve) X(execvpe) X(execv) X(execvp) X(fexecve) X(execl) X(execlp) X(execle) X(posix_spawn) \
   X(posix_spawnp)
-#define EXPORT(name) extern __typeof__(hook_##name) export_##name __asm__(#name) __attribute__((alias("hook_" #name)));
-#define ENTRY(name) {#name, hook_##name},
+#define EXPORT_AS(name, hook) extern __typeof__(hook_##hook) export_##name __asm__(#name) __attribute__((alias("hook_" #hook)));
+#define ENTRY_AS(name, hook) {#name, hook_##hook},
+#define EXPORT(name, ...) EXPORT_AS(name, name)
+#define ENTRY(name, ...) ENTRY_AS(name, name)
 
-COMMON_HOOKS(EXPORT) EXPORT(RAND_bytes) EXPORT(fopen) EXPORT(fopen64)
+COMMON_HOOKS(EXPORT) EXPORT(RAND_bytes) FILE_HOOKS(EXPORT) SYNONYMS(EXPORT_AS)
 
 static const struct { const char *name; void *hook; } patches[] = {
-  COMMON_HOOKS(ENTRY) ENTRY(fork) ENTRY(open64) ENTRY(pthread_create) ENTRY(system) ENTRY(syscall) ENTRY(dlopen)
-  ENTRY(dlsym)
+  COMMON_HOOKS(ENTRY) ENTRY(fork) ENTRY(pthread_create) ENTRY(system) ENTRY(syscall) ENTRY(dlopen)
+  ENTRY(dlsym) FILE_HOOKS(ENTRY) SYNONYMS(ENTRY_AS)
 };
 
+/* The last type is a pointer in the data, as in SQLite's table of system calls. */
 #if defined(__x86_64__)
-#define IS_IMPORT(type) ((type) == R_X86_64_JUMP_SLOT || (type) == R_X86_64_GLOB_DAT)
+#define IS_IMPORT(type) ((type) == R_X86_64_JUMP_SLOT || (type) == R_X86_64_GLOB_DAT || (type) == R_X86_64_64)
 #elif defined(__aarch64__)
-#define IS_IMPORT(type) ((type) == R_AARCH64_JUMP_SLOT || (type) == R_AARCH64_GLOB_DAT)
+#define IS_IMPORT(type) ((type) == R_AARCH64_JUMP_SLOT || (type) == R_AARCH64_GLOB_DAT || (type) == R_AARCH64_ABS64)
 #else
 #define IS_IMPORT(type) 0 /* shim.py refuses other processors */
 #endif
@@ -1024,9 +1476,11 @@ int everyway_attach(const char *path, int new_role, uint64_t seed) {
   int fd = open(path, O_RDWR);
   void *mapped = mmap(NULL, sizeof *page, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
   close(fd);
-  if (mapped == MAP_FAILED) return -1;
-  page = mapped;
+  static struct page ended = {.test_pid = -1}; /* a helper may outlive its session, and then has no server at all */
+  if (mapped == MAP_FAILED && new_role != HELPER) return -1;
+  page = mapped == MAP_FAILED ? &ended : mapped;
   role = new_role;
+  if (role == ACTOR) everyway_keep_files_private((char *)page->files);
   snprintf(page_variable, sizeof page_variable, "EVERYWAY_LIVE_PAGE=%s", path);
   snprintf(role_variable, sizeof role_variable, role == ACTOR ? "EVERYWAY_LIVE_SEED=%lu" : "EVERYWAY_LIVE_HELPER=1", seed);
   if (role == HELPER) return 0;
@@ -1039,7 +1493,6 @@ int everyway_attach(const char *path, int new_role, uint64_t seed) {
   return 0;
 }
 
-void everyway_detach(void) { role = NONE, on_connect = NULL; }
 void everyway_name_library(const char *path) { snprintf(library, sizeof library, "%s", path); }
 
 void everyway_virtualize_pid(void) {
@@ -1055,7 +1508,7 @@ __attribute__((constructor)) static void attach_from_environment(void) {
   const char *path = getenv("EVERYWAY_LIVE_PAGE"), *seed = getenv("EVERYWAY_LIVE_SEED");
   Dl_info self;
   if (dladdr(&page, &self)) everyway_name_library(self.dli_fname);
-  if (path && getenv("EVERYWAY_LIVE_HELPER")) everyway_attach(path, HELPER, 0); /* it may outlive the page */
+  if (path && getenv("EVERYWAY_LIVE_HELPER")) everyway_attach(path, HELPER, 0);
   else if (path && everyway_attach(path, seed ? ACTOR : SERVER, seed ? strtoull(seed, NULL, 10) : 0)) abort();
 }
 

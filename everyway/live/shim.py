@@ -26,8 +26,9 @@ Callback = ctypes.CFUNCTYPE(None, ctypes.c_int)
 
 
 class Role(IntEnum):
-    """The roles of processes other than servers; see ``shim.c``."""
+    """The roles of processes; see ``shim.c``."""
 
+    SERVER = 1
     TEST = 2
     ACTOR = 3
     HELPER = 4
@@ -53,6 +54,8 @@ class Refusal(IntEnum):
     REDIS = 5
     ENCRYPTED = 6
     TIMER = 7
+    FOLDER = 8
+    """An actor tried to rename a real folder."""
 
 
 class _Route(ctypes.Structure):
@@ -95,6 +98,7 @@ class Page(ctypes.Structure):
         ("refused", ctypes.c_char * 256),
         ("folder", ctypes.c_char * 108),
         ("proxy", ctypes.c_char * 108),
+        ("files", ctypes.c_char * 108),
         ("routes", _Route * MAX_ROUTES),
         ("timers", _Timer * 256),
     )
@@ -105,6 +109,13 @@ def map_page(path: Path) -> Page:
     with path.open("a+b") as file:
         file.truncate(ctypes.sizeof(Page))
         return Page.from_buffer(mmap.mmap(file.fileno(), ctypes.sizeof(Page)))
+
+
+def copy_addresses(source: Page, target: Page) -> None:
+    """Let the servers that use one page recognise the addresses of the session that owns another."""
+    target.folder, target.redirects, target.route_count = source.folder, source.redirects, source.route_count
+    for index in range(source.route_count):
+        target.routes[index].address = source.routes[index].address
 
 
 def preload_environment(library: Path, page: Path) -> dict[str, str]:

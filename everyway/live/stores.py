@@ -15,7 +15,7 @@ from .postgres.starting_data import Database, read_databases
 from .postgres.store import PostgresStore
 from .redis.server import RedisServer
 from .redis.store import RedisSnapshot, RedisStore
-from .shim import MILLISECOND, map_page
+from .shim import MILLISECOND, copy_addresses, map_page
 
 
 @frozen
@@ -47,6 +47,7 @@ class Stores:
         self._page_path = folder / "page" if folder else session.page_path
         self.page = map_page(self._page_path)
         self.page.now = start.now
+        copy_addresses(session.page, self.page)
         self._postgres: PostgresStore | None = None
         self._redis: RedisStore | None = None
         self.may_have_read_ids = False

@@ -265,3 +265,52 @@ def test_a_refusal_in_another_thread_names_it(live, listener):
     message, _ = live._session.take_refusal()
     done.set()
     assert message.startswith("While the test ran, the thread 'pool-1' tried to use")
+
+
+@pytest.mark.parametrize("listener", ["tcp"], indirect=True)
+def test_the_private_server_connects_only_to_itself(live, listener):
+    host, port = host_and_port(listener)
+    if not sql("SELECT 1 FROM pg_available_extensions WHERE name = 'dblink'"):
+        pytest.skip("needs dblink")
+    sql("CREATE EXTENSION dblink")
+    assert sql("SELECT n FROM dblink(%s, 'SELECT 1') AS t (n int)", live.database_url) == [(1,)]
+    for attempt in (
+        lambda: sql("SELECT dblink_exec(%s, 'DROP TABLE t')", f"host={host} port={port}"),
+        lambda: connect_redis().set("n", 1) and connect_redis().migrate(host, port, "n", 0, 100),
+    ):
+        with pytest.raises((psycopg.Error, redis.RedisError)):
+            attempt()
+        assert live._session.take_refusal()[0].startswith(
+            f"The private server tried to connect to {host}:{port}"
+        )
+    assert received(listener) == []
+
+
+LATE_WRITES = """
+    import atexit, subprocess, sys
+    PROGRAM = "import socket; socket.create_connection({address}).send(b'*1')"
+
+    def start_program():
+        subprocess.run([sys.executable, "-S", "-c", PROGRAM])
+
+    def pytest_sessionstart(session):
+        if session.config.option.races:
+            start_program()
+
+    atexit.register(exec, PROGRAM, {{}})
+    atexit.register(start_program)
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("listener", ["tcp"], indirect=True)
+@pytest.mark.parametrize(("options", "attempts"), [("", 2), ("--races -p xdist.plugin -n1", 6)])
+def test_exit_handlers_and_the_controller_of_xdist_are_guarded(tmp_path, listener, options, attempts):
+    pytest.importorskip("xdist")
+    files = {
+        "conftest.py": LATE_WRITES.format(address=listener.getsockname()),
+        "test_app.py": "def test_nothing(live): pass",
+    }
+    output = run_pytest(tmp_path, files, *options.split())
+    assert received(listener) == [b""] * attempts, output
+    assert "code outside the tests" in output.lower()

@@ -1,8 +1,5 @@
 """The parts of ``pytest --races`` that need no application."""
 
-import os
-import subprocess
-import sys
 from collections import Counter
 from types import SimpleNamespace
 
@@ -19,7 +16,6 @@ from everyway.live.races.environment import find_database_url
 from everyway.live.races.findings import Harm, RaceFinding
 from everyway.live.races.frameworks.request import Answer
 from everyway.live.races.hunter import OUT_OF_TIME
-from everyway.live.races.isolation import FileJournal
 from everyway.live.races.ledger import MAX_ATTEMPTS, Ledger, RaceRecord, RequestTally
 from everyway.live.races.plugin import repeatable_arguments
 from everyway.live.races.recorder import Recorder
@@ -237,28 +233,6 @@ def test_the_driver_and_name_of_the_projects_url_are_found(tmp_path, file, text,
     path.write_text(text)
     found = find_database_url(tmp_path / "project")
     assert (found and found.groups()) == parts
-
-
-def test_changes_of_files_are_undone(tmp_path):
-    work = tmp_path / "work"
-    (work / "folder").mkdir(parents=True)
-    for name in ("changed", "renamed", "folder/removed"):
-        (work / name).write_text(name)
-
-    def contents():
-        return {one: one.is_file() and one.read_text() for one in work.rglob("*")}
-
-    before, journal = contents(), FileJournal(tmp_path / "session" / "journal")
-    (tmp_path / "session").mkdir()
-    script = (
-        "import os, pathlib, shutil, sys; from everyway.live.races.isolation import FileJournal;"
-        "FileJournal(pathlib.Path(sys.argv[1])).install(); open('changed', 'a').write('more');"
-        "os.rename('renamed', 'other'); shutil.rmtree('folder'); os.makedirs('a/b'); open('a/b/c', 'w')"
-    )
-    subprocess.run([sys.executable, "-B", "-c", script, tmp_path / "session/journal"], cwd=work, check=True)
-    assert sorted(os.listdir(work)) == ["a", "changed", "other"]
-    journal.undo()
-    assert contents() == before
 
 
 def outcome(a, b, count, **calls):

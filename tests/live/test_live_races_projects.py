@@ -140,7 +140,7 @@ def test_the_masked_columns_are_reported(django):
     ]
 
 
-def test_files_of_the_actors_are_removed(django):
+def test_actors_leave_no_files(django):
     assert [one.name for one in (django.folder / "media/notes").iterdir()] == ["a.txt"]
 
 

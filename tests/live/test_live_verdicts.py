@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import mmap
 import os
 import queue
 import re
@@ -170,22 +171,27 @@ def test_a_replay_that_diverges_is_unknown(live, others):
     assert "after the same answers, a first sent" in report.why
 
 
-def test_a_failure_that_does_not_repeat_is_no_counterexample(live, tmp_path):
-    def check():
-        return (tmp_path / "once").open("x").close() is not None
+def test_a_failure_that_does_not_repeat_is_no_counterexample(live):
+    runs = mmap.mmap(-1, 1)
 
-    report = live.explore({"a": increment}, check, on=1, ignore_files=[tmp_path])
+    def check():
+        runs[0] += 1
+        return connect_redis().ping() and runs[0] > 1
+
+    report = live.explore({"a": increment}, check, on=1, ignore_memory=["runs"])
     assert (report.outcome, report.stopped_by) == (Outcome.UNKNOWN, "not_reproduced")
 
 
 def test_an_actor_that_writes_files_really_runs_in_every_schedule(live, tmp_path):
+    runs = mmap.mmap(-1, 1)
+
     def log():
         increment_twice()
-        with (tmp_path / "log").open("a") as file:
-            file.write(".")
+        (tmp_path / "log").write_text(".")
+        runs[0] += 1
 
     report = live.verify({"a": log, "b": increment_twice}, on=1)
-    assert ((tmp_path / "log").read_text(), report.not_explored[-1]) == ("." * 6, "races on files")
+    assert (runs[0], report.not_explored[-1]) == (6, "races on files")
 
 
 def test_a_connection_to_another_server_is_refused_even_if_the_actor_ignores_that(live):

@@ -23,6 +23,7 @@ from . import checker, messages, source_lines
 from .endings import describe_error, run_to_end, watch_coroutines
 from .files import FileObserver
 from .messages import Ending, Exit, Launch
+from .private_files import OpenFiles
 from .probes import OUTPUT_NAME
 from .shared_memory import SharedMemoryGuard
 from .threads import MissingThread
@@ -70,6 +71,7 @@ class Child:
             readers, scenario.ignore_memory, watches_sqlite=not scenario.is_recorded
         )
         self._pools = find_open_pools()
+        self._open_files = OpenFiles()
         self._on_send = Callback(self._note_request)
         self._foreign, self._sources, self._has_ended = foreign, -1, False
 
@@ -97,6 +99,7 @@ class Child:
         self._page = map_page(launch.page)
         attach(launch.page, Role.ACTOR, launch.seed)
         shim.everyway_virtualize_pid()
+        self._open_files.reopen(self._page.folder)
         random.seed(launch.seed)
         for descriptor, route, inode in self._adopted:
             shim.everyway_connect_to_proxy(descriptor, route, inode)

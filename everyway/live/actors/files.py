@@ -1,8 +1,9 @@
-"""Refuses a search in which a file carries state from one schedule into the next.
+"""Refuses a search in which a file carries state from one process to another.
 
-Files are not restored, because they are the user's. Instead each process notes the files that it looks at, and none
-of those may change during the search, whatever changes it. Three uses are known to be safe: a file that is only
-written, a file that the process has itself created or truncated, and what logging and imports look at.
+Each schedule changes only private copies of files (``private_files.py``), but the order of those changes is not
+explored. So each process notes the files that it looks at, and none of those may change during the search, whatever
+changes it. Three uses are known to be safe: a file that is only written, a file that the process has itself created or
+truncated, and what logging and imports look at.
 """
 
 from __future__ import annotations
@@ -20,13 +21,13 @@ from collections.abc import Callable, Collection
 from contextlib import suppress
 from fnmatch import fnmatch
 from pathlib import Path
-from typing import Any, Literal, NamedTuple
+from typing import Any, Literal, NamedTuple, get_args
 from urllib.parse import unquote, urlsplit
 
 from everyway.inspection.ownership import Owner, owner_of
 
 from ..errors import UnsupportedError
-from . import source_lines
+from . import private_files, source_lines
 
 LOG_NAME = "files"
 _LOGGERS = frozenset({"logging", "loguru"})
@@ -46,7 +47,7 @@ class Observation(NamedTuple):
     path: str
     aspect: Aspect
     version: int | None
-    """When the path had last changed, in nanoseconds of real time; None if it was absent."""
+    """When the path had last changed, in nanoseconds of real time; None if it was absent. A copy keeps that time."""
     reader: str
 
 
@@ -56,8 +57,8 @@ def _version(path: str, aspect: Aspect) -> int | None:
     except (OSError, ValueError):
         return None
     if stat.S_ISREG(status.st_mode):
-        return status.st_ctime_ns if status.st_size or aspect != "content" else None
-    return status.st_ctime_ns if stat.S_ISDIR(status.st_mode) and aspect == "all" else None
+        return status.st_mtime_ns if status.st_size or aspect != "content" else None
+    return status.st_mtime_ns if stat.S_ISDIR(status.st_mode) and aspect == "all" else None
 
 
 def _is_virtual(path: str) -> bool:
@@ -71,6 +72,7 @@ class FileLedger:
         self._log = folder / LOG_NAME
         self._ignored = [os.path.abspath(one) for one in (*ignored, str(own_folder))]
         self._offset = 0
+        self._changed: set[tuple[str, Aspect]] = set()
         self._observations: dict[tuple[str, Aspect, int | None], Observation] = {}
         self._log.touch()
         earlier = self._began = self._log.stat().st_ctime_ns
@@ -85,6 +87,17 @@ class FileLedger:
         if not any(fnmatch(path, one) or path.startswith(one + os.sep) for one in self._ignored):
             self._observations.setdefault(observation[:3], observation)
 
+    def end_schedule(self) -> None:
+        """Note what the processes of a schedule have changed in their private files, and discard those."""
+        folder = private_files.schedule_folder(self._log.parent)
+        for path, copy in private_files.list_changes(folder):
+            for aspect in get_args(Aspect):
+                if _version(path, aspect) != (copy and _version(copy, aspect)):
+                    self._changed.add((path, aspect))
+            if copy is None or not os.path.lexists(path):
+                self._changed.add((os.path.dirname(path), "all"))
+        private_files.discard(folder)
+
     def verify(self) -> None:
         """Raise ``UnsupportedError`` if a path that was looked at has changed since the search began."""
         with self._log.open("rb") as file:
@@ -95,10 +108,11 @@ class FileLedger:
             self._offset += len(line) + 1
             self._add(Observation(*json.loads(line)))
         for path, aspect, version, reader in self._observations.values():
-            if self._began <= (version or 0) <= latest or version != _version(path, aspect):
+            has_changed = self._began <= (version or 0) <= latest or version != _version(path, aspect)
+            if has_changed or (self._changed and (os.path.realpath(path), aspect) in self._changed):
                 raise UnsupportedError(
-                    f"{reader} {path}, which changes during the search. Files and SQLite are not restored, so a "
-                    f"schedule would see what earlier ones have left. Keep this state in PostgreSQL, Redis or a "
+                    f"{reader} {path}, which changes during the search. The order of accesses to files and "
+                    f"SQLite is not explored. Keep this state in PostgreSQL, Redis or a "
                     f"service, or pass it to live.record(). If it cannot affect the verdict, list it in ignore_files=."
                 )
 

@@ -20,10 +20,11 @@ from .. import routes
 from ..errors import OutOfTimeError, UnsupportedError
 from ..events import CallSite
 from ..refusals import explain_refusal
-from ..shim import TGKILL, Page, map_page
+from ..shim import TGKILL, Page, Refusal, map_page
 from ..sockets import connect
 from . import messages
 from .family import Family, list_processes
+from .private_files import schedule_folder
 
 CONTROL = 0
 """The number of the connection on which the child reports how it ended."""
@@ -66,6 +67,7 @@ class Launcher:
 
     zygote: Path
     folder: Path
+    session_folder: Path
     routes: list[bytes]
     boot: int
     """The virtual time at which the monotonic clock was 0."""
@@ -91,6 +93,8 @@ class ActorProcess:
         page_path, socket_path, self._sources_path = self._files
         self.page = map_page(page_path)
         self.page.boot, self.page.proxy = launcher.boot, bytes(socket_path)
+        self.page.folder = bytes(launcher.session_folder) + b"/"
+        self.page.files = bytes(schedule_folder(launcher.folder)) + b"/"
         self.page.route_count, self.page.redirects = len(launcher.routes), launcher.redirects
         for route, address in zip(self.page.routes, launcher.routes, strict=False):
             route.address = address
@@ -125,6 +129,8 @@ class ActorProcess:
         self._write()
         while (timer := self._next_timer(self._settle(give_up))) and timer[0] <= stimulus.now:
             ctypes.CDLL(None).syscall(TGKILL[platform.machine()], timer[2], timer[3], signal.SIGRTMIN + 5)
+        if self._tolerates_refusals and self.page.refusal == Refusal.FOLDER:
+            raise UnsupportedError("it renames a folder, of which there is no private copy")
         if not self._tolerates_refusals:
             if refusal := explain_refusal(self.page, self._name):
                 raise UnsupportedError(refusal)

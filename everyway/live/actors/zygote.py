@@ -82,6 +82,7 @@ def _serve(
     shim = load_shim()
     shim.everyway_patch()
     shim.everyway_forbid_direct_connections()
+    shim.everyway_forbid_direct_writes()
     gc.freeze()  # a collection would touch, and so copy, every page of the heap
     control = shim.everyway_serve_forks(listener.detach(), acceptors)
     child.run(socket.socket(fileno=control))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import atexit
 import os
+import re
 import shutil
 import socket
 import subprocess
@@ -46,6 +47,7 @@ class Session:
 
     def __init__(self) -> None:
         shim = load_shim()
+        _leave_outer_session()
         # Not where TMPDIR says: a socket's path has at most 107 bytes, and PostgreSQL's user must get there.
         self.folder = Path(tempfile.mkdtemp(prefix="everyway-live-", dir="/tmp"))
         self.folder.chmod(0o711)
@@ -72,7 +74,7 @@ class Session:
         self._ports: dict[int, socket.socket] = {}
         self._aliases: dict[Path, Path] = {}
         self._forwarders: list[subprocess.Popen[bytes]] = []
-        self._is_exploring = False
+        self._is_exploring = self._is_closed = False
 
         self.redis_socket = self.folder / redis.SOCKET_NAME
         self.add_route(str(self.folder / postgres.SOCKET_NAME))
@@ -84,15 +86,17 @@ class Session:
         self.database_url = f"postgresql://postgres@127.0.0.1:{postgres_port}/{postgres.DEFAULT_DATABASE}"
         self.redis_url = f"redis://127.0.0.1:{self.redis_port}/0"
 
-        library = self.folder / LIBRARY_PATH.name  # LD_PRELOAD cannot name a path with spaces
-        library.symlink_to(LIBRARY_PATH)
+        library = LIBRARY_PATH  # it outlives the folder, and so can the programs that load it
+        if re.search(r"[\s:]", str(library)):  # LD_PRELOAD cannot name such a path
+            library = self.folder / LIBRARY_PATH.name
+            library.symlink_to(LIBRARY_PATH)
         shim.everyway_name_library(bytes(library))
         attach(self.page_path, Role.TEST)
         self._callback = Callback(self._start_for_route)
         shim.everyway_watch_connections(self._callback, self.log.descriptor)
         self.replaced_environment = self._set_environment()
         """The variables that were set or removed, with their earlier values."""
-        atexit.register(self.close)
+        atexit.register(self._exit)
 
     @property
     def is_owner(self) -> bool:
@@ -233,11 +237,14 @@ class Session:
                 alias.symlink_to(path)
 
     def close(self) -> None:
-        """Stop the servers, remove their files and restore the environment."""
-        atexit.unregister(self.close)
-        if not self.is_owner:
+        """Stop the servers and remove their files. Unless the guard is on, restore the environment too."""
+        if self._is_closed or not self.is_owner:
             return
-        load_shim().everyway_detach()
+        self._is_closed = True
+        load_shim().everyway_watch_connections(None, -1)
+        self.page.now = self.page.route_count = 0
+        for route in self.page.routes:
+            route.path = b""
         for server in (self.postgres, self.redis):
             if server is not None:
                 server.stop()
@@ -247,7 +254,26 @@ class Session:
             reserved.close()
         self.log.close()
         self._janitor.communicate(b"\n")
+        if self.page.guard != Guard.OFF:  # the earlier values name the servers that it protects
+            return
         for name, value in self.replaced_environment.items():
             os.environ.pop(name, None)
             if value is not None:
                 os.environ[name] = value
+
+    def guard_exit_handlers(self) -> None:
+        """Switch the guard on when the process exits, before the handlers that have been registered so far."""
+        atexit.register(setattr, self.page, "guard", Guard.SOCKETS_AND_PROGRAMS)
+
+    def _exit(self) -> None:
+        """Close the session after the project's exit handlers, and report a refusal that belongs to no test."""
+        if self.is_owner and not self._is_closed:
+            self.close()
+            if message := explain_refusal(self.page, "Code outside the tests"):
+                print(message, file=sys.stderr)
+
+
+def _leave_outer_session() -> None:
+    """In a guarded program such as a worker of pytest-xdist, keep the other session's variables from our programs."""
+    if os.environ.pop("EVERYWAY_LIVE_HELPER", None):
+        del os.environ["EVERYWAY_LIVE_PAGE"]

@@ -3,7 +3,7 @@
 1. ``frameworks/`` intercepts each request. Before it runs, ``recorder.py`` reads the servers (``capture.py``) and forks
    the process (``hunter.py``), so that the fork has the mocks and caches as the request found them.
 2. If the request wrote in a new way, the fork waits for the end of the test. It then runs ``race.py`` on a copy of
-   PostgreSQL (``twin.py``), cut off from the test's descriptors and files (``isolation.py``).
+   PostgreSQL (``twin.py``), cut off from the test's descriptors (``isolation.py``).
 3. ``anomalies.py`` compares each schedule with the serial orders, and ``findings.py`` names the causes.
 4. All processes write to one ``ledger.py``. From it ``plugin.py`` makes the ``report.py``, less ``accepted.py``.
 """

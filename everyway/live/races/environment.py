@@ -30,10 +30,10 @@ def redirect_to_private_servers(session: Session, root: Path, *, starts_server: 
     Args:
         session: it has just set the environment variables.
         root: the project's folder.
-        starts_server: false in the controller of pytest-xdist, whose subprocesses have servers of their own.
+        starts_server: false in the controller of pytest-xdist, whose workers have servers of their own.
     """
     session.page.redirects = True
-    session.page.guard = Guard.SOCKETS_AND_PROGRAMS if starts_server else Guard.SOCKETS
+    session.page.guard = Guard.SOCKETS_AND_PROGRAMS
     found = re.match(_URL, session.replaced_environment["DATABASE_URL"] or "") or find_database_url(root)
     if found:  # the scheme selects the driver, and tests may insist on the name
         url = urlsplit(session.database_url)

@@ -21,6 +21,7 @@ from attrs import evolve, frozen
 from everyway.language import UsageError
 
 from ..actors import messages
+from ..actors.private_files import discard, private_files
 from ..environment.session import Session
 from ..errors import EndlessError, OutOfTimeError, UnsupportedError
 from ..fixture import Live
@@ -31,7 +32,7 @@ from .anomalies import ACTORS
 from .capture import SESSION_TABLES, Capture
 from .frameworks.django_cache import share_cache
 from .frameworks.request import Exchange, RecordedRequest
-from .isolation import FileJournal, Patches, apply_patches, replace_descriptors
+from .isolation import Patches, ProgramGuard, apply_patches, replace_descriptors
 from .ledger import RaceRecord
 from .race import Race
 from .twin import SchemaChangedError, Twin, TwinRunner
@@ -103,7 +104,8 @@ class Hunter:
     ) -> None:
         self._session, self._twin, self._request, self.capture = session, twin, request, capture
         self._earlier, self._patches = earlier, patches
-        self._journal, self._cache = FileJournal(session.folder / "journal"), session.folder / "cache"
+        self._programs, self._cache = ProgramGuard(), session.folder / "cache"
+        self._imported_files = session.folder / "imports"
         self._channel, other_end = socket.socketpair()
         with other_end, warnings.catch_warnings():
             warnings.simplefilter("ignore", DeprecationWarning)  # about threads
@@ -127,7 +129,7 @@ class Hunter:
         return record
 
     def dismiss(self) -> None:
-        """End the fork, and restore the files that its actors have changed."""
+        """End the fork."""
         if self._channel.fileno() < 0:
             return
         self._channel.close()
@@ -135,9 +137,9 @@ class Hunter:
             os.kill(self._pid, signal.SIGKILL)
             os.waitpid(self._pid, 0)
         self._clean_up()
+        discard(self._imported_files)
 
     def _clean_up(self) -> None:
-        self._journal.undo()
         self._cache.unlink(missing_ok=True)
 
     # In the fork.
@@ -195,9 +197,10 @@ class Hunter:
         imports: list[Callable[[], object]] = [
             partial(importlib.import_module, name) for name in assignment.modules
         ]
-        for warm_up in imports + [one.warm_up for one in requests]:
-            with suppress(Exception):
-                warm_up()
+        with private_files(self._imported_files):
+            for warm_up in imports + [one.warm_up for one in requests]:
+                with suppress(Exception):
+                    warm_up()
         load_shim().everyway_patch()
         counter = CallCounter()
         actors = {
@@ -213,12 +216,12 @@ class Hunter:
     def _make_actor(self, send: Callable[[], object]) -> Callable[[], object]:
         def act() -> object:
             Live(self._session).record("start")  # so that nothing of the request runs before its turn
-            self._journal.install()
+            self._programs.install()
             share_cache(self._cache)
             apply_patches(self._patches)
             result = send()
-            if self._journal.refusal:
-                raise UsageError(self._journal.refusal)
+            if self._programs.refusal:
+                raise UsageError(self._programs.refusal)
             return result
 
         return act

@@ -57,7 +57,7 @@ class Race:
         runner: its actors return an ``Answer``.
         statuses: what the test got for a's request and, unless it is the same one, for b's.
         give_up: the time limit, as a value of ``time.monotonic()``.
-        clean_up: undoes what a schedule has done outside the servers.
+        clean_up: resets the caches that the actors share.
         after_first_run: called once.
     """
 
