@@ -35,13 +35,8 @@ ENVIRONMENTS = (".venv", ".venv-everyway")
 MARKER = "everyway-launcher.lock"
 """Marks an environment as created here. It is locked during an installation."""
 STATE = "everyway-launcher.json"
-BUILD_INPUTS = (
-    "pyproject.toml",
-    "setup.py",
-    "explorer/tables/kernel.c",
-    "explorer/diagrams/kernel.c",
-    "everyway/live/shim.c",
-)
+BUILD_INPUTS = ("pyproject.toml", "setup.py", "explorer/*/*.[ch]", "everyway/live/shim.c")
+"""Patterns of the files that the installation depends on."""
 MAX_TEST_PROCESSES = 8
 LONG_SUITES = (
     "tests/claims",
@@ -153,7 +148,8 @@ def write_state(environment: Path, *, digest: str | None, extras: set[str], dirt
 
 def build_digest() -> str:
     """Return a digest of all that requires a new installation when it changes, including the clone's path."""
-    inputs = [os.fsencode(ROOT), *((ROOT / name).read_bytes() for name in BUILD_INPUTS)]
+    files = [path for pattern in BUILD_INPUTS for path in sorted(ROOT.glob(pattern))]
+    inputs = [os.fsencode(ROOT), *(path.read_bytes() for path in files)]
     return hashlib.sha256(b"\0".join(inputs)).hexdigest()
 
 
@@ -164,7 +160,7 @@ def is_ready(environment: Path, extras: set[str]) -> bool:
         state.get("digest") == build_digest()
         and extras <= set(state["extras"])
         and all(program(environment, name).exists() for name in ("python", "everyway"))
-        and all(any((ROOT / "explorer" / engine).glob("_kernel.*")) for engine in ("tables", "diagrams"))
+        and all(any(source.parent.glob("_kernel.*")) for source in ROOT.glob("explorer/*/kernel.c"))
     )
 
 

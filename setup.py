@@ -73,7 +73,8 @@ class BuildKernel(build_ext):
         [source] = map(Path, extension.sources)
         target = Path(self.get_ext_fullpath(extension.name))
         target.parent.mkdir(parents=True, exist_ok=True)
-        compiler = [*(SYSTEM_COMPILER or FALLBACK_COMPILER), f"-DSOURCE={zlib.crc32(source.read_bytes())}u"]
+        checksum = zlib.crc32(b"".join(Path(name).read_bytes() for name in [source, *extension.depends]))
+        compiler = [*(SYSTEM_COMPILER or FALLBACK_COMPILER), f"-DSOURCE={checksum}u"]
         with tempfile.TemporaryDirectory() as folder:  # on Windows the linker also writes .lib and .pdb files
             library = Path(folder, target.name)
             command = compile_command(compiler, source, library) + [
@@ -102,8 +103,12 @@ def find_all_packages() -> list[str]:
 def find_extensions() -> list[Extension]:
     """Return the C libraries: the engines' kernels, and the clock shim where ``everyway.live`` is supported."""
     extensions = [
-        Extension(f"everyway.explorer.{engine}._kernel", [f"explorer/{engine}/kernel.c"])
-        for engine in ("tables", "diagrams")
+        Extension(
+            f"everyway.explorer.{engine}._kernel",
+            [f"explorer/{engine}/kernel.c"],
+            depends=sorted(path.as_posix() for path in Path("explorer", engine).glob("*.h")),
+        )
+        for engine in ("tables", "diagrams", "reduction")
     ]
     if sys.platform == "linux" and platform.libc_ver()[0] == "glibc":
         shim = ["everyway/live/shim.c"]

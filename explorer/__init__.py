@@ -1,15 +1,16 @@
 """Explores the reachable states of a system and decides its properties.
 
-``check.py`` defines a check: the system, the properties and the search options. ``engine.py`` runs it on one of three
+``check.py`` defines a check: the system, the properties and the search options. ``engine.py`` runs it on one of four
 engines that must agree. They respect ``control/`` and ``time_limit.py``, and return the types of ``verdict.py`` and
 ``statistics.py``.
 
 - ``reference.py``: the plain search over Python states. Read it first.
 - ``tables/``: the fast search over rows of integers. ``large/`` runs it on disk and on several processes.
 - ``diagrams/``: the search over sets of states, with decision diagrams.
+- ``reduction/``: the search for promises about nodes, with exact reductions.
 
-``reduction/`` and ``renaming.py`` (symmetry) let a search visit fewer states. ``audit.py`` repeats a ``sample.py`` of
-each search without any shortcut, before "holds" is reported.
+``dead_messages/`` and ``renaming.py`` (symmetry) let the table engine visit fewer states. ``audit.py`` repeats a
+``sample.py`` of each search without any shortcut, before "holds" is reported.
 
 Other kinds of search:
 

@@ -128,7 +128,7 @@ def compare(sample: Sample, verdicts: Sequence[Verdict], search: Any = None) -> 
         prop = next(iter(refuted))
         run = "witness of" if prop.kind is PropertyKind.POSSIBLE else "counterexample to"
         difference = f"the audit found a {run} '{prop.name}' that the search missed"
-    elif claims and search is not None and search.is_complete:
+    elif claims and search is not None and getattr(search, "has_complete_part", search.is_complete):
         difference = _difference_in_states(sample, claims, search)
     if not difference:
         return Audit(tuple(verdicts), findings)

@@ -96,8 +96,7 @@ class CheckOptions(SystemOptions, total=False):
     strict: bool
     """Whether a notice, such as a fault that cannot occur, makes the check fail."""
     reduce: bool
-    """Whether to remove dead messages, to which their receiver will never react: the same verdicts with fewer states.
-    Where it applies, it takes the place of symmetry reduction."""
+    """Whether to use exact reductions: the same verdicts with far fewer states (``docs/semantics.md``)."""
 
 
 def _tuple(properties: Iterable[Property]) -> tuple[Property, ...]:

@@ -58,7 +58,7 @@ class ViolationDistances:
     """
 
     def __init__(self, search: Any, seconds: float) -> None:
-        self.search = search
+        self.search = search = getattr(search, "with_graph", search)  # the reduced search has none
         self._search = search if hasattr(search, "edges") else None  # a zone search has no edges()
         self._seconds_left, self._deadline = seconds, 0.0
         self._graph: _Graph | None = None

@@ -2,7 +2,8 @@
 
 The table engine (``tables/``) explores protocols and shared-variable models. The reference explorer handles plain
 transition systems, and any model with ``engine="reference"``. Both give the same counts, verdicts and traces. The
-diagram engine (``diagrams/``) runs on request, and when the table engine stops at the default state limit.
+diagram engine (``diagrams/``) and the reduced search (``reduction/``) run on request, and when the table engine stops
+at the default state limit.
 """
 
 from __future__ import annotations
@@ -130,13 +131,14 @@ def explore(
     common["search"] = check.search
     if not uses_tables:
         return Exploration(system, properties, **common).run()
+    if check.reduce:
+        from .reduction.selection import search_with_reductions
+
+        return cast(Explored, search_with_reductions(check, on_progress, partial(_enumerate_states, common)))
     if checkpoints is None:
         tables = _search_on_tables(check, None, resumes=False, common=common, ranks=ranks)
-        if ranks is None and not check.reduce and tables.stopped_by == StopReason.MAX_STATES:
-            from .diagrams.selection import attempt_on_diagrams, is_worth_an_attempt
-
-            if is_worth_an_attempt(check, tables):
-                return cast(Explored, attempt_on_diagrams(check, tables, on_progress))
+        if ranks is None and tables.stopped_by == StopReason.MAX_STATES:
+            return _go_beyond_state_limit(check, tables, on_progress)
         return tables
     from .tables.checkpoints.checkpoint import Checkpoints
 
@@ -150,8 +152,19 @@ def explore(
         keeper.close()
 
 
+def _go_beyond_state_limit(check: Check, search: Explored, on_progress: ProgressCallback | None) -> Explored:
+    """Try the other engines at the default state limit: first the diagrams, whose counts are exact."""
+    from .diagrams.selection import attempt_on_diagrams, is_worth_an_attempt
+    from .reduction.selection import attempt_reduced
+
+    if is_worth_an_attempt(check, search):
+        search = attempt_on_diagrams(check, search, on_progress)
+    return cast(Explored, attempt_reduced(check, search, on_progress))
+
+
 def _enumerate_states(common: Mapping[str, Any], check: Check, spent: float) -> Explored:
-    """Decide the properties that the diagram engine cannot, with ``spent`` seconds of the time limit used up."""
+    """Decide the properties that another engine has left, with ``spent`` seconds of the time limit used up."""
+    common = {**common, "limits": check.limits, "stop_when_decided": check.stop_when_decided}
     if isinstance(check.system, (System, Shared)):
         return _search_on_tables(check, None, resumes=False, common=common, spent=spent)
     return Exploration(check.system, check.properties, **common).run()

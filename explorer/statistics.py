@@ -84,11 +84,12 @@ class Statistics:
     pruned: int = field(default=0, eq=False)
     """States outside the model's ``within_boundary``. They count among ``states``, but were not expanded."""
     engine: str = field(default="", eq=False)
-    """``diagrams`` if the states were counted by decision diagrams, which leave ``depth`` at 0; otherwise empty."""
+    """``diagrams`` or ``reduced`` if that engine counted the states; otherwise empty. Both leave ``depth`` at 0. The
+    reduced search also leaves out ``ends`` and ``spent``, and counts each distinct move of a node once."""
     engine_note: str = field(default="", eq=False)
     """Says which part of the check went to another engine, and why; empty if one engine did it all."""
     is_reduced: bool = field(default=False, eq=False)
-    """Whether dead messages were removed from the states."""
+    """Whether dead messages were removed from the states, by the reduced search or by the table engine."""
     reduction_obstacle: str = field(default="", eq=False)
     """Why they were not, although ``reduce`` asked for it."""
     bottleneck: Bottleneck | None = field(default=None, eq=False)

@@ -45,7 +45,7 @@ def as_json(report: Report) -> dict[str, Any]:
             "states": statistics.states,
             "worlds": statistics.worlds or None,
             "transitions": statistics.transitions,
-            "depth": None if statistics.engine == "diagrams" else statistics.depth,
+            "depth": None if statistics.engine else statistics.depth,
             "engine": statistics.engine or None,
             "engine_note": statistics.engine_note or None,
             "starts": statistics.starts,

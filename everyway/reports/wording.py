@@ -20,6 +20,8 @@ from everyway.models.catalogue import PLACES, model
 from everyway.support.errors import ModelError
 from everyway.support.naming import counted, enumerated, hyphenated, spaced
 
+MIN_STATES_TO_SUGGEST_REDUCTIONS = 1_000_000
+"""A search of this size takes seconds. States are counted in place of time, so that the output is reproducible."""
 MIN_STATES_FOR_MEMORY_LINE = 10_000
 """Memory use is reported for searches with more states than this."""
 
@@ -114,6 +116,9 @@ def describe_statistics(report: Report) -> Iterator[str]:
     if statistics.engine == "diagrams":
         yield from _describe_diagram_statistics(report)
         return
+    if statistics.engine == "reduced":
+        yield from _describe_reduced_statistics(report)
+        return
     yield f"{states}, {counted(statistics.transitions, 'transition')}, {depth}"
     unit = "zone" if report.check.timing else "state"
     ends = (
@@ -134,12 +139,27 @@ def describe_statistics(report: Report) -> Iterator[str]:
         yield "dead messages, which can no longer have an effect, were removed from the states"
     elif statistics.reduction_obstacle:
         yield f"dead messages were not removed: {statistics.reduction_obstacle}"
+    yield from _describe_symmetry(report)
+    if statistics.checkpoint_error:
+        yield statistics.checkpoint_error
+
+
+def _describe_symmetry(report: Report) -> Iterator[str]:
+    statistics = report.statistics
     if statistics.alike:
         yield f"states that differ only in the names of {statistics.alike} count as one"
     elif statistics.asymmetry:
         yield f"symmetry reduction was not used: {statistics.asymmetry}"
-    if statistics.checkpoint_error:
-        yield statistics.checkpoint_error
+
+
+def _describe_reduced_statistics(report: Report) -> Iterator[str]:
+    statistics = report.statistics
+    seconds = max(statistics.seconds, time.monotonic() - report.began)
+    yield f"{counted(statistics.states, 'state')}, {counted(statistics.transitions, 'transition')}, in {seconds:.2f} s"
+    yield "reduced by dead messages, covering and lazy steps: each state stands for many"
+    yield from _describe_symmetry(report)
+    if report.system.has_late_timeouts:
+        yield "timeouts could fire at any time in this search, which includes the late ones"
 
 
 def _describe_diagram_statistics(report: Report) -> Iterator[str]:
@@ -194,15 +214,37 @@ def describe_coverage(report: Report) -> Iterator[str]:
         yield "searched depth-first: a shorter schedule may exist; --search bfs finds the shortest"
     if report.statistics.engine_note:
         yield report.statistics.engine_note
+    if _should_suggest_reductions(report):
+        yield "--reduce may decide the promises about nodes with far fewer states"
     if report.statistics.engine or report.statistics.engine_note:
         longer = [f"'{one.property.name}'" for one in report.verdicts if one.length and not one.is_shortest]
         if longer:
             yield f"a shorter schedule may exist for {enumerated(longer)}"
-    if isinstance(report.system, System):
+    if isinstance(report.system, System) and report.statistics.engine != "reduced":
         for kind, budget in report.system.faults:
             if budget and not budget.is_unlimited:
                 spent = report.statistics.spent[kind]
                 yield f"{kind} ≤ {budget}: used up in {spent:,} of {states}"
+
+
+def _should_suggest_reductions(report: Report) -> bool:
+    """Return whether a check was large, and nothing is known against the reduced search, which it has not tried."""
+    from everyway.explorer.reduction.conditions import obstacle_for_property, obstacle_for_system
+
+    check, statistics = report.check, report.statistics
+    is_large = statistics.states >= MIN_STATES_TO_SUGGEST_REDUCTIONS
+    if (
+        not is_large
+        or check.reduce
+        or check.timing
+        or check.engine != "auto"
+        or "--reduce" in statistics.engine_note
+    ):
+        return False
+    claimed = [verdict.property for verdict in report.verdicts if verdict.path is None]
+    return not obstacle_for_system(check.system, check.limits) and not all(
+        map(obstacle_for_property, claimed)
+    )
 
 
 def _has_constraint_that_does_not_prune(system: Any) -> bool:

@@ -19,6 +19,10 @@ class StopReason(StrEnum):
     """A livelock was too large to analyse, so the late timeouts in it are unknown."""
     AUDIT = "audit"
     """The search ended, but the audit found that it differs from the reference semantics."""
+    MAX_WORK = "max_work"
+    """The reduced search has used the work that it was given. Another engine then takes over."""
+    NOT_REDUCIBLE = "not_reducible"
+    """A condition of the reduced search does not hold. Another engine then takes over."""
     WALKS = "walks"
     """A simulation took all its walks."""
 

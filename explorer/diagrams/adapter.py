@@ -19,7 +19,7 @@ from attrs import evolve, frozen
 from numpy.typing import NDArray
 
 from everyway.explorer.reads import Read
-from everyway.explorer.tables.kernel import _load_library as load_library
+from everyway.explorer.tables.kernel import load_library
 from everyway.explorer.tables.protocol import ProtocolTables
 from everyway.explorer.tables.shared import SharedTables, _Cells
 from everyway.explorer.tables.transitions import TableMove

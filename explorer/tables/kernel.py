@@ -24,7 +24,7 @@ Mask: TypeAlias = Array
 """One boolean for each state or step."""
 
 
-def _load_library(folder: Path) -> ctypes.CDLL:
+def load_library(folder: Path) -> ctypes.CDLL:
     """Return the compiled kernel. Raises ``ImportError`` if there is none for this machine and this source."""
     source = folder / "kernel.c"  # a wheel may not include it
     problem = "has not been compiled"
@@ -36,14 +36,20 @@ def _load_library(folder: Path) -> ctypes.CDLL:
         except OSError as error:
             problem = f"was compiled to a library that cannot be loaded ({error})"
             continue
-        loaded.everyway_source.restype = loaded.everyway_add.restype = ctypes.c_int64
-        if not source.exists() or loaded.everyway_source() == zlib.crc32(source.read_bytes()):
+        loaded.everyway_source.restype = ctypes.c_int64
+        if not source.exists() or loaded.everyway_source() == _checksum(source):
             return loaded
         problem = "has changed since it was compiled"
     raise ImportError(f"{source.name} {problem}. Install everyway again; in a clone: pip install -e .")
 
 
-library = _load_library(Path(__file__).parent)
+def _checksum(source: Path) -> int:
+    """Return the checksum of a C file and the headers beside it, as ``setup.py`` computes it."""
+    return zlib.crc32(b"".join(path.read_bytes() for path in [source, *sorted(source.parent.glob("*.h"))]))
+
+
+library = load_library(Path(__file__).parent)
+library.everyway_add.restype = ctypes.c_int64
 _view, _address = (ctypes.c_char * 0).from_buffer, ctypes.addressof
 
 

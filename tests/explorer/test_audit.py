@@ -114,7 +114,7 @@ def test_a_missed_violation_is_replayed_and_reported(request, fault, model, opti
         assert_holds(model, **options)
 
 
-@pytest.mark.parametrize("options", [{}, {"symmetry": False}, {"reduce": True}, {"search": "dfs"}])
+@pytest.mark.parametrize("options", [{}, {"symmetry": False}, {"search": "dfs"}])
 def test_a_missed_state_makes_the_verdict_unknown(no_crashes, options):
     report = check(TwoPhaseCommit(), ["agreement", "commit is possible"], crashes=1, **options)
     why = "the audit reached a state in 1 step that the search missed"

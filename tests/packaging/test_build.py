@@ -55,11 +55,11 @@ def test_a_working_compiler_is_used_even_if_the_one_in_cc_is_missing(monkeypatch
 def test_a_missing_damaged_or_stale_kernel_is_reported(tmp_path):
     library = tmp_path / f"_kernel{EXTENSION_SUFFIXES[-1]}"
     with pytest.raises(ImportError, match="has not been compiled"):
-        kernel._load_library(tmp_path)
+        kernel.load_library(tmp_path)
     library.write_bytes(b"not a library")
     with pytest.raises(ImportError, match="cannot be loaded"):
-        kernel._load_library(tmp_path)
+        kernel.load_library(tmp_path)
     shutil.copy(kernel.library._name, library)
     (tmp_path / "kernel.c").write_text("/* edited */")
     with pytest.raises(ImportError, match="has changed since it was compiled"):
-        kernel._load_library(tmp_path)
+        kernel.load_library(tmp_path)

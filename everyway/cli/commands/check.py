@@ -140,7 +140,7 @@ def check(
         bool,
         typer.Option(
             "--reduce",
-            help="Remove the messages to which their receiver will never react: the same verdicts with fewer states.",
+            help="Use exact reductions: the same verdicts, often with a hundredth of the states.",
             rich_help_panel=SEARCH,
         ),
     ] = False,

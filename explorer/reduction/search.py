@@ -1,0 +1,341 @@
+"""The reduced search: runs attempts in the kernel until one has guessed right, and gives the verdicts."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import partial
+from typing import Any, TypeVar
+
+from everyway.explorer.control.limits import Limits
+from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.searching import BoundedSearch, Recalled
+from everyway.explorer.shrinking.steps import shrink_path
+from everyway.explorer.shrinking.violations import explain_violation
+from everyway.explorer.statistics import judge_unreached
+from everyway.explorer.tables.symmetry.symmetry import NotSymmetricError, symmetric_groups
+from everyway.explorer.time_limit import ProgressCallback
+from everyway.explorer.verdict import Outcome, Path, Verdict, Visit
+from everyway.invariants.property import Property, PropertyKind
+from everyway.language.message import NodeId
+from everyway.language.system import System
+from everyway.support.errors import ModelError
+from everyway.support.naming import counted
+
+from .conditions import NotReducibleError, obstacle_for_property, obstacle_for_system
+from .judge import Judge
+from .kernel import Answerer, Command, Kernel, Query
+from .occurrences import count_occurrences
+from .runs import real_run
+from .symmetry import Symmetry, divided
+from .tables import Tables
+
+FIRST_VALIDATION_STATES, VALIDATION_FACTOR = 128, 3
+"""Guesses are validated and promises evaluated at this many states, and at each such multiple."""
+MAX_C_INT = 2**31 - 1
+BYTES_PER_MIB = 1 << 20
+ENTRIES_PER_POLL = 256
+"""The check of symmetry tests the limits after this many table entries."""
+KERNEL_OPERATIONS_PER_WORK = 60
+WORK_PER_MOVE, WORK_PER_QUERY, WORK_PER_VALUE, WORK_PER_EVALUATION = 100, 20, 60, 40
+"""One unit of work takes about a microsecond. These are the costs of what Python does."""
+
+T = TypeVar("T")
+
+
+class _StoppedError(Exception):
+    """A limit has stopped the search; ``stopped_by`` says which."""
+
+
+class ReducedSearch(BoundedSearch):
+    """One reduced search: call ``run`` once. Its paths are runs of the reference semantics, but not the shortest.
+
+    Late timeouts may fire at any time in this search. What holds even then holds for the system; a run that the system
+    does not have leaves its promise undecided.
+
+    Args:
+        system: the protocol under its faults.
+        properties: the properties to decide.
+        limits: the limits on states, time and memory.
+        on_progress: the progress callback.
+        stop_when_decided: whether to stop once every property is decided.
+        symmetry: whether to use the symmetry that the protocol declares.
+        max_work: the limit on ``work``.
+    """
+
+    def __init__(
+        self,
+        system: System,
+        properties: Sequence[Property] = (),
+        *,
+        limits: Limits | None = None,
+        on_progress: ProgressCallback | None = None,
+        stop_when_decided: bool = False,
+        symmetry: bool = True,
+        max_work: float = math.inf,
+    ) -> None:
+        super().__init__(properties, limits, on_progress, stop_when_decided=stop_when_decided)
+        self.system, self._uses_symmetry, self._max_work = system, symmetry, max_work
+        self.found: dict[Property, Path] = {}
+        self.obstacles: dict[Property, str] = {}
+        """Why this search cannot decide some properties, however long it runs."""
+        self.obstacle = ""
+        """Why it cannot decide any; it then stops with ``StopReason.NOT_REDUCIBLE``."""
+        self.attempts = 0
+        self._tables: Tables | None = None
+        self._kernel: Kernel | None = None
+        self._judges: list[Judge] = []
+        self._discarded_work = self._entries_checked = 0
+        self._is_finished = False
+        self._verdicts: tuple[Verdict, ...] | None = None
+        self.statistics.engine, self.statistics.is_reduced = "reduced", True
+
+    @property
+    def is_over_approximation(self) -> bool:
+        """Whether the search takes steps that the system may not have."""
+        return self.system.has_late_timeouts
+
+    @property
+    def is_out_of_work(self) -> bool:
+        """Whether ``max_work`` has stopped the search."""
+        return self.stopped_by == StopReason.MAX_WORK
+
+    @property
+    def work(self) -> int:
+        """The work so far. It is the same on every machine, and roughly the time in microseconds."""
+        if (tables := self._tables) is None:
+            return 0
+        queries = len(tables.known_moves) + len(tables.known_ignores) + len(tables.events.observed)
+        values = len(tables.locals.values) + len(tables.envelopes.values) + len(tables.events.memories.values)
+        in_tables = WORK_PER_MOVE * len(tables.all_moves) + WORK_PER_QUERY * queries + WORK_PER_VALUE * values
+        return in_tables + self._discarded_work + self._kernel_work
+
+    @property
+    def _kernel_work(self) -> int:
+        operations = 0 if self._kernel is None else int(self._kernel.exchange.work)
+        evaluations = sum(judge.evaluations for judge in self._judges)
+        return operations // KERNEL_OPERATIONS_PER_WORK + WORK_PER_EVALUATION * evaluations
+
+    # The search.
+
+    def _search(self) -> None:
+        try:
+            if obstacle := obstacle_for_system(self.system, self.limits):
+                raise NotReducibleError(obstacle)
+            # An impure handler is detected by ``confirm``, and must not be mistaken for one that raises.
+            with self.system.behaviour.postponed_confirmation():
+                self._search_with_or_without_symmetry()
+        except _StoppedError:
+            pass
+        except NotReducibleError as error:
+            self.obstacle, self.stopped_by = str(error), StopReason.NOT_REDUCIBLE
+
+    def _search_with_or_without_symmetry(self) -> None:
+        tables = self._tables = _deferring_errors(lambda: Tables(self.system))
+        try:
+            groups = symmetric_groups(self.system) if self._uses_symmetry else []
+            self._search_under(tables, divided(groups))
+        except NotSymmetricError as error:
+            self.statistics.asymmetry = str(error)
+            self._discarded_work += self._kernel_work
+            self._search_under(tables, [])
+
+    def _search_under(self, tables: Tables, groups: Sequence[Sequence[NodeId]]) -> None:
+        symmetry = Symmetry(tables, groups)
+        self.statistics.alike = symmetry.description
+        self.obstacles = {prop: why for prop in self.properties if (why := obstacle_for_property(prop))}
+        self._judges = [
+            Judge(tables, symmetry, prop) for prop in self.properties if prop not in self.obstacles
+        ]
+        answerers = self._answerers(tables, symmetry)
+        kernel = self._kernel = Kernel(
+            len(self.system.start), tables.budgets.guards, answerers, self.time_limit
+        )
+        kernel.execute(Command.SET_PERMUTATIONS, *symmetry.encoded)
+        with self.time_limit:
+            _deferring_errors(symmetry.check_starts)
+            self._judge_starts(tables)
+
+        state_limit = min(MAX_C_INT, math.inf if self.limits.max_states is None else self.limits.max_states)
+        next_validation, is_valid = FIRST_VALIDATION_STATES, False
+        while True:
+            if not is_valid:
+                self._begin_attempt(tables)
+            [is_complete] = self._execute(Command.ADVANCE, int(min(next_validation, state_limit)))
+            [is_valid] = self._execute(Command.VALIDATE)
+            if is_valid:
+                self._judge_new_states(tables, symmetry)
+                if self._has_nothing_to_decide():
+                    self.stopped_by = StopReason.DECIDED
+                    return
+                with self.time_limit:
+                    symmetry.check_tables(self._poll_now_and_then)
+            with self.time_limit:
+                self.system.confirm()
+            if is_complete and is_valid:
+                return
+            if not is_complete and next_validation >= state_limit:
+                self.stopped_by = StopReason.MAX_STATES
+                return
+            next_validation = VALIDATION_FACTOR * max(kernel.exchange.states, FIRST_VALIDATION_STATES)
+
+    def _answerers(self, tables: Tables, symmetry: Symmetry) -> dict[Query, Answerer]:
+        judges = self._judges
+        return {
+            Query.MOVES: tables.encode_moves,
+            Query.IGNORES: tables.ignores,
+            Query.IS_UP: tables.is_up,
+            Query.OBSERVE: tables.events.observe,
+            Query.SWAP_LOCAL: symmetry.swap_local,
+            Query.SWAP_MESSAGE: symmetry.swap_message,
+            Query.SWAP_MEMORY: symmetry.swap_memory,
+            Query.MESSAGE: tables.encode_traits,
+            Query.READS: lambda judge, _: judges[judge].reads(),
+            Query.LOCAL_VIEW: lambda judge, local: judges[judge].local_view(local),
+            Query.MEMORY_VIEW: lambda judge, memory: judges[judge].memory_view(memory),
+            Query.JUDGE: lambda judge, *case: judges[judge].judge(*case),
+            Query.POLL: self._poll,
+        }
+
+    def _execute(self, command: Command, *arguments: int) -> list[int]:
+        kernel = self._kernel
+        assert kernel is not None
+        return _deferring_errors(lambda: kernel.execute(command, *arguments))
+
+    def _begin_attempt(self, tables: Tables) -> None:
+        self.attempts += 1
+        self._execute(Command.BEGIN_ATTEMPT, len(self._judges))
+        for world in tables.starts:
+            self._execute(Command.ADD_START, *tables.encode(world))
+
+    def _judge_starts(self, tables: Tables) -> None:
+        """A refinement also restricts the initial states."""
+        for judge in self._judges:
+            for world in tables.starts:
+                if judge.property not in self.found and judge.property.judge_start(world) is not None:
+                    self.found[judge.property] = (Visit(None, world),)
+
+    def _judge_new_states(self, tables: Tables, symmetry: Symmetry) -> None:
+        for number, judge in enumerate(self._judges):
+            prop = judge.property
+            if prop in self.found or prop in self.obstacles:
+                continue
+            if not (labels := self._execute(Command.JUDGE_PROMISE, number)):
+                continue
+            with self.time_limit:
+                replay = partial(real_run, tables, symmetry.permutations, labels, prop)
+                path = None if judge.obstacle else _deferring_errors(replay)
+                if path is None:
+                    symmetry.check_tables(self._poll_now_and_then)  # a false symmetry also gives false runs
+                    self.obstacles[prop] = judge.obstacle or self._why_not_real(prop)
+                else:
+                    self.found[prop] = path
+
+    def _why_not_real(self, prop: Property) -> str:
+        if self.is_over_approximation:
+            return "it depends on timeouts being late"
+        if prop.kind is PropertyKind.EVERY_STEP:
+            return "it forbids steps that change nothing"
+        return "its run could not be replayed, which is a bug in everyway"
+
+    def _has_nothing_to_decide(self) -> bool:
+        """Return whether to stop early. A complete search still shows what never happens, if its steps are real."""
+        if any(prop not in self.found and prop not in self.obstacles for prop in self.properties):
+            return self._stop_when_decided and self._is_decided()
+        return bool(self.properties) and (
+            self._stop_when_decided or self.is_over_approximation or bool(self.obstacles)
+        )
+
+    # Limits.
+
+    def _poll(self) -> int:
+        """Raise ``_StoppedError`` if a limit is reached. Return the memory that is left, in MiB."""
+        assert self._kernel is not None
+        if not self._is_finished:  # the audit has limits of its own
+            self._update_statistics()
+            with self.time_limit.shielded():
+                must_stop = self._must_stop(self._kernel.exchange.waiting)
+            if not must_stop and self.work > self._max_work:
+                self.stopped_by = StopReason.MAX_WORK
+            if self.stopped_by:
+                raise _StoppedError
+        return min(self.memory.left // BYTES_PER_MIB, MAX_C_INT)
+
+    def _poll_now_and_then(self) -> None:
+        self._entries_checked += 1
+        if self._entries_checked % ENTRIES_PER_POLL == 0:
+            self._poll()
+
+    def _update_statistics(self) -> None:
+        if self._kernel is not None:
+            exchange, statistics = self._kernel.exchange, self.statistics
+            statistics.states, statistics.transitions = exchange.states, exchange.transitions
+            statistics.memory = exchange.bytes
+
+    def _finish(self) -> None:
+        self._is_finished = True
+        self._update_statistics()
+        if self._tables is None or self._kernel is None:
+            return
+        self.statistics.starts = len(self._tables.starts)
+        for judge in self._judges:
+            self.statistics.premises[judge.property.name] = judge.premises
+        with suppress(MemoryError):
+            count_occurrences(self.statistics, self._tables, self._kernel)
+
+    @property
+    def limit_description(self) -> str:
+        """Why the search was incomplete, as text; empty if it was complete."""
+        if self.stopped_by == StopReason.NOT_REDUCIBLE:
+            return self.obstacle
+        if self.is_out_of_work:
+            return f"the reduced search gave up at {counted(self.statistics.states, 'state')}"
+        return super().limit_description
+
+    # Results.
+
+    def verdicts(self) -> tuple[Verdict, ...]:
+        """Return the verdict on each property. Counterexamples are shrunk, as far as the time limit allows."""
+        if self._verdicts is None:
+            self._verdicts = tuple(map(self._verdict, self.properties))
+        return self._verdicts
+
+    def add_undecided(self, properties: Sequence[Property]) -> None:
+        """Widen the verdicts to those on ``properties``. The ones that it was not given are unknown."""
+        own = {verdict.property: verdict for verdict in self.verdicts()}
+        self._verdicts = tuple(
+            own.get(prop) or Verdict(prop, Outcome.UNKNOWN, why=self.limit_description) for prop in properties
+        )
+
+    def _verdict(self, prop: Property) -> Verdict:
+        if (path := self.found.get(prop)) is not None:
+            if prop.kind is PropertyKind.POSSIBLE:
+                return Verdict(prop, Outcome.HOLDS, path, is_shortest=False)
+            shrunk = self.time_limit.try_call(partial(shrink_path, self.system, prop, path)) or path
+            return Verdict(prop, Outcome.VIOLATED, shrunk, explain_violation(prop, shrunk), is_shortest=False)
+        if prop in self.obstacles or not self.is_complete:
+            return Verdict(prop, Outcome.UNKNOWN, why=self.obstacles.get(prop) or self.limit_description)
+        if prop.kind is PropertyKind.POSSIBLE:
+            return judge_unreached(prop, self.statistics)
+        return Verdict(prop, Outcome.HOLDS)
+
+    def recall(self, worlds: Sequence[Any], atoms: Sequence[Property]) -> Recalled:
+        """Return whether a complete search covers each of some worlds: their nodes, observers, messages and budgets."""
+        tables = self._tables
+        assert tables is not None
+        return [bool(self._execute(Command.IS_COVERED, *tables.encode(world))[0]) for world in worlds], {}
+
+    def growth(self) -> None:
+        """Return nothing: the search keeps no order in which a part of the state could be seen to grow."""
+
+
+def _deferring_errors(call: Callable[[], T]) -> T:
+    """Call the model. An error is left to an engine that can tell whether it is reachable, and by which schedule."""
+    try:
+        return call()
+    except ModelError as error:
+        if error.code == "assignment":  # it has changed a cached value, so no engine can go on
+            raise
+        first_line = str(error).partition("\n")[0].rstrip(".")
+        raise NotReducibleError(f"it met an error of the model: {first_line}") from error

@@ -1,0 +1,169 @@
+/* The search over states, with covering and symmetry.
+
+   Invariant: once no state is waiting, each reachable state of the protocol is, up to a permutation, covered by a state
+   that some box stands for. */
+
+static bool state_covers(const Attempt *attempt, const State *larger, const State *smaller) {
+  if (larger->memory != smaller->memory || !has_at_least(attempt->model, larger->left, smaller->left)) return false;
+  for (int node = 0; node < attempt->model->nodes; node++)
+    if (!covers(attempt, larger->actors[node], smaller->actors[node])) return false;
+  return true;
+}
+
+static State renamed_state(Attempt *attempt, const State *state, int permutation) {
+  Model *model = attempt->model;
+  const int *source = model->permutations.items[permutation].source;
+  State image = {.memory = renamed(model, SWAP_MEMORY, state->memory, permutation), .left = state->left};
+  for (int node = 0; node < model->nodes; node++)
+    image.actors[node] = renamed_actor(attempt, state->actors[source[node]], permutation);
+  return image;
+}
+
+static int local_under(Attempt *attempt, const State *state, int permutation, int node) {
+  int source = attempt->model->permutations.items[permutation].source[node];
+  return renamed(attempt->model, SWAP_LOCAL, actor_of(attempt, state->actors[source]).local, permutation);
+}
+
+/* Comparisons return a negative number, zero or a positive number. */
+
+static int compare_locals(Attempt *attempt, const State *state, int permutation, int other) {
+  int order = 0;
+  for (int node = 0; node < attempt->model->nodes && !order; node++)
+    order = local_under(attempt, state, permutation, node) - local_under(attempt, state, other, node);
+  return order;
+}
+
+static int compare_keys(const Attempt *attempt, const State *state, const State *other) {
+  int order = state->memory - other->memory;
+  for (int node = 0; node < attempt->model->nodes && !order; node++)
+    order = actor_of(attempt, state->actors[node]).key - actor_of(attempt, other->actors[node]).key;
+  return order;
+}
+
+/* Fills `images` with the renamings of a state that are smallest in what covering needs to be equal: first in the locals,
+   which are cheap to rename, and then in the rest. So if some renaming of a state covers another state, one of its
+   images covers one of the other's. */
+static void find_images(Attempt *attempt, const State *state) {
+  Pool *pool = &attempt->pool;
+  List *ties = &attempt->ties;
+  ties->count = attempt->images.count = 0;
+  add_work(attempt->model, attempt->model->permutations.count);
+  for (int permutation = 0; permutation < attempt->model->permutations.count; permutation++) {
+    int order = ties->count ? compare_locals(attempt, state, permutation, ties->items[0]) : 0;
+    if (order < 0) ties->count = 0;
+    if (order <= 0) APPEND(pool, *ties, permutation);
+  }
+  for (int i = 0; i < ties->count; i++) {
+    Image image = {renamed_state(attempt, state, ties->items[i]), ties->items[i]};
+    int order = attempt->images.count ? compare_keys(attempt, &image.state, &attempt->images.items[0].state) : 0;
+    if (order < 0) attempt->images.count = 0;
+    bool is_repeated = attempt->images.count && !memcmp(&image.state, &attempt->images.items[0].state, sizeof(State));
+    if (order <= 0 && !is_repeated) APPEND(pool, attempt->images, image);
+  }
+}
+
+/* Returns the number of what must be equal in states that cover each other. */
+static int key_of(Attempt *attempt, const State *state) {
+  int nodes = attempt->model->nodes, parts[MAX_NODES + 1];
+  for (int node = 0; node < nodes; node++) parts[node] = actor_of(attempt, state->actors[node]).key;
+  parts[nodes] = state->memory;
+  int key = number_of(&attempt->pool, &attempt->state_keys, (Span){parts, nodes + 1});
+  if (key == attempt->first_rivals.count) APPEND(&attempt->pool, attempt->first_rivals, NONE);
+  return key;
+}
+
+/* Stores and queues a state, unless a stored one covers it. The states that it covers are no longer expanded. */
+static void add_state(Attempt *attempt, const State *state, int parent, int node, const Exit *exit) {
+  Model *model = attempt->model;
+  model->exchange->transitions++;
+  find_images(attempt, state);
+  const Image *images = attempt->images.items;
+  int image_count = attempt->images.count;
+  int key = key_of(attempt, &images[0].state);
+  Stored *stored = attempt->stored.items;
+
+  for (int rival = attempt->first_rivals.items[key]; rival != NONE; rival = stored[rival].next_rival) {
+    add_work(model, image_count);
+    for (int i = 0; i < image_count; i++)
+      if (state_covers(attempt, &stored[rival].state, &images[i].state)) return;
+  }
+  for (int *link = &attempt->first_rivals.items[key]; *link != NONE;) {
+    Stored *rival = &stored[*link];
+    for (int i = 0; i < image_count; i++) rival->is_covered |= state_covers(attempt, &images[i].state, &rival->state);
+    if (rival->is_covered) *link = rival->next_rival;
+    else link = &rival->next_rival;
+  }
+
+  Stored added = {images[0].state, false, attempt->first_rivals.items[key], parent, node, images[0].permutation, exit};
+  attempt->first_rivals.items[key] = attempt->stored.count;
+  add_to_index(&attempt->pool, &attempt->queues, fault_count(model, state->left), attempt->stored.count);
+  while (attempt->queue_heads.count < attempt->queues.count) APPEND(&attempt->pool, attempt->queue_heads, 0);
+  APPEND(&attempt->pool, attempt->stored, added);
+  model->exchange->waiting++;
+}
+
+static State state_after(Attempt *attempt, State state, int node, const Exit *exit) {
+  Actor effect = actor_of(attempt, exit->effect);
+  state.actors[node] = exit->step->actor;
+  state.left = exit->step->left;
+  state.memory = observe(attempt->model, state.memory, event_of(effect));
+  for (int i = 0; i < effect.inbox.count; i++) {
+    int receiver = message_of(attempt->model, effect.inbox.items[i])->to;
+    state.actors[receiver] = put(attempt, state.actors[receiver], effect.inbox.items[i]);
+  }
+  return state;
+}
+
+static void expand(Attempt *attempt, int number) {
+  const State state = attempt->now = attempt->stored.items[number].state;
+  int nodes = attempt->model->nodes, closures[MAX_NODES];
+
+  /* A successor that has only more messages covers the state itself, and replaces it. */
+  for (int node = 0; node < nodes; node++) {
+    closures[node] = closure_of(attempt, node);
+    Closure closure = attempt->closures.items[closures[node]];
+    for (const Exit *exit = closure.exits; exit < closure.exits + closure.exit_count; exit++) {
+      if (!covers(attempt, exit->step->actor, state.actors[node])) continue;
+      State after = state_after(attempt, state, node, exit);
+      if (state_covers(attempt, &after, &state) && !state_covers(attempt, &state, &after)) {
+        add_state(attempt, &after, number, node, exit);
+        return;
+      }
+    }
+  }
+
+  Box box = {number, keep(&attempt->pool, closures, nodes * sizeof(int))};
+  APPEND(&attempt->pool, attempt->boxes, box);
+  for (int node = 0; node < nodes; node++) {
+    Closure closure = attempt->closures.items[closures[node]];
+    for (const Exit *exit = closure.exits; exit < closure.exits + closure.exit_count; exit++) {
+      State after = state_after(attempt, state, node, exit);
+      add_state(attempt, &after, number, node, exit);
+    }
+  }
+}
+
+/* Returns the next state to expand, or NONE. States with more faults left go first, because they cover others. */
+static int peek_waiting(Attempt *attempt) {
+  for (int faults = attempt->queues.count - 1; faults >= 0; faults--) {
+    Span queue = indexed(&attempt->queues, faults);
+    for (int *head = &attempt->queue_heads.items[faults]; *head < queue.count; ++*head) {
+      if (!attempt->stored.items[queue.items[*head]].is_covered) return queue.items[*head];
+      attempt->model->exchange->waiting--;
+    }
+  }
+  return NONE;
+}
+
+/* Expands states until there are `max_states` in all. Returns whether none is left. */
+static bool advance(Attempt *attempt, int64_t max_states) {
+  Exchange *exchange = attempt->model->exchange;
+  for (int number; (number = peek_waiting(attempt)) != NONE;) {
+    if (exchange->states >= max_states) return false;
+    attempt->queue_heads.items[fault_count(attempt->model, attempt->stored.items[number].state.left)]++;
+    exchange->waiting--;
+    exchange->states++;
+    expand(attempt, number);
+  }
+  return true;
+}

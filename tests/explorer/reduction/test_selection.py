@@ -1,0 +1,154 @@
+"""``reduce=True`` divides a check between the reduced search and the table engine, and says why."""
+
+import pytest
+
+from everyway import Limits, Outcome, UsageError, check, possible
+from everyway.explorer.diagrams import selection as diagram_selection
+from everyway.explorer.reduction import selection
+from everyway.models.abd import Abd
+from everyway.models.multi_paxos import MultiPaxos
+from everyway.models.paxos import Paxos
+from everyway.models.raft import Raft, VoteTwice
+from everyway.models.three_phase_commit import ThreePhaseCommit
+from everyway.models.two_phase_commit import TwoPhaseCommit
+from everyway.reports import wording
+
+RAFT_SAFETY = ["election safety", "leader append only", "log matching", "state machine safety"]
+
+
+def outcomes(report):
+    return {verdict.property.name: verdict.outcome for verdict in report.verdicts}
+
+
+def test_promises_about_nodes_need_only_the_reduced_search():
+    report = check(Raft(), RAFT_SAFETY, reduce=True)
+    statistics = report.statistics
+    assert (report.outcome, report.is_complete) == (Outcome.HOLDS, True)
+    assert (statistics.engine, statistics.states, statistics.is_reduced) == ("reduced", 436, True)
+    assert statistics.alike == "S1, S2 and S3"
+
+
+@pytest.mark.slow
+def test_multi_paxos_survives_any_number_of_crashes_and_restarts():
+    report = check(MultiPaxos(), crashes="any", restarts="any", reduce=True)
+    assert (report.outcome, report.is_complete, report.notices) == (Outcome.HOLDS, True, ())
+
+
+def test_a_recoverable_promise_gets_the_table_engine_without_dead_messages():
+    report = check(Raft(), ["election safety", "everybody can catch up"], reduce=True)
+    assert (report.outcome, report.statistics.states, report.statistics.is_reduced) == (
+        Outcome.HOLDS,
+        6_111,
+        True,
+    )
+    assert report.statistics.engine_note == (
+        "the reduced search decided 'election safety' in 436 states; the table engine checked "
+        "'everybody can catch up': it depends on what can or must still happen"
+    )
+
+
+def test_a_small_model_gets_its_shortest_counterexample_which_can_be_drawn(tmp_path):
+    reduced, plain = (check(VoteTwice(), "election safety", reduce=reduce) for reduce in (True, False))
+    verdict = reduced["election safety"]
+    assert (len(reduced.trace(verdict).steps), verdict.is_shortest) == (plain["election safety"].length, True)
+    assert "<html" in reduced.draw(tmp_path / "run.html").read_text(encoding="utf-8")
+
+
+def test_a_large_model_gets_the_shrunk_run_of_the_reduced_search(tmp_path, monkeypatch):
+    monkeypatch.setattr(selection, "SMALL_SEARCH_STATES", 5)
+    report = check(VoteTwice(), "election safety", reduce=True)
+    verdict = report["election safety"]
+    assert (verdict.outcome, len(report.trace(verdict).steps), verdict.is_shortest) == (
+        Outcome.VIOLATED,
+        6,
+        False,
+    )
+    assert "<html" in report.draw(tmp_path / "run.html").read_text(encoding="utf-8")
+
+
+def test_a_promise_that_reads_messages_does_not_switch_it_off_for_the_others():
+    busy = possible(lambda world: len(world.in_flight()) > 6, name="busy")
+    report = check(Paxos(acceptors=2, learners=0), ["agreement", busy], reduce=True)
+    assert outcomes(report) == {"agreement": Outcome.HOLDS, "busy": Outcome.HOLDS}
+    assert (report.statistics.engine, report.is_complete) == ("reduced", True)
+    assert report.statistics.engine_note.endswith(
+        "the table engine checked 'busy': it reads the messages in flight"
+    )
+
+
+def test_ordered_networks_are_reduced():
+    report = check(TwoPhaseCommit(), "agreement", network="fifo", crashes=1, reduce=True)
+    assert (report.outcome, report.statistics.engine) == (Outcome.HOLDS, "reduced")
+
+
+@pytest.mark.parametrize(("timeouts", "outcome"), [("late", Outcome.HOLDS), ("early", Outcome.VIOLATED)])
+def test_a_violation_that_needs_an_early_timeout_is_reported_only_for_early_ones(timeouts, outcome):
+    report = check(ThreePhaseCommit(), "agreement", timeouts=timeouts, reduce=True)
+    assert report.outcome is outcome
+    assert ("it depends on timeouts being late" in report.statistics.engine_note) == (timeouts == "late")
+
+
+def test_calls_are_left_to_the_table_engine():
+    report = check(Abd(), reduce=True, limits=Limits(max_states=50))
+    assert (
+        report.statistics.engine_note
+        == "the reduced search was not used: both ends of a call share its state"
+    )
+
+
+def test_the_limit_on_states_stops_it():
+    report = check(Raft(), "election safety", reduce=True, limits=Limits(max_states=200))
+    assert (report.outcome, report.stopped_by, report.statistics.states) == (
+        Outcome.UNKNOWN,
+        "max_states",
+        200,
+    )
+
+
+def test_the_limits_on_time_and_memory_stop_it_and_leave_every_promise_unknown():
+    for limits, reason in ((Limits(max_seconds=0), "max_seconds"), (Limits(max_memory=1), "max_memory")):
+        report = check(Raft(), reduce=True, limits=limits)
+        assert (set(outcomes(report).values()), report.stopped_by) == ({Outcome.UNKNOWN}, reason)
+        assert len(report.verdicts) == len(list(Raft().promises()))
+
+
+def test_a_progress_callback_can_interrupt_it(monkeypatch):
+    monkeypatch.setattr("everyway.explorer.time_limit.TICK_SECONDS", 0.001)
+
+    def interrupt(statistics, waiting):
+        raise KeyboardInterrupt
+
+    report = check(Raft(terms=9), "election safety", reduce=True, on_progress=interrupt)
+    assert (report.outcome, report.stopped_by) == (Outcome.UNKNOWN, "interrupt")
+
+
+def test_the_table_engine_takes_over_when_the_work_is_used_up(monkeypatch):
+    monkeypatch.setattr(selection, "MIN_WORK", 1)
+    monkeypatch.setattr(selection, "WORK_PER_ALLOWED_STATE", 0)
+    report = check(Raft(), "election safety", reduce=True)
+    assert (report.outcome, report.statistics.states) == (Outcome.HOLDS, 6_111)
+    assert "the reduced search gave up" in report.statistics.engine_note
+
+
+def test_at_the_default_limit_on_states_it_is_tried_without_being_asked_for(monkeypatch):
+    monkeypatch.setattr(selection, "DEFAULT_MAX_STATES", 1_000)
+    monkeypatch.setattr(diagram_selection, "is_worth_an_attempt", lambda check, tables: False)
+    report = check(Raft(), "election safety", limits=Limits(max_states=1_000))
+    assert (report.outcome, report.is_complete, report.statistics.states) == (Outcome.HOLDS, True, 436)
+    assert report.statistics.engine_note == (
+        "the table engine stopped at the limit of 1,000 states; the reduced search (--reduce) took over"
+    )
+    mixed = check(Raft(), ["election safety", "everybody can catch up"], limits=Limits(max_states=1_000))
+    assert (list(outcomes(mixed).values()), mixed.is_complete) == ([Outcome.HOLDS, Outcome.UNKNOWN], False)
+
+
+def test_a_large_check_names_the_option(monkeypatch):
+    monkeypatch.setattr(wording, "MIN_STATES_TO_SUGGEST_REDUCTIONS", 1_000)
+    advice = "--reduce may decide the promises about nodes with far fewer states"
+    assert advice in wording.describe_coverage(check(Raft(), "election safety"))
+    assert advice not in wording.describe_coverage(check(Raft(), "everybody can catch up"))
+
+
+def test_reduction_is_refused_with_checkpoints(tmp_path):
+    with pytest.raises(UsageError, match="reduce can neither use checkpoints"):
+        check(Raft(), reduce=True, checkpoints=tmp_path)
