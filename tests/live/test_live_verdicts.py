@@ -176,7 +176,7 @@ def test_a_failure_that_does_not_repeat_is_no_counterexample(live):
 
     def check():
         runs[0] += 1
-        return connect_redis().ping() and runs[0] > 1
+        return connect_redis().get("n") and runs[0] > 1
 
     report = live.explore({"a": increment}, check, on=1, ignore_memory=["runs"])
     assert (report.outcome, report.stopped_by) == (Outcome.UNKNOWN, "not_reproduced")
