@@ -37,7 +37,7 @@ MAX_C_INT = 2**31 - 1
 BYTES_PER_MIB = 1 << 20
 ENTRIES_PER_POLL = 256
 """The check of symmetry tests the limits after this many table entries."""
-KERNEL_OPERATIONS_PER_WORK = 60
+KERNEL_OPERATIONS_PER_WORK = 15
 WORK_PER_MOVE, WORK_PER_QUERY, WORK_PER_VALUE, WORK_PER_EVALUATION = 100, 20, 60, 40
 """One unit of work takes about a microsecond. These are the costs of what Python does."""
 
