@@ -8,10 +8,15 @@ import shlex
 import subprocess
 import sys
 from collections.abc import Iterator
+from contextlib import chdir, contextmanager
 from pathlib import Path
+from unittest import mock
 
 import pytest
 from attrs import frozen
+from typer.testing import CliRunner
+
+from everyway.cli.program import app
 
 ROOT = Path(__file__).resolve().parents[2]
 GENERATED = {"claims.md", "library.md"}
@@ -23,6 +28,7 @@ NEEDS_A_CLIENT = {"explore", "mcp"}
 NEEDS_NO_ARGUMENT = {"list", "learn", "doctor"}
 SMALLER = {"--managers 10": "--managers 4", "--stations 16": "--stations 4"}
 """Commands that only illustrate options run on a smaller instance."""
+ENVIRONMENT = {"COLUMNS": "80", "TERMINAL_WIDTH": "80", "NO_COLOR": "1", "PYTHONUTF8": "1"}
 BOUNDS = re.compile(
     r" --(?!variant|report|diagram|graph|json|brief|within|on\b|property|strict|checkpoint)\w"
 )
@@ -97,20 +103,30 @@ def run(command: Command, folder: Path) -> subprocess.CompletedProcess[str]:
             arguments[position] = str(ROOT / argument)
         elif file.endswith(".py") and arguments[position - 1] != "--as-test":
             (folder / file).write_text(command.code, encoding="utf-8")
-    environment = {
-        **os.environ,
-        "COLUMNS": "80",
-        "NO_COLOR": "1",
-        "PYTHONUTF8": "1",
-    }
-    return subprocess.run(
-        [sys.executable, "-m", "everyway", *arguments],
-        cwd=folder,
-        env=environment,
-        stdin=subprocess.DEVNULL,
-        capture_output=True,
-        encoding="utf-8",
-    )
+    if "--on mpi" in words:  # it starts itself again under mpiexec
+        return subprocess.run(
+            [sys.executable, "-m", "everyway", *arguments],
+            cwd=folder,
+            env=os.environ | ENVIRONMENT,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            encoding="utf-8",
+        )
+    with working_in(folder):
+        result = CliRunner().invoke(app, arguments, env=ENVIRONMENT, catch_exceptions=False)
+    return subprocess.CompletedProcess(arguments, result.exit_code, result.stdout, result.stderr)
+
+
+@contextmanager
+def working_in(folder: Path) -> Iterator[None]:
+    """Change the working directory, and forget afterwards what was imported from it, as a new process would."""
+    with chdir(folder), mock.patch.object(sys, "path", [*sys.path]):
+        try:
+            yield
+        finally:
+            for name, module in list(sys.modules.items()):
+                if Path(getattr(module, "__dict__", {}).get("__file__") or "/").is_relative_to(folder):
+                    del sys.modules[name]
 
 
 def expected_exit_codes(command: Command) -> set[int]:
