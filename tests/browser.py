@@ -9,25 +9,33 @@ import os
 import shutil
 import subprocess
 import time
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Self
+
+import pytest
 
 PROGRAM = next(
     filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome", "chrome"))), None
 )
+OPTIONS = (
+    *("--headless=new", "--no-sandbox", "--disable-gpu", "--remote-debugging-pipe", "--no-startup-window"),
+    # Chromium's own services cost time, and would use the network.
+    *(
+        "--no-first-run",
+        "--disable-background-networking",
+        "--disable-component-update",
+        "--disable-extensions",
+    ),
+)
 KEYS = {"ArrowLeft": 37, "ArrowRight": 39, "Home": 36, "End": 35, "Escape": 27, "Tab": 9, "Enter": 13}
 
 
-class Browser:
-    """One page. Use it in a ``with`` block."""
+class Chromium:
+    """A running Chromium, and the pipes to it."""
 
-    def __init__(self, width: int = 1400, height: int = 1000, theme: str = "light") -> None:
+    def __init__(self) -> None:
         self._numbers = itertools.count(1)
-        self._width, self._height, self._theme = width, height, theme
-        self.errors: list[str] = []
-        """The errors that the page reported."""
-
-    def __enter__(self) -> Self:
         import fcntl  # not on Windows, where this module is imported but its tests are skipped
 
         assert PROGRAM is not None
@@ -44,11 +52,7 @@ class Browser:
         self._process = subprocess.Popen(
             [
                 PROGRAM,
-                "--headless=new",
-                "--no-sandbox",
-                "--disable-gpu",
-                "--remote-debugging-pipe",
-                "about:blank",
+                *OPTIONS,
             ],
             preexec_fn=wired,
             close_fds=False,
@@ -57,10 +61,64 @@ class Browser:
         os.close(to_browser)
         os.close(from_browser)
         self._left = b""
+
+    def close(self) -> None:
+        self._process.kill()
+        self._process.wait()
+        os.close(self._to)
+        os.close(self._from)
+
+    def write(self, command: dict[str, Any]) -> int:
+        """Send a command, and return the number that its answer will have."""
+        number = next(self._numbers)
+        os.write(self._to, json.dumps({"id": number, **command}).encode() + b"\0")
+        return number
+
+    def read(self) -> dict[str, Any]:
+        """Return the next answer or event."""
+        while b"\0" not in self._left:
+            piece = os.read(self._from, 1 << 16)
+            if not piece:
+                raise RuntimeError("the browser has ended")
+            self._left += piece
+        message, _, self._left = self._left.partition(b"\0")
+        found: dict[str, Any] = json.loads(message)
+        return found
+
+
+_shared: list[Chromium] | None = None
+"""None, unless ``one_chromium`` is in use. Then it holds the module's Chromium once a test has needed it."""
+
+
+@pytest.fixture(autouse=True, scope="module")
+def one_chromium() -> Iterator[None]:
+    """Let the tests of a module that imports this fixture share one Chromium, which takes seconds to start."""
+    global _shared
+    _shared = started = []
+    yield
+    _shared = None
+    for chromium in started:
+        chromium.close()
+
+
+class Browser:
+    """One page, which shares no storage with any other. Use it in a ``with`` block."""
+
+    def __init__(self, width: int = 1400, height: int = 1000, theme: str = "light") -> None:
+        self._width, self._height, self._theme = width, height, theme
         self._session = ""
-        (target,) = (one for one in self.send("Target.getTargets")["targetInfos"] if one["type"] == "page")
-        attached = self.send("Target.attachToTarget", targetId=target["targetId"], flatten=True)
-        self._session = attached["sessionId"]
+        self.errors: list[str] = []
+        """The errors that the page reported."""
+
+    def __enter__(self) -> Self:
+        if _shared == []:
+            _shared.append(Chromium())
+        self._chromium = _shared[0] if _shared else Chromium()
+        self._context = self.send("Target.createBrowserContext")["browserContextId"]
+        target = self.send("Target.createTarget", url="about:blank", browserContextId=self._context)
+        self._session = self.send("Target.attachToTarget", targetId=target["targetId"], flatten=True)[
+            "sessionId"
+        ]
         self.send("Runtime.enable")
         self.send("Page.enable")
         self.send("Log.enable")
@@ -70,19 +128,20 @@ class Browser:
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._process.kill()
-        self._process.wait()
-        os.close(self._to)
-        os.close(self._from)
+        if _shared:
+            self._session = ""
+            self.send("Target.disposeBrowserContext", browserContextId=self._context)
+        else:
+            self._chromium.close()
 
     def send(self, method: str, **parameters: Any) -> dict[str, Any]:
         """Send a command and return its result."""
-        number = next(self._numbers)
-        command: dict[str, Any] = {"id": number, "method": method, "params": parameters}
+        command: dict[str, Any] = {"method": method, "params": parameters}
         if self._session:
             command["sessionId"] = self._session
-        os.write(self._to, json.dumps(command).encode() + b"\0")
-        while (answer := self._read()).get("id") != number:
+        number = self._chromium.write(command)
+        # If two pages are open, an error counts for the one that is being driven.
+        while (answer := self._chromium.read()).get("id") != number:
             if answer.get("method") == "Runtime.exceptionThrown":
                 self.errors.append(json.dumps(answer["params"]["exceptionDetails"])[:500])
             elif answer.get("method") == "Log.entryAdded":
@@ -91,16 +150,6 @@ class Browser:
             raise RuntimeError(f"{method}: {answer['error']['message']}")
         result: dict[str, Any] = answer["result"]
         return result
-
-    def _read(self) -> dict[str, Any]:
-        while b"\0" not in self._left:
-            piece = os.read(self._from, 1 << 16)
-            if not piece:
-                raise RuntimeError("the browser has ended")
-            self._left += piece
-        message, _, self._left = self._left.partition(b"\0")
-        found: dict[str, Any] = json.loads(message)
-        return found
 
     def resize(self, width: int, height: int) -> None:
         """Set the page size in pixels; a width below 600 emulates a phone."""

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 from attrs import frozen
-from browser import PROGRAM, Browser
+from browser import PROGRAM, Browser, one_chromium  # noqa: F401
 from faulty_models import Link, Migration, Webhooks
 from patience import patience  # noqa: F401
 
@@ -65,6 +65,7 @@ def test_text_from_a_model_is_escaped() -> None:
 
 
 @needs_browser
+@pytest.mark.slow
 def test_the_first_thing_to_read_is_what_went_wrong_and_why(browser: Browser) -> None:
     assert browser.text("h1") == "C committed although P1 aborted."
     assert browser.text("#promises [aria-current]") == "agreement"
