@@ -38,18 +38,25 @@ STATE = "everyway-launcher.json"
 BUILD_INPUTS = ("pyproject.toml", "setup.py", "explorer/*/*.[ch]", "everyway/live/shim.c")
 """Patterns of the files that the installation depends on."""
 MAX_TEST_PROCESSES = 8
-LONG_SUITES = (
+OTHER_SUITES = (
+    # The parts outside the core. The tests in examples/ show most of them at work.
     "tests/claims",
-    "tests/manual",
+    "tests/code",
+    "tests/live",
     "tests/models",
-    "tests/oracle",
     "tests/proofs",
+    "tests/recorded",
+    # Comparisons with single checks, oracles, published figures, earlier releases and the manual.
+    "tests/automatic/frontier",
+    "tests/compat",
+    "tests/manual",
+    "tests/oracle",
     "tests/published",
     "tests/test_benchmarks.py",
     "tests/test_frontiers.py",
     "tests/test_state_counts.py",
 )
-"""The protocol library, the proofs and the oracles. They run only when named, and in CI."""
+"""The tests that run only when named, and in CI."""
 
 
 class SetupError(Exception):
@@ -256,10 +263,10 @@ def execute(command: list[str]) -> int:
 
 
 def core_test_options() -> list[str]:
-    """Return pytest's options for the core tests: those that are not marked slow, outside the long suites."""
+    """Return pytest's options for the core tests: those that are not marked slow, outside the other suites."""
     # `-n auto` would count physical cores, including those that this process may not use.
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
-    ignored = [f"--ignore={path}" for path in LONG_SUITES]
+    ignored = [f"--ignore={path}" for path in OTHER_SUITES]
     return ["-n", str(min(cores, MAX_TEST_PROCESSES)), "-m", "not slow", *ignored]
 
 

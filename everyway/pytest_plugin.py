@@ -15,8 +15,6 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from everyway.support.output_files import write_file
-
 if TYPE_CHECKING:
     from everyway.counterexamples.explanation import Explanation
     from everyway.counterexamples.trace import Trace
@@ -68,6 +66,7 @@ def _attach_counterexample(
     item: pytest.Item, report: pytest.TestReport, trace: Trace, explanation: Explanation | None
 ) -> None:
     from everyway.counterexamples.drawing.svg import to_svg
+    from everyway.support.output_files import write_file
 
     if trace.requests is None:  # the message of a live test lists its schedule
         report.sections.append(("counterexample", _render_trace(item.config, trace, explanation)))

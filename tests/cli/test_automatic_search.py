@@ -30,6 +30,7 @@ def test_a_bug_is_reported_with_its_fewest_faults_and_its_counterexample(everywa
     assert max(map(len, result.stdout.splitlines())) <= 80
 
 
+@pytest.mark.slow
 def test_a_known_limit_has_its_own_mark_and_counterexample(everyway, transfer):
     result = everyway("check", transfer, "--variant", "careful", "--within", "100s", "--ascii")
     assert result.exit_code == 0
@@ -155,6 +156,7 @@ def test_known_limits_are_in_the_json_and_the_exit_code_is_0(everyway, transfer)
     )
 
 
+@pytest.mark.slow
 def test_pictures_without_bounds_show_the_known_limit(everyway, tmp_path):
     diagram, graph = tmp_path / "run.svg", tmp_path / "states.svg"
     result = everyway("check", "2pc", "--max-work", 0.6, "--on", 1, "--diagram", diagram, "--graph", graph)

@@ -19,7 +19,7 @@ from everyway.explorer.tables.checkpoints import checkpoint
 from everyway.explorer.tables.states import MemoryStore
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
-STORED = Path(__file__).parent.parent / "compat" / "stored"
+STORED = Path(__file__).parent / "stored"
 
 
 @pytest.fixture

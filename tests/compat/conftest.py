@@ -1,0 +1,5 @@
+"""These tests use the fixtures of the commands' tests."""
+
+from cli.conftest import counting, environment, everyway, jugs, start
+
+__all__ = ["counting", "environment", "everyway", "jugs", "start"]
