@@ -6,8 +6,7 @@ violates its property.
 
 from __future__ import annotations
 
-from collections import deque
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from fractions import Fraction
 from typing import Any
 
@@ -15,6 +14,7 @@ from attrs import evolve
 
 from everyway.invariants.fair_runs import lasso_satisfies, unfairness
 from everyway.invariants.property import Broken, Property, PropertyKind
+from everyway.invariants.traps import confirm_trap
 from everyway.language.fairness import fairness_classes
 from everyway.language.system import System
 from everyway.language.time.timed_system import TimedSystem
@@ -38,8 +38,6 @@ Schedule = Sequence[tuple[Any, Any]]
 
 MAX_FORWARD_STATES = 200_000
 """Maximum number of states visited to confirm that the goal of ``recoverable`` is unreachable."""
-MAX_LATER_STATES = 200
-"""The number of those states that are used to find the part of the goal that stays false."""
 MAX_UNFOLDED_STEPS = 20
 """Shorter runs of the library's protocols are shown whole, as in a textbook."""
 _PROGRESS_KINDS = (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK, PropertyKind.TEMPORAL)
@@ -84,9 +82,10 @@ def replayed(
         _check_timing(fresh, timing, run, times)
     later: Sequence[Any] = ()
     if prop.kind is PropertyKind.RECOVERABLE:
-        violation, later = _lasting_violation(fresh, prop, run[-1][1])
-        if violation is None:
+        trap = confirm_trap(fresh, prop, run[-1][1], MAX_FORWARD_STATES)
+        if trap is None:
             raise ReplayError(f"'{prop.name}' can still be reached from {run[-1][1]}")
+        violation, later = trap.violation, trap.later
     recording = record(fresh, run)
     if times is not None:
         steps = [evolve(step, time=time) for step, time in zip(recording.steps, times[1:], strict=True)]
@@ -229,34 +228,3 @@ def _confirm_lasso(system: Any, prop: Property, run: Schedule, loop: int) -> Bro
     return min(
         violations, key=lambda violation: (not violation.reason, len(violation.nodes)), default=Broken()
     )
-
-
-def _lasting_violation(system: Any, prop: Property, state: Any) -> tuple[Broken | None, Sequence[Any]]:
-    """Search forward from a state for the goal of ``recoverable``, to cross-check the engine's backward search.
-
-    Return None if the goal is reachable. Otherwise return the reason that names the fewest nodes: these are blocked on
-    every path, while the others may still finish. The second result is the last states that were visited.
-    """
-    least = prop.judge(state)
-    seen, waiting = {state}, deque([state])
-    last: deque[Any] = deque(maxlen=MAX_LATER_STATES)
-    while waiting and least is not None and len(seen) < MAX_FORWARD_STATES:
-        for after in _successors(system, prop, waiting.popleft()):
-            if after not in seen:
-                seen.add(after)
-                waiting.append(after)
-                last.append(after)
-                violation = prop.judge(after)
-                if violation is None:
-                    return None, ()
-                if len(violation.nodes) < len(least.nodes):
-                    least = violation
-    return least, last
-
-
-def _successors(system: Any, prop: Property, state: Any) -> Iterable[Any]:
-    for action, after in system.steps(state):
-        if getattr(action, "is_fault", False):
-            continue
-        if prop.repairs or not getattr(action, "is_repair", False):
-            yield after

@@ -26,11 +26,13 @@ from .sample import Sample
 from .verdict import Outcome, Verdict
 
 MAX_WORK = 50_000
-"""The work of an audit of the user's code, in the units of ``Sample``. Its limits on states usually come first."""
+"""The work of a full audit, in the units of ``Sample``. Its limits on states usually come first."""
 MIN_WORK = 150
-"""The work of an audit of a library model, which the project's tests compare with the reference anyway."""
-TRANSITIONS_PER_WORK = 20_000
-"""An audit gets one more unit of work for this many transitions of the search, or units of work of the diagrams."""
+"""The least work of an audit of a library model. The project's tests compare small checks with the reference."""
+TRANSITIONS_PER_WORK = 100
+"""A library model gets one more unit for this many transitions, so a large check has the full audit."""
+TRANSITIONS_PER_SMALL_WORK = 20_000
+"""The same for an audit that is to stay small; for decision diagrams, it counts their units of work."""
 
 ENGINE_FAULT = "engine-fault"
 """The code of the notice that the audit has found a difference."""
@@ -86,11 +88,7 @@ def audit(
     """
     verdicts, statistics = tuple(verdicts), search.statistics
     claims = [verdict.property for verdict in verdicts if is_claim(verdict)]
-    work = MAX_WORK if min_work is None and purity.has_user_code else min_work or MIN_WORK
-    work = min(
-        work + (search.work if statistics.engine else statistics.transitions) // TRANSITIONS_PER_WORK,
-        MAX_WORK,
-    )
+    work = min(_work_for(search, purity, min_work), MAX_WORK)
 
     def run() -> Audit:
         untimed = claims if timing is None else []
@@ -110,6 +108,15 @@ def audit(
 
     unfinished = (*purity.findings(), UNCONFIRMED, *([UNAUDITED] if claims else []))
     return search.time_limit.try_call(run) or Audit(verdicts, unfinished, is_finished=False)
+
+
+def _work_for(search: Any, purity: Purity, min_work: int | None) -> int:
+    """Return the work that the audit of a search may take."""
+    transitions: int = search.statistics.transitions
+    if min_work is not None:
+        search_work: int = search.work if search.statistics.engine else transitions
+        return min_work + search_work // TRANSITIONS_PER_SMALL_WORK
+    return MAX_WORK if purity.has_user_code else MIN_WORK + transitions // TRANSITIONS_PER_WORK
 
 
 def is_claim(verdict: Verdict) -> bool:

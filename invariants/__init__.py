@@ -1,8 +1,9 @@
 """Properties: safety (``property.py``), liveness (``temporal.py``) and refinement (``refinement.py``).
 
 ``automaton.py`` translates a temporal formula into a Büchi automaton, ``progression.py`` evaluates it along a run, and
-``fair_runs.py`` checks whether a lasso is fair and satisfies it. ``atomic_commit.py`` has the properties of transaction
-commit, ``consistency/`` those of replicated objects. ``unused.py`` finds promises that nothing uses.
+``fair_runs.py`` checks whether a lasso is fair and satisfies it. ``traps.py`` confirms that a goal is unreachable.
+``atomic_commit.py`` has the properties of transaction commit, ``consistency/`` those of replicated objects.
+``unused.py`` finds promises that nothing uses.
 """
 
 from .property import (

@@ -23,7 +23,6 @@ from everyway.explorer.tables.kernel import load_library
 from everyway.explorer.tables.protocol import ProtocolTables
 from everyway.explorer.tables.shared import SharedTables, _Cells
 from everyway.explorer.tables.transitions import TableMove
-from everyway.explorer.tables.verdicts import _lasting_violation as lasting_violation
 from everyway.explorer.time_limit import TimeLimit
 from everyway.invariants.consistency import EverSeen
 from everyway.language.behaviour import NeedsCell
@@ -32,7 +31,7 @@ from everyway.language.observer import Event
 from everyway.language.shared import Act, Shared, acts
 from everyway.language.system import System
 
-__all__ = ["lasting_violation", "load_library"]
+__all__ = ["load_library"]
 
 MAX_TABULATED_BUDGETS = 512
 """Up to this many combinations of remaining faults, conditions on them are compared by their truth tables."""

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Hashable, Iterable, Iterator, Set
-from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -17,6 +15,7 @@ from everyway.explorer.time_limit import NOT_REPLAYED, UNDECIDED, SearchAborted
 from everyway.explorer.verdict import Outcome, Path, Verdict
 from everyway.invariants.fair_runs import ClassOf, premises_of
 from everyway.invariants.property import Broken, Property, PropertyKind
+from everyway.invariants.traps import MAX_TRAP_STATES, confirm_trap
 from everyway.language.fairness import fairness_classes
 
 if TYPE_CHECKING:
@@ -28,8 +27,6 @@ from .kernel import Mask, Numbers
 from .symmetry.symmetry import NotSymmetricError
 
 GRAPH_KINDS = (PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL)
-FORWARD_LIMIT = 20_000
-"""Maximum number of states explored beyond a trapped state to find the nodes that stay stuck."""
 BYTES_PER_STEP, BYTES_PER_STATE = 12, 32
 """Peak memory while the graph for temporal properties is built."""
 
@@ -157,7 +154,7 @@ def _recoverability(search: ExploredStates, prop: Property) -> Verdict:
         prop,
         Outcome.VIOLATED,
         path,
-        _lasting_violation(search, prop, path[-1].state),
+        confirmed_violation(search, prop, path[-1].state),
         search.finds_shortest,
         why=f"{np.count_nonzero(is_trapped):,} of {search.store.count:,} states are trapped",
         trapped=Trapped(search, is_trapped),
@@ -205,24 +202,27 @@ def _among(chosen: Mask, blocks: Iterable[slice]) -> Iterator[Numbers]:
     return (some.start + np.flatnonzero(chosen[some]) for some in blocks)
 
 
-def _lasting_violation(search: ExploredStates, prop: Property, trapped: Any) -> Broken | None:
-    """Return the violation with the fewest nodes among the states that follow a trapped state.
+def confirmed_violation(
+    search: ExploredStates, prop: Property, state: Any, max_states: int = MAX_TRAP_STATES
+) -> Broken | None:
+    """Return why a trapped state violates a property, after confirming the trap for as long as there is time.
 
-    Those nodes are stuck whatever happens; other nodes may still finish.
+    Raises ``EverywayError``, or ``NotSymmetricError`` under symmetry, if the reference semantics reaches the goal.
     """
-    least = prop.judge(trapped)
-    seen, waiting = {trapped}, deque([trapped])
-    with suppress(SearchAborted), search.time_limit:  # the verdict is certain even without this
-        while waiting and least is not None and len(seen) < FORWARD_LIMIT:
-            for action, after in search.system.steps(waiting.popleft()):
-                if after in seen or action.is_fault or (action.is_repair and not prop.repairs):
-                    continue
-                seen.add(after)
-                waiting.append(after)
-                violation = prop.judge(after)
-                if violation is not None and len(violation.nodes) < len(least.nodes):
-                    least = violation
-    return least
+    try:
+        with search.time_limit:
+            trap = confirm_trap(search.system, prop, state, max_states)
+    except SearchAborted:
+        return prop.judge(state)
+    if trap is not None:
+        return trap.violation
+    if search.symmetry is not None:
+        raise NotSymmetricError(f"'{prop.name}' depends on the names of nodes")
+    raise disagreement(
+        prop,
+        [(state,)],
+        f"the tables say that '{prop.name}' cannot be reached from {state}, but the reference semantics disagrees.",
+    )
 
 
 # Temporal properties.

@@ -32,7 +32,7 @@ from everyway.explorer.tables.order import Beam
 from everyway.explorer.tables.properties import PropertyTables
 from everyway.explorer.tables.search import TableSearch
 from everyway.explorer.tables.symmetry.symmetry import MAX_FULL_PROPERTY_GROUP, interchangeable
-from everyway.explorer.tables.verdicts import decide_temporal, trapped
+from everyway.explorer.tables.verdicts import confirmed_violation, decide_temporal, trapped
 from everyway.explorer.time_limit import ProgressCallback, SearchAborted
 from everyway.explorer.verdict import Outcome, Path, Verdict, Visit
 from everyway.invariants.property import Property, PropertyKind
@@ -48,6 +48,8 @@ UNLIMITED_WIDTH = 1 << 40
 """A beam width that no level reaches."""
 WORK_FACTOR_AFTER_VIOLATION = 2
 """A check with a work limit stops at this multiple of the work up to its first violation, so that this is reported."""
+MAX_CONFIRMED_TRAP_STATES = 100
+"""Each of the many checks confirms this much of a trap. The replay of one that is shown confirms more."""
 MIN_AUDIT_WORK = 60
 """The least work of the audit of one check. The final claims get a larger one; see ``final_audit.py``."""
 
@@ -440,6 +442,7 @@ def _non_temporal_violation(search: _Search, prop: Property) -> Violation | None
         if not is_trapped.any():
             return None
         path = search.path_to(search.order.nearest(is_trapped))
+        confirmed_violation(search, prop, path[-1].state, MAX_CONFIRMED_TRAP_STATES)
         return Violation(path, is_shortest=search.is_complete)
     if prop not in search.found:
         return None

@@ -1,0 +1,91 @@
+"""Confirms a violation of ``recoverable`` with the reference semantics.
+
+The engines find traps backwards from the goal, on their own graph. This search goes forwards from the reported state
+and shares nothing with them, as a replay does for a counterexample to an invariant.
+"""
+
+from __future__ import annotations
+
+import random
+from collections import deque
+from collections.abc import Iterator
+from typing import Any
+
+from attrs import frozen
+
+from everyway.language.boundary import boundary_of
+
+from .property import Broken, Property
+
+MAX_TRAP_STATES = 20_000
+"""The default number of states that are visited in breadth-first order."""
+STATES_PER_WALK_STEP, MAX_WALK_STEPS = 10, 200
+"""A larger trap also gets random walks, with one step in all for so many of those states, and at most this length."""
+MAX_LATER_STATES = 200
+
+
+@frozen
+class Trap:
+    """A state from which no goal was reached."""
+
+    violation: Broken
+    """The violation that blames the fewest nodes. Those are stuck in every continuation; others may still finish."""
+    later: tuple[Any, ...]
+    """The last states that the breadth-first search has visited."""
+
+
+def confirm_trap(system: Any, prop: Property, state: Any, max_states: int = MAX_TRAP_STATES) -> Trap | None:
+    """Return the trap that begins in a state; None if the premise is false there, or the goal can be reached.
+
+    The answer is certain if fewer than ``max_states`` states follow. Otherwise only None is.
+    """
+    least = prop.judge(state)
+    if least is None or not prop.is_premise_met(state):
+        return None
+    successors = _Successors(system, prop)
+    seen, waiting = {state}, deque([state])
+    later: deque[Any] = deque(maxlen=MAX_LATER_STATES)
+    while waiting and len(seen) < max_states:
+        for after in successors.of(waiting.popleft()):
+            if after in seen:
+                continue
+            seen.add(after)
+            waiting.append(after)
+            later.append(after)
+            violation = prop.judge(after)
+            if violation is None:
+                return None
+            if len(violation.nodes) < len(least.nodes):
+                least = violation
+    # A goal is usually at the end of a run, far beyond the breadth-first search.
+    distant = successors.along_walks(list(waiting), max_states // STATES_PER_WALK_STEP)
+    if any(prop.judge(after) is None for after in distant):
+        return None
+    return Trap(least, tuple(later))
+
+
+class _Successors:
+    """The steps that a recovery may take: no faults, and restarts and heals only if the property allows them."""
+
+    def __init__(self, system: Any, prop: Property) -> None:
+        self._system, self._allows_repairs, self._boundary = system, prop.repairs, boundary_of(system)
+
+    def of(self, state: Any) -> Iterator[Any]:
+        """Yield the other states that one step leads to."""
+        if self._boundary is not None and not self._boundary(state):
+            return
+        for action, after in self._system.steps(state):
+            is_excluded = getattr(action, "is_repair", False) and not self._allows_repairs
+            if not getattr(action, "is_fault", False) and not is_excluded and after != state:
+                yield after
+
+    def along_walks(self, starts: list[Any], steps: int) -> Iterator[Any]:
+        """Yield the states of seeded random walks from some states, with this many steps in all."""
+        rng, length = random.Random(0), 0
+        choices: list[Any] = []
+        for _ in range(steps if starts else 0):
+            if not choices or length == MAX_WALK_STEPS:
+                choices, length = starts, 0
+            state = rng.choice(choices)
+            yield state
+            choices, length = list(self.of(state)), length + 1
