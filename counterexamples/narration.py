@@ -12,6 +12,7 @@ from everyway.language.fairness import describe_fairness
 from everyway.language.faults import FAULTS
 from everyway.language.system import System
 from everyway.language.time.timing import Timing
+from everyway.language.transition_system import TransitionSystem
 from everyway.language.world import World
 from everyway.support.naming import counted, enumerated, truncate
 
@@ -38,7 +39,7 @@ def lead(prop: Property, violation: Broken | None, blame: Sequence[Cause], compa
     return "The promise is violated" if is_source else f"“{capitalized(prop.name)}” is violated"
 
 
-def subject(system: Any) -> str:
+def subject(system: TransitionSystem) -> str:
     """Return what was checked, e.g. "3pc, 3 participants"."""
     if isinstance(system, System):
         return str(system)
@@ -47,7 +48,7 @@ def subject(system: Any) -> str:
 
 
 def summary(
-    system: Any,
+    system: TransitionSystem,
     recording: Recording,
     is_shortest: bool,
     loop: int | None = None,

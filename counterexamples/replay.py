@@ -19,6 +19,7 @@ from everyway.language.fairness import fairness_classes
 from everyway.language.system import System
 from everyway.language.time.timed_system import TimedSystem
 from everyway.language.time.timing import Timing
+from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.language.world import World
 from everyway.support.errors import EverywayError
 
@@ -48,7 +49,7 @@ class ReplayError(EverywayError):
 
 
 def replayed(
-    system: Any,
+    system: TransitionSystem,
     prop: Property,
     schedule: Schedule,
     *,
@@ -78,7 +79,7 @@ def replayed(
     fresh = system.again() if isinstance(system, System) else system
     run = _execute(fresh, schedule)
     violation = _confirm_violation(fresh, prop, run, loop)
-    if timing is not None and times is not None:
+    if timing is not None and times is not None and isinstance(fresh, System):
         _check_timing(fresh, timing, run, times)
     later: Sequence[Any] = ()
     if prop.kind is PropertyKind.RECOVERABLE:
@@ -138,7 +139,7 @@ def replayed(
             fresh, prop, states, recording, blame, evidence.read, is_stuck=is_stuck, is_shortest=is_shortest
         )
         trace = evolve(trace, root_causes=roots)
-        is_short = is_built_in(type(getattr(fresh, "protocol", fresh))) and len(states) <= MAX_UNFOLDED_STEPS
+        is_short = is_built_in(type(model_of(fresh))) and len(states) <= MAX_UNFOLDED_STEPS
         if trace.lifelines and not (is_short or shadow or timing):
             trace = evolve(trace, unrelated=unrelated_steps(trace, evidence.read, is_stuck=is_stuck))
     return evolve(trace, steps=with_edits(trace))
@@ -157,7 +158,7 @@ def _check_timing(system: System, timing: Timing, run: Schedule, times: Sequence
         raise ReplayError(f"the schedule violates its time bounds: {late}")
 
 
-def _execute(system: Any, schedule: Schedule) -> list[tuple[Any, Any]]:
+def _execute(system: TransitionSystem, schedule: Schedule) -> list[tuple[Any, Any]]:
     """Execute a schedule. Raises ``ReplayError`` if the system does not allow one of its steps."""
     if not schedule:
         raise ReplayError("the schedule is empty, but needs at least an initial state")
@@ -189,7 +190,9 @@ def _recreated_class(first: Any, second: Any) -> str:
     return ""
 
 
-def _confirm_violation(system: Any, prop: Property, run: Schedule, loop: int | None = None) -> Broken | None:
+def _confirm_violation(
+    system: TransitionSystem, prop: Property, run: Schedule, loop: int | None = None
+) -> Broken | None:
     """Return why the run violates the property; None for a witness.
 
     Raises ``ReplayError`` if the run is neither a counterexample nor a witness.
@@ -215,7 +218,7 @@ def _confirm_violation(system: Any, prop: Property, run: Schedule, loop: int | N
     return violation
 
 
-def _confirm_lasso(system: Any, prop: Property, run: Schedule, loop: int) -> Broken:
+def _confirm_lasso(system: TransitionSystem, prop: Property, run: Schedule, loop: int) -> Broken:
     """Confirm that a lasso is fair and violates a liveness property; return the reason that names the fewest nodes."""
     if run[loop][1] != run[-1][1]:
         raise ReplayError("the schedule does not come back to the state at which its loop begins")

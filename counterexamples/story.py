@@ -9,6 +9,7 @@ from typing import Any
 from everyway.language.action import Action, Kind
 from everyway.language.shared import Act
 from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem
 from everyway.support.naming import enumerated, spaced
 
 from .expressions import format_value
@@ -22,7 +23,7 @@ _NO_VERBS = re.compile(
 )
 
 
-def told(action: Any, system: Any = None, *, with_writes: bool = True) -> str:
+def told(action: Any, system: TransitionSystem | None = None, *, with_writes: bool = True) -> str:
     """Return an action as a sentence without its full stop: the node, its trigger, and its reaction.
 
     For example "P1 receives prepare from C and votes yes". The handlers of a ``system`` from the library are named in
@@ -55,7 +56,7 @@ def told(action: Any, system: Any = None, *, with_writes: bool = True) -> str:
     return words
 
 
-def _reaction(action: Action, system: Any) -> str:
+def _reaction(action: Action, system: TransitionSystem) -> str:
     """Return a step's label as the predicate of a sentence, or else after a colon."""
     label, phrase = action.label, conjugate(action.label)
     is_handler_name = action.handler and label == spaced(action.handler)
@@ -68,7 +69,7 @@ def _reaction(action: Action, system: Any) -> str:
     )
 
 
-def _is_prose(action: Action, system: Any) -> bool:
+def _is_prose(action: Action, system: TransitionSystem) -> bool:
     if not isinstance(system, System) or action.node is None:
         return False
     return is_built_in(getattr(system.start[action.node], action.handler, None))

@@ -31,6 +31,7 @@ from everyway.explorer.vacuity import assumptions, notices
 from everyway.inspection.places import forbid_exit
 from everyway.invariants.property import PropertyKind
 from everyway.language import Budget, EverywayError, Faults, UsageError
+from everyway.language.transition_system import TransitionSystem
 from everyway.support.naming import counted
 from everyway.support.printable import printable_lines
 from everyway.support.quantity import Count, Duration, parse_count
@@ -337,7 +338,7 @@ def _requested_verdicts(report: Report) -> list[Verdict]:
     return [verdict for verdict in report.verdicts if not is_implicit(verdict.property)]
 
 
-def _report_findings(system: Any, findings: Sequence[Finding], *, strict: bool) -> None:
+def _report_findings(system: TransitionSystem, findings: Sequence[Finding], *, strict: bool) -> None:
     """Issue warnings for assumptions and notices at the line of the assertion. If strict, fail on notices."""
     __tracebackhide__ = True
     for finding in assumptions(findings):

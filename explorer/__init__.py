@@ -4,7 +4,8 @@
 engines that must agree. They respect ``control/`` and ``time_limit.py``, and return the types of ``verdict.py`` and
 ``statistics.py``.
 
-- ``reference.py``: the plain search over Python states. Read it first.
+- ``search.py``: the plain search over Python states. Read it first. ``reference.py`` adds the properties and their
+  verdicts to it, and ``reference_graph.py`` the queries on its graph.
 - ``tables/``: the fast search over rows of integers. ``large/`` runs it on disk and on several processes.
 - ``diagrams/``: the search over sets of states, with decision diagrams.
 - ``reduction/``: the search for promises about nodes, with exact reductions.
@@ -29,13 +30,15 @@ Analyses around a search:
 The searches that choose their own checks, such as the novelty search, are in ``everyway/automatic/``.
 """
 
+from everyway.language.transition_system import TransitionSystem
+
 from .check import Check, CheckOptions, Engine, Search
 from .control.limits import DEFAULT_MAX_STATES, Limits
 from .deprecated import install as _install_deprecated
 from .engine import Explored, explore
 from .growth import Growth, fastest_growing
 from .recoverability import Edge, trapped_states
-from .reference import Exploration, TransitionSystem
+from .reference import Exploration
 from .statistics import CountedAction, Statistics
 from .time_limit import ProgressCallback
 from .vacuity import Finding, vacuity

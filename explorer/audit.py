@@ -19,6 +19,7 @@ from everyway.invariants.property import Property, PropertyKind
 from everyway.language.finding import Finding
 from everyway.language.system import System
 from everyway.language.time.timing import Timing
+from everyway.language.transition_system import TransitionSystem
 from everyway.support.naming import counted, hyphenated
 
 from .purity import Purity
@@ -61,7 +62,7 @@ class Audit:
 
 
 def audit(
-    system: Any,
+    system: TransitionSystem,
     search: Any,
     verdicts: Iterable[Verdict],
     purity: Purity,
@@ -100,6 +101,7 @@ def audit(
             sample.draw(work, math.inf if untimed else statistics.states, starts)
         purity.confirm(sample.with_steps() if tests_predicates else [])
         if timing is not None and claims:
+            assert isinstance(system, System)  # only protocols have time bounds
             from .timed.sample import TimedSample
 
             sample = TimedSample(system, timing, claims, max_depth, search.time_limit).draw(work)

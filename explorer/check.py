@@ -36,6 +36,7 @@ from everyway.language.fairness import check_exemptions, describe_fairness
 from everyway.language.faults import FaultKeywords
 from everyway.language.shared import State, inherited_action_names
 from everyway.language.time.timing import Bounds, Timing
+from everyway.language.transition_system import model_of
 from everyway.support.deprecation import warn
 from everyway.support.naming import enumerated, shown
 
@@ -222,7 +223,7 @@ class Check:
         limits = {
             name: None if limit == math.inf else limit for name, limit in attrs.asdict(self.limits).items()
         }
-        model = _model_as_json(self.system.protocol if isinstance(self.system, System) else self.system)
+        model = _model_as_json(model_of(self.system))
         if not isinstance(self.system, System):
             return {"model": model, "bounds": None, "exempt": None, "limits": limits, "search": self.search}
         return {
@@ -329,7 +330,7 @@ def _refuse_unknown(options: Mapping[str, Any], known: type) -> None:
 
 def promised(system: Any) -> Sequence[Property]:
     """Return the properties that the model's ``promises()`` lists; empty if it has no such method."""
-    owner = system.protocol if isinstance(system, System) else system
+    owner = model_of(system)
     if not hasattr(owner, "promises"):
         return []
     try:

@@ -13,6 +13,7 @@ from attrs import frozen
 
 from everyway.invariants.property import Property
 from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem
 
 from .verdict import Outcome, Verdict
 
@@ -22,13 +23,13 @@ class ImplicitPromise(Property):
     """A property that is checked alongside the requested ones. It does not keep a search from stopping early."""
 
 
-def promises_of_nodes(system: Any) -> list[Property]:
+def promises_of_nodes(system: TransitionSystem) -> list[Property]:
     """Return the properties that the nodes of a system promise implicitly."""
     nodes = system.start.values() if isinstance(system, System) else ()
     return list(dict.fromkeys(prop for node in nodes for prop in node._implicit_promises()))
 
 
-def implicit_promises(system: Any, asked: Sequence[Property]) -> tuple[ImplicitPromise, ...]:
+def implicit_promises(system: TransitionSystem, asked: Sequence[Property]) -> tuple[ImplicitPromise, ...]:
     """Return the implicit promises of a system, except those that were also requested explicitly."""
     taken = {prop.name for prop in asked}
     found = []

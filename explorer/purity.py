@@ -21,6 +21,7 @@ from everyway.language.purity.determinism import PURITY_RULE, SetOrder, rebuild,
 from everyway.language.purity.model_code import ModelCode
 from everyway.language.shared import ActionRunner, Shared, State, acts
 from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem
 from everyway.language.watchable import Watchable
 from everyway.language.world import World
 from everyway.support.errors import ModelError
@@ -28,7 +29,7 @@ from everyway.support.naming import enumerated
 
 from .disagreement import impure_property
 from .implicit import is_implicit
-from .sample import Step
+from .search import Step
 from .slips import find_slips
 from .tables.action_cache import ActionCache
 from .vacuity import Finding
@@ -82,7 +83,7 @@ class Purity:
         properties: the properties under check.
     """
 
-    def __init__(self, system: Any, properties: Sequence[Property]) -> None:
+    def __init__(self, system: TransitionSystem, properties: Sequence[Property]) -> None:
         self._system = system
         self._promises = [prop for prop in properties if not is_implicit(prop)]
         self._properties = properties_to_evaluate(self._promises)
@@ -91,7 +92,9 @@ class Purity:
         self._code = ModelCode(evaluated)
         self._system_code = system.code if isinstance(system, System) else ModelCode([type(system), system])
         watched = (
-            [type(observer).observe for observer in system._memory] if isinstance(system, System) else []
+            [type(observer).observe for observer in system.initial_observers]
+            if isinstance(system, System)
+            else []
         )
         self._confirms_steps = not isinstance(system, System) or any(
             one in self._system_code.functions for one in watched
@@ -135,8 +138,9 @@ class Purity:
         if self.needs_sample:
             cases = [_Case(state, steps, self._evaluate(state, steps)) for state, steps in sample]
             for order in SetOrder:
-                has_actions = getattr(type(self._system), "steps", None) is Shared.steps
-                repeater = _ActionRepeater(self._system) if has_actions else None
+                repeater = None
+                if isinstance(self._system, Shared) and type(self._system).steps is Shared.steps:
+                    repeater = _ActionRepeater(self._system)
                 with self._system_code.instrumented(order), self._code.instrumented(order):
                     cases = [case for case in cases if self._evaluate_again(case, repeater)]
                 if not cases:

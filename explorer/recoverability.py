@@ -6,7 +6,13 @@ Backward reachability on the explored graph (Clarke, Emerson & Sistla 1986, sect
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple
+
+from everyway.invariants.property import Broken, Property
+from everyway.invariants.traps import MAX_TRAP_STATES, confirm_trap
+from everyway.language.transition_system import TransitionSystem
+
+from .time_limit import SearchAborted, TimeLimit
 
 
 class Edge(NamedTuple):
@@ -38,3 +44,22 @@ def trapped_states(edges: Sequence[Sequence[Edge]], goals: Collection[int], *, r
                 safe.add(source)
                 waiting.append(source)
     return set(range(len(edges))) - safe
+
+
+def confirmed_violation(
+    system: TransitionSystem,
+    prop: Property,
+    state: Any,
+    time_limit: TimeLimit,
+    max_states: int = MAX_TRAP_STATES,
+) -> Broken | None:
+    """Return why a trapped state violates a property; None if the reference semantics shows that it is not trapped.
+
+    If time runs out, the engine's result stands. It is confirmed again when the counterexample is replayed.
+    """
+    try:
+        with time_limit:
+            trap = confirm_trap(system, prop, state, max_states)
+    except SearchAborted:
+        return prop.judge(state)
+    return None if trap is None else trap.violation

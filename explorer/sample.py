@@ -17,12 +17,15 @@ from typing import Any, Self
 from attrs import evolve
 
 from everyway.invariants.property import Property, PropertyKind
+from everyway.language.action import is_fault
 from everyway.language.livelocks import LookaheadLimitError
 from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem
 
 from .control.limits import Limits
 from .control.stop_reason import StopReason
-from .reference import Exploration, starts_of
+from .reference import Exploration
+from .search import Step
 from .time_limit import TimeLimit
 from .verdict import Outcome, Verdict
 
@@ -37,9 +40,6 @@ FAULT_RATE = 0.15
 WORK_PER_LOOKAHEAD = 3
 """The work of expanding one state in the look-ahead of late timeouts."""
 
-Step = tuple[Any, Any]
-"""An action and the next state."""
-
 
 class Sample(Exploration):
     """A partial search by the reference explorer. Call ``draw`` once.
@@ -53,7 +53,7 @@ class Sample(Exploration):
 
     def __init__(
         self,
-        system: Any,
+        system: TransitionSystem,
         properties: Sequence[Property] = (),
         max_depth: int | None = None,
         time_limit: TimeLimit | None = None,
@@ -61,7 +61,7 @@ class Sample(Exploration):
         own = system.with_own_lookahead() if isinstance(system, System) else system
         super().__init__(own, properties, limits=Limits(max_depth=max_depth, max_states=None))
         self.time_limit = time_limit or self.time_limit
-        self._spent = None  # the statistics of a sample are not reported
+        self._searched.spent = lambda _: ()  # the statistics of a sample are not reported
         self.work = 0
         """The work done so far."""
         self._max_work = math.inf
@@ -77,13 +77,10 @@ class Sample(Exploration):
             states: the size of the search, if the sample should not be much larger.
             starts: the initial states, if they are not those of the system.
         """
-        starts = starts_of(self.system, self.time_limit) if starts is None else starts
-        for state in itertools.islice(starts, int(min(states, MAX_FIRST_STATES)) + 1):
-            if (number := self._visit(state, -1, None, 0)) is not None:
-                self._judge_start(number)
-        first = range(len(self.states))
+        starts = self._initial() if starts is None else starts
+        first = self._states.add_initial(itertools.islice(starts, int(min(states, MAX_FIRST_STATES)) + 1))
         self._within(work / 2, lambda: self._expand_first(first, min(states, MAX_FIRST_STATES)))
-        if states > MAX_FIRST_STATES and not all(self._expanded):
+        if states > MAX_FIRST_STATES and not all(self._states.is_expanded):
             self._within(work, lambda: self._walk(first))
         self.stopped_by = StopReason.MAX_STATES  # so that it decides only what a partial search can
         return self
@@ -120,18 +117,18 @@ class Sample(Exploration):
             for _ in range(MAX_WALK_STEPS if self.properties else MAX_PURITY_WALK_STEPS):
                 if len(self._chosen) >= most or self.work >= self._max_work:
                     return
-                self._choose(self._number[state])
+                self._choose(self._states.numbers[state])
                 steps = [step for step in self._steps_of.get(state, ()) if step[1] != state]
                 if rng.random() >= FAULT_RATE:
-                    steps = [step for step in steps if not getattr(step[0], "is_fault", False)] or steps
+                    steps = [step for step in steps if not is_fault(step[0])] or steps
                 if not steps:
                     break
                 state = rng.choice(steps)[1]
 
     def _choose(self, number: int) -> list[int]:
         """Expand a state, unless it is at the depth limit; return the numbers of its new successors."""
-        is_last = self.limits.max_depth is not None and self._depths[number] >= self.limits.max_depth
-        reached = [] if is_last or self._expanded[number] else self._expand(number)
+        is_last = self._states.depths[number] >= self._states.max_depth
+        reached = [] if is_last or self._states.is_expanded[number] else self._states.expand(number)
         self._chosen[self.states[number]] = None
         return reached
 
@@ -152,5 +149,5 @@ class Sample(Exploration):
             self.work += WORK_PER_LOOKAHEAD * int(allowed - lookahead.expansions_left)
             lookahead.expansions_left = math.inf
 
-    def _count(self, steps: Sequence[Step]) -> None:
+    def _count(self, action: Any) -> None:
         """Count nothing: the statistics of a sample are not reported."""

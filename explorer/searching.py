@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Self
 
 from everyway.invariants.property import Property, PropertyKind
+from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import ModelError
 from everyway.support.naming import counted
 
@@ -33,7 +34,7 @@ Recalled = tuple[Sequence[bool], Mapping[Property, Sequence[bool | None]]]
 """The result of ``Explored.recall``."""
 
 
-def add_schedule_to_error(error: ModelError, system: Any, path: Path) -> bool:
+def add_schedule_to_error(error: ModelError, system: TransitionSystem, path: Path) -> bool:
     """If the last state of the path raises an error, append the path to the message of ``error`` and return True."""
     try:
         for _ in system.steps(path[-1].state):

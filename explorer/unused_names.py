@@ -13,17 +13,18 @@ from everyway.language.message import Message
 from everyway.language.node import Node
 from everyway.language.shared import Shared, inherited_action_names
 from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.support.errors import ModelError, did_you_mean
 
 
-def declared_unused(system: Any) -> list[type | str]:
+def declared_unused(system: TransitionSystem) -> list[type | str]:
     """Return the entries of a model's ``may_be_unused``.
 
     Raises ``ModelError`` for an entry that is neither a class nor the name of something that the model defines.
     """
     if not isinstance(system, (System, Shared)):
         return []
-    model = system.protocol if isinstance(system, System) else system
+    model = model_of(system)
     declared: Any = getattr(model, "may_be_unused", ())
     entries = list(declared) if isinstance(declared, (tuple, list, set, frozenset)) else [declared]
     names = [one for one in entries if not isinstance(one, type)]

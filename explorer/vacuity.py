@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Container, Iterable, Iterator, Sequence
-from typing import Any
 
 from attrs import frozen
 
@@ -17,6 +16,7 @@ from everyway.language.network import Network
 from everyway.language.node import Node, Process, Server, is_exempt, role_of
 from everyway.language.shared import Shared, action_names
 from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem
 from everyway.support.naming import counted, enumerated, hyphenated, spaced
 
 from .implicit import is_implicit
@@ -57,7 +57,11 @@ def assumptions(findings: Iterable[Finding]) -> tuple[Finding, ...]:
 
 
 def vacuity(
-    system: Any, statistics: Statistics, properties: Sequence[Property], *, is_complete: bool = True
+    system: TransitionSystem,
+    statistics: Statistics,
+    properties: Sequence[Property],
+    *,
+    is_complete: bool = True,
 ) -> tuple[Finding, ...]:
     """Return the messages, handlers, actions, faults, timeouts and premises that never occurred, and the assumptions.
 
@@ -276,7 +280,7 @@ def _has_only_exact_calls(system: System) -> bool:
     return _has_calls(system) and Network.AT_LEAST_ONCE not in system.networks
 
 
-def _assumptions(system: Any, statistics: Statistics) -> Iterator[Finding]:
+def _assumptions(system: TransitionSystem, statistics: Statistics) -> Iterator[Finding]:
     if statistics.pruned:
         states = counted(statistics.pruned, "state")
         yield Finding(

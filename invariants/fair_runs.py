@@ -11,6 +11,7 @@ from typing import Any
 
 from everyway.language.action import Action
 from everyway.language.fairness import FairnessClass, Strength
+from everyway.language.transition_system import TransitionSystem
 
 from .property import Property, PropertyKind, Role
 from .temporal import Atom, Both, Either, Formula, Release, Until, truth
@@ -91,7 +92,7 @@ def deciding_atoms(formula: Formula, states: Sequence[Any], loop: int) -> list[t
     return explain(formula, 0)
 
 
-def unfairness(system: Any, run: Run, loop: int, class_of: ClassOf) -> str:
+def unfairness(system: TransitionSystem, run: Run, loop: int, class_of: ClassOf) -> str:
     """Return why a lasso is unfair; empty if it is fair.
 
     Args:
@@ -120,7 +121,7 @@ def unfairness(system: Any, run: Run, loop: int, class_of: ClassOf) -> str:
     return ""
 
 
-def _enabled(system: Any, state: Any, class_of: ClassOf) -> dict[Hashable, FairnessClass]:
+def _enabled(system: TransitionSystem, state: Any, class_of: ClassOf) -> dict[Hashable, FairnessClass]:
     """Return the fairness classes enabled in a state, by key; steps that change nothing do not count."""
     found = {}
     for action, after in system.steps(state):

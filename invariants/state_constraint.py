@@ -21,13 +21,14 @@ from attrs import evolve
 from everyway.language.boundary import boundary_of
 from everyway.language.shared import Shared
 from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import ModelError
 
 from .property import Predicate, Property, PropertyKind
 from .temporal import Atom, Either, Formula, finally_, globally
 
 
-def apply_constraints(properties: Iterable[Property], system: Any) -> list[Property]:
+def apply_constraints(properties: Iterable[Property], system: TransitionSystem) -> list[Property]:
     """Restrict temporal, ``recoverable`` and deadlock properties to the system's state constraint and boundary."""
     found = list(properties)
     if (constraint := _constraint_of(system)) is not None:
@@ -37,13 +38,13 @@ def apply_constraints(properties: Iterable[Property], system: Any) -> list[Prope
     return found
 
 
-def boundary_atom(system: Any) -> Property | None:
+def boundary_atom(system: TransitionSystem) -> Property | None:
     """Return the atom that is true within the system's boundary; None if it has none."""
     boundary = boundary_of(system)
     return None if boundary is None else Property("within boundary", PropertyKind.ATOM, boundary)
 
 
-def unless_at_a_bound(formula: Formula, system: Any) -> Formula:
+def unless_at_a_bound(formula: Formula, system: TransitionSystem) -> Formula:
     """Weaken a formula to accept runs that end outside the state constraint, as the protocol would continue."""
     if (is_within := _constraint_of(system)) is None:
         return formula
@@ -51,7 +52,7 @@ def unless_at_a_bound(formula: Formula, system: Any) -> Formula:
     return Either(formula, finally_(globally(Atom(constraint, is_negated=True))))
 
 
-def _constraint_of(system: Any) -> Predicate | None:
+def _constraint_of(system: TransitionSystem) -> Predicate | None:
     if isinstance(system, System) and system.protocol.declares_state_constraint():
         model: Any = system.protocol
         constraint = model._effective_constraint()

@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import random
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from attrs import frozen
 
-from everyway.language.boundary import boundary_of
+from everyway.language.transition_system import SearchedSystem, TransitionSystem
 
 from .property import Broken, Property
 
@@ -34,7 +34,9 @@ class Trap:
     """The last states that the breadth-first search has visited."""
 
 
-def confirm_trap(system: Any, prop: Property, state: Any, max_states: int = MAX_TRAP_STATES) -> Trap | None:
+def confirm_trap(
+    system: TransitionSystem, prop: Property, state: Any, max_states: int = MAX_TRAP_STATES
+) -> Trap | None:
     """Return the trap that begins in a state; None if the premise is false there, or the goal can be reached.
 
     The answer is certain if fewer than ``max_states`` states follow. Otherwise only None is.
@@ -42,11 +44,15 @@ def confirm_trap(system: Any, prop: Property, state: Any, max_states: int = MAX_
     least = prop.judge(state)
     if least is None or not prop.is_premise_met(state):
         return None
-    successors = _Successors(system, prop)
+    searched = SearchedSystem(system)
+
+    def successors(before: Any) -> list[Any]:
+        return [after for _, after in searched.recovery_steps(before, repairs=prop.repairs)]
+
     seen, waiting = {state}, deque([state])
     later: deque[Any] = deque(maxlen=MAX_LATER_STATES)
     while waiting and len(seen) < max_states:
-        for after in successors.of(waiting.popleft()):
+        for after in successors(waiting.popleft()):
             if after in seen:
                 continue
             seen.add(after)
@@ -58,34 +64,19 @@ def confirm_trap(system: Any, prop: Property, state: Any, max_states: int = MAX_
             if len(violation.nodes) < len(least.nodes):
                 least = violation
     # A goal is usually at the end of a run, far beyond the breadth-first search.
-    distant = successors.along_walks(list(waiting), max_states // STATES_PER_WALK_STEP)
+    distant = _along_walks(successors, list(waiting), max_states // STATES_PER_WALK_STEP)
     if any(prop.judge(after) is None for after in distant):
         return None
     return Trap(least, tuple(later))
 
 
-class _Successors:
-    """The steps that a recovery may take: no faults, and restarts and heals only if the property allows them."""
-
-    def __init__(self, system: Any, prop: Property) -> None:
-        self._system, self._allows_repairs, self._boundary = system, prop.repairs, boundary_of(system)
-
-    def of(self, state: Any) -> Iterator[Any]:
-        """Yield the other states that one step leads to."""
-        if self._boundary is not None and not self._boundary(state):
-            return
-        for action, after in self._system.steps(state):
-            is_excluded = getattr(action, "is_repair", False) and not self._allows_repairs
-            if not getattr(action, "is_fault", False) and not is_excluded and after != state:
-                yield after
-
-    def along_walks(self, starts: list[Any], steps: int) -> Iterator[Any]:
-        """Yield the states of seeded random walks from some states, with this many steps in all."""
-        rng, length = random.Random(0), 0
-        choices: list[Any] = []
-        for _ in range(steps if starts else 0):
-            if not choices or length == MAX_WALK_STEPS:
-                choices, length = starts, 0
-            state = rng.choice(choices)
-            yield state
-            choices, length = list(self.of(state)), length + 1
+def _along_walks(successors: Callable[[Any], list[Any]], starts: list[Any], steps: int) -> Iterator[Any]:
+    """Yield the states of seeded random walks from some states, with this many steps in all."""
+    rng, length = random.Random(0), 0
+    choices: list[Any] = []
+    for _ in range(steps if starts else 0):
+        if not choices or length == MAX_WALK_STEPS:
+            choices, length = starts, 0
+        state = rng.choice(choices)
+        yield state
+        choices, length = successors(state), length + 1

@@ -19,7 +19,7 @@ from everyway.inspection.ownership import (
 from everyway.inspection.source import current_source
 from everyway.language.declaration import call_declaration
 from everyway.language.finding import Finding
-from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.support.errors import EverywayError
 
 from .property import Property
@@ -28,7 +28,7 @@ _TEST_FILES = ("test_*.py", "*_test.py", "tests/**/*.py", "../tests/**/*.py")
 """Where tests of a model are looked for, relative to its folder."""
 
 
-def unused_promises(system: Any, checked: Sequence[Property] = ()) -> tuple[Finding, ...]:
+def unused_promises(system: TransitionSystem, checked: Sequence[Property] = ()) -> tuple[Finding, ...]:
     """Return a notice for each promise that is defined in a model's module but never referred to.
 
     A promise is used if the model lists it, if it is being checked, or if its name is read: in its own file (by a
@@ -38,7 +38,7 @@ def unused_promises(system: Any, checked: Sequence[Property] = ()) -> tuple[Find
         system: a ``System``, a ``Shared`` model or a plain transition system.
         checked: the properties under check.
     """
-    model = system.protocol if isinstance(system, System) else system
+    model = model_of(system)
     found = []
     for module in _modules_of(type(model)):
         file = module.__file__ or ""

@@ -10,6 +10,7 @@ from attrs import evolve, field, fields, frozen
 from everyway.support.errors import ModelError, UsageError, did_you_mean
 from everyway.support.naming import shown
 
+from .action import is_fault
 from .code_timers import Clock
 from .faults import FAULT_KINDS
 from .message import Envelope, NodeId
@@ -214,7 +215,7 @@ def is_progress(before: Any, action: Any, after: Any) -> bool:
 
     Observers cannot influence a protocol, so a change to them alone does not count.
     """
-    if getattr(action, "is_fault", False):
+    if is_fault(action):
         return False
     if isinstance(before, World) and before.memory != after.memory:
         after = evolve(after, memory=before.memory)

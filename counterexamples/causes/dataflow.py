@@ -19,8 +19,9 @@ from everyway.language.action import Action
 from everyway.language.calls import received
 from everyway.language.handler import handlers_of
 from everyway.language.node import Server
-from everyway.language.shared import Act, State, outcomes
+from everyway.language.shared import Act, Shared, State, outcomes
 from everyway.language.step import LATER, Step
+from everyway.language.transition_system import TransitionSystem
 from everyway.language.variables import Now, run_with_each_pick
 from everyway.language.world import World
 
@@ -33,7 +34,7 @@ Input = tuple[int, Location | None]
 class Dataflow:
     """Answers what the steps of one run would have done with other values. Steps count from 1."""
 
-    def __init__(self, system: Any, states: Sequence[Any], recording: Recording) -> None:
+    def __init__(self, system: TransitionSystem, states: Sequence[Any], recording: Recording) -> None:
         self._system, self._states, self._recording = system, states, recording
         self.values = [values_of(state) for state in states]
         """The value of each location, before the first step and after each one."""
@@ -120,7 +121,7 @@ class Dataflow:
         state, action = self._states[number - 1], self._recording.steps[number - 1].action
         try:
             state = state if location is None else with_value(state, location, value)
-            if isinstance(action, Act):
+            if isinstance(self._system, Shared) and isinstance(action, Act):
                 names = list(state)
                 writes = (one for _, one in outcomes(self._system, action, state._read))
                 return [((), {("", names[place]): new for place, new in one.items()}) for one in writes]

@@ -10,6 +10,7 @@ from attrs import frozen
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.action import Action, Kind
 from everyway.language.shared import Act
+from everyway.language.transition_system import TransitionSystem
 from everyway.language.world import is_progress
 from everyway.support.errors import EverywayError
 
@@ -18,7 +19,7 @@ from everyway.support.errors import EverywayError
 class Reordering:
     """Runs variations of one counterexample."""
 
-    system: Any
+    system: TransitionSystem
     prop: Property
     states: Sequence[Any]
     is_stuck: bool
@@ -67,7 +68,7 @@ class Reordering:
         return self.prop.is_premise_met(after) and self.prop.judge(after) is not None
 
 
-def has_progress(system: Any, state: Any) -> bool:
+def has_progress(system: TransitionSystem, state: Any) -> bool:
     """Return whether a state has a step that counts as progress, so that it is no deadlock."""
     return any(is_progress(state, *step) for step in system.steps(state))
 

@@ -21,6 +21,7 @@ from everyway.counterexamples.parts import Location
 from everyway.counterexamples.recording import Recording
 from everyway.counterexamples.trace import Cause, Kind, RootCause, TraceMessage, TraceStep
 from everyway.invariants.property import Property
+from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.support.naming import enumerated
 
 from .dataflow import Dataflow
@@ -38,7 +39,7 @@ MAX_STEPS = 500
 
 
 def root_causes(
-    system: Any,
+    system: TransitionSystem,
     prop: Property,
     states: Sequence[Any],
     recording: Recording,
@@ -79,7 +80,7 @@ def root_causes(
         races = races or run.reordered(has_faults=bool(found))
         found += races
         # The library's protocols run on timeouts, so there only one that follows a fault is remarkable.
-        is_library = is_built_in(type(getattr(system, "protocol", system)))
+        is_library = is_built_in(type(model_of(system)))
         if any(one.is_fault for one in found) or not (races or is_library):
             found += run.decisive_timeout(after=min((one.step for one in found), default=1))
     first = {one.step: one for one in reversed(found)}

@@ -17,6 +17,8 @@ from attrs import define, field, frozen
 
 from everyway.counterexamples.parts import Parts, parts_of
 from everyway.counterexamples.render import checked_suffix
+from everyway.language.action import is_fault
+from everyway.language.transition_system import TransitionSystem
 from everyway.support.naming import counted, truncate
 from everyway.support.output_files import write_file
 from everyway.support.printable import printable
@@ -79,7 +81,7 @@ class StateGraph:
 
 
 def around(
-    system: Any,
+    system: TransitionSystem,
     path: Sequence[tuple[Any, Any]],
     parts: Callable[[Any], Parts] = parts_of,
     label: Callable[[Any], str] = str,
@@ -111,7 +113,7 @@ def around(
     for state in dict.fromkeys(state for _, state in path):  # the path may visit a state several times
         onwards = [path[i + 1] for i in range(len(path) - 1) if path[i][1] == state]
         beside = [step for step in system.steps(state) if step not in onwards and step[1] != state]
-        beside.sort(key=lambda step: getattr(step[0], "is_fault", False))
+        beside.sort(key=lambda step: is_fault(step[0]))
         for action, after in beside[:neighbours]:
             drawing.add_state(after, state)
             drawing.add_edge(state, action, after)

@@ -18,7 +18,8 @@ from everyway.counterexamples.labels import describe_changes, message_label, nod
 from everyway.counterexamples.parts import parts_of
 from everyway.counterexamples.recording import caption, diagram_story, mark_tone
 from everyway.counterexamples.story import calm, told
-from everyway.language.action import EFFECTS, Action
+from everyway.language.action import EFFECTS, Action, is_fault
+from everyway.language.transition_system import TransitionSystem
 from everyway.language.world import World
 
 Distances = Callable[[Sequence[Any]], Sequence[tuple[int, ...]]]
@@ -63,7 +64,7 @@ class Space:
         breaks: Breaks,
         tones: dict[str, str],
         shorten: Abbreviations,
-        system: Any = None,
+        system: TransitionSystem | None = None,
         read: Collection[str] | None = None,
     ) -> None:
         self._steps, self._distances, self._reasons, self._breaks = steps, distances, reasons, breaks
@@ -196,9 +197,7 @@ class Space:
         production code the mark, its tone and the source line, and the link that is cut or heals.
         """
         if not isinstance(action, Action):
-            return self.actions(
-                ("step", None, told(action), "", int(getattr(action, "is_fault", False)), -1, (), 0)
-            )
+            return self.actions(("step", None, told(action), "", int(is_fault(action)), -1, (), 0))
         # A step of the network has no mark on a lifeline, so its note is the full description.
         note = action.note.removeprefix("timeout: ") or action.label if action.node else told(action)
         mark, source = caption(action, before, after)

@@ -17,6 +17,7 @@ from everyway.explorer.check import Check, Properties
 from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
 from everyway.invariants.property import PropertyKind
 from everyway.language import Action, EverywayError, Model, System, UsageError
+from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.support.quantity import parse_duration
 
 from .check import check
@@ -77,8 +78,8 @@ class Comparison:
         """The titles of the two protocols."""
         first, second = (frontier.check.system for frontier in self.frontiers)
         return (
-            type(getattr(first, "protocol", first)).title(),
-            type(getattr(second, "protocol", second)).title(),
+            type(model_of(first)).title(),
+            type(model_of(second)).title(),
         )
 
     @property
@@ -143,9 +144,7 @@ def compare(
         for found in frontier[name].breaks
     ]
     breaks.sort(key=lambda one: (one[0].combination.size, one[0].length))
-    kinds = [
-        type(getattr(frontier.check.system, "protocol", frontier.check.system)) for frontier in frontiers
-    ]
+    kinds = [type(model_of(frontier.check.system)) for frontier in frontiers]
     are_related = kinds[0].textbook() is kinds[1].textbook()
     differences, undecided = [], []
     for found, breaker in breaks:
@@ -189,7 +188,7 @@ def _is_within(one: Combination, other: Combination) -> bool:
     )
 
 
-def _decide(name: str, system: Any, left: float) -> tuple[Outcome, int]:
+def _decide(name: str, system: TransitionSystem, left: float) -> tuple[Outcome, int]:
     """Check one promise for at most ``left`` seconds, and return the outcome and the number of states."""
     try:
         report = check(system, name, deadlock=False, limits=Limits(max_seconds=left))
@@ -198,9 +197,9 @@ def _decide(name: str, system: Any, left: float) -> tuple[Outcome, int]:
     return report[name].outcome, report.statistics.states
 
 
-def _with_same_bounds(system: Any, found: Break) -> Any:
+def _with_same_bounds(system: TransitionSystem, found: Break) -> Any:
     """Return ``system`` with the faults of a violation, and with those of its parameters that the model has."""
-    model: Model = getattr(system, "protocol", system)
+    model: Model = model_of(system)
     known = {field.name for field in fields(type(model))} if has(type(model)) else set()
     parameters = {name: value for name, value in found.combination.parameters.items() if name in known}
     model = evolve(model, **parameters) if parameters else model

@@ -26,7 +26,9 @@ from everyway.explorer.shrinking.violations import is_broken_by
 from everyway.explorer.vacuity import faults_that_never_struck
 from everyway.invariants.property import PropertyKind
 from everyway.language import FAULT_KINDS, Action, EverywayError, Kind, Model, Protocol, System, Timeouts
+from everyway.language.action import is_fault
 from everyway.language.faults import FAULTS, UNLIMITED
+from everyway.language.transition_system import TransitionSystem, model_of
 
 if TYPE_CHECKING:
     from everyway.explorer.timed.search import TimedSearch
@@ -50,7 +52,7 @@ def explain(
         distances: each state's distance to a violation; see ``everyway.explorer.distance``.
         seconds: the time budget for the further checks.
     """
-    mistake, is_wrong = _describe_variant(getattr(check.system, "protocol", check.system))
+    mistake, is_wrong = _describe_variant(model_of(check.system))
     if not trace.is_violation:
         return Explanation(mistake, is_wrong)
     return Explanation(
@@ -120,7 +122,7 @@ def _ways_out(
     return tuple(found)
 
 
-def _steps(system: Any, state: Any) -> list[tuple[Any, Any]]:
+def _steps(system: TransitionSystem, state: Any) -> list[tuple[Any, Any]]:
     return list(system.steps(state))
 
 
@@ -139,7 +141,7 @@ def _timed_ways_out(
 def _only_consumes_a_fault(action: Any) -> bool:
     """Return whether a step is a fault or a delivery to a crashed node, which can help only by being used up."""
     is_discarded = isinstance(action, Action) and action.kind.effects.discards
-    return is_discarded or bool(getattr(action, "is_fault", False))
+    return is_discarded or is_fault(action)
 
 
 def _limits(check: Check, seconds: float) -> Limits:
@@ -246,7 +248,7 @@ def _experiments(
                 "if timeouts fire only when nothing else can happen,",
                 lambda: checked(timeouts=Timeouts.LATE),
             )
-    model = getattr(system, "protocol", system)
+    model = model_of(system)
     if isinstance(model, Model) and type(model).variant:
         yield (
             "this variant's change",
@@ -265,7 +267,7 @@ def _check_of_original(check: Check, model: Model, name: str) -> Check:
         if parameter.name in own
     }
     textbook = kind(**{k: v for k, v in values.items() if type(v) is int or v != own[k]})
-    system: Any = textbook
+    system: Model | System = textbook
     if isinstance(check.system, System) and isinstance(textbook, Protocol):
         system = _vary(check.system, protocol=textbook)
     return Check.of(system, name, timing=check.timing, deadlock=False)

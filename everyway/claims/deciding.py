@@ -18,6 +18,7 @@ from everyway.explorer.check import as_system
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import Protocol, System
 from everyway.language.fairness import describe_fairness
+from everyway.language.transition_system import TransitionSystem
 from everyway.support.naming import spaced
 
 from .statement import describe_model, statement
@@ -217,7 +218,7 @@ def _name(subject: Any) -> str:
     return str(subject) if isinstance(subject, Protocol) else spaced(type(subject).__name__)
 
 
-def _bounds(system: Any, prop: Property, *, plain: bool = False) -> str:
+def _bounds(system: TransitionSystem, prop: Property, *, plain: bool = False) -> str:
     if not isinstance(system, System):
         return ""
     parts = [system.conditions if plain else system.bounds]

@@ -16,6 +16,7 @@ import typer
 from everyway.api.report import Report
 from everyway.explorer import Outcome, Verdict
 from everyway.language import UsageError
+from everyway.language.transition_system import TransitionSystem
 from everyway.support.output_files import write_file, write_python
 from everyway.support.printable import printable
 
@@ -106,7 +107,9 @@ def save_pictures(report: Report, options: PictureOptions, *, silent: bool) -> N
             typer.echo(printable(line), file=results())
 
 
-def save_trace_pictures(system: Any, verdict: Verdict, trace: Trace, options: PictureOptions) -> list[str]:
+def save_trace_pictures(
+    system: TransitionSystem, verdict: Verdict, trace: Trace, options: PictureOptions
+) -> list[str]:
     """Save the requested pictures of one run; return the lines that announce them."""
     from everyway.counterexamples.drawing.stategraph import around, save_graph
     from everyway.counterexamples.render import save

@@ -31,6 +31,7 @@ from everyway.explorer.vacuity import cannot_occur
 from everyway.invariants.property import PropertyKind
 from everyway.language import FAULT_KINDS, Model, Network, System
 from everyway.language.faults import FAULTS
+from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.support.naming import counted, enumerated
 
 from .wording import fairness_arguments, subject
@@ -128,7 +129,7 @@ def _listed(combinations: Sequence[Combination]) -> str:
 def title_of(frontier: Frontier) -> str:
     """Return the name of the model and its parameters, without those that are 0 or off by default."""
     system = frontier.check.system
-    model = system.protocol if isinstance(system, System) else system
+    model = model_of(system)
     fields = attrs.fields(type(model)) if isinstance(model, Model) else ()
     idle = {
         f"{none} {one.name.replace('_', ' ')}" for one in fields if one.default == 0 for none in ("0", "no")
@@ -391,7 +392,7 @@ def deciding_commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]
     system = frontier.check.system
     network, timeouts = _environment_arguments(system)
     options = [*network, *timeouts, *fairness_arguments(system)]
-    model = system.protocol if isinstance(system, System) else system
+    model = model_of(system)
     values = {one.name: (getattr(model, one.name), one.default) for one in attrs.fields(type(model))}
     changed = {name: now for name, (now, usual) in values.items() if isinstance(now, int) and now != usual}
     is_goal = all(prop.kind is PropertyKind.POSSIBLE for prop in undecided)
@@ -432,7 +433,7 @@ def commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]:
         yield shlex.join(["everyway", "strength", *words, *environment])
 
 
-def _environment_arguments(system: Any) -> tuple[list[str], list[str]]:
+def _environment_arguments(system: TransitionSystem) -> tuple[list[str], list[str]]:
     """Return the options for the network and for the timeouts, where they differ from the protocol's own."""
     if not isinstance(system, System):
         return [], []

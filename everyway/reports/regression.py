@@ -27,6 +27,7 @@ from everyway.api.schedules import spell
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check, Limits, Verdict
 from everyway.language import Model, System, UsageError
+from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.support.printable import printable
 
 from .wording import format_fairness
@@ -52,7 +53,7 @@ def as_test(report: Report, verdict: Verdict, trace: Trace, *, folder: Path | No
 
 
 def source(
-    system: Any,
+    system: TransitionSystem,
     promise: str,
     steps: Sequence[str],
     sentence: str = "",
@@ -74,7 +75,7 @@ def source(
 
     Raises ``UsageError`` if no test can import the model.
     """
-    model = system.protocol if isinstance(system, System) else system
+    model = model_of(system)
     kind = type(model)
     if "<locals>" in kind.__qualname__:
         raise UsageError(f"{kind.__qualname__} is defined in a function, so no test can import it.")
@@ -172,7 +173,7 @@ def _default(field: attrs.Attribute[Any], model: Any) -> Any:
     return default.factory(model) if default.takes_self else default.factory()
 
 
-def _system_options(system: Any) -> Iterator[str]:
+def _system_options(system: TransitionSystem) -> Iterator[str]:
     """Yield the keyword arguments for the system's faults, and for settings that differ from the protocol's
     defaults."""
     if not isinstance(system, System):

@@ -29,6 +29,7 @@ from everyway.explorer.distance import ABORT_AFTER_SECONDS, NEVER, UNKNOWN
 from everyway.explorer.shrinking.violations import is_broken_by
 from everyway.invariants.property import Property, PropertyKind, always
 from everyway.language import EverywayError, Model, System, UsageError
+from everyway.language.transition_system import model_of
 from everyway.support.duration import fitting_unit, format_time
 
 from .regression import as_test
@@ -79,7 +80,7 @@ def page_data(report: Report, *, command: str = "") -> tuple[dict[str, Any], Spa
     spare = fault_margins(report.check, report.verdicts, 0.15 * report.patience)
     tabs = [run.tab(report, space, start, spare.get(run.verdict.property.name, ())) for run in runs]
     shown = report.shown()
-    model = getattr(report.system, "protocol", report.system)
+    model = model_of(report.system)
     kind = type(model).textbook() if isinstance(model, Model) else type(model)
     tables = space.tables()
     return {

@@ -5,7 +5,6 @@ from __future__ import annotations
 import inspect
 import time
 from collections.abc import Iterator
-from typing import Any
 
 import attrs
 
@@ -16,6 +15,7 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.searching import RESUMABLE_REASONS
 from everyway.invariants.property import PropertyKind
 from everyway.language import Fairness, Kind, System, Timeouts
+from everyway.language.transition_system import TransitionSystem
 from everyway.models.catalogue import PLACES, model
 from everyway.support.errors import ModelError
 from everyway.support.naming import counted, enumerated, hyphenated, spaced
@@ -26,7 +26,7 @@ MIN_STATES_FOR_MEMORY_LINE = 10_000
 """Memory use is reported for searches with more states than this."""
 
 
-def subject(system: Any) -> str:
+def subject(system: TransitionSystem) -> str:
     """Return the title of a system: its ``str()`` if its class defines one, otherwise the class name."""
     kind = type(system)
     has_words = any("__str__" in vars(base) or "__repr__" in vars(base) for base in kind.__mro__[:-1])
@@ -247,7 +247,7 @@ def _should_suggest_reductions(report: Report) -> bool:
     )
 
 
-def _has_constraint_that_does_not_prune(system: Any) -> bool:
+def _has_constraint_that_does_not_prune(system: TransitionSystem) -> bool:
     if not isinstance(system, System) or not system.protocol.declares_state_constraint():
         return False
     return not hasattr(system.protocol, "within_boundary")
@@ -278,7 +278,7 @@ def format_fairness(fairness: Fairness) -> str:
     return ",".join(words)
 
 
-def fairness_arguments(system: Any) -> list[str]:
+def fairness_arguments(system: TransitionSystem) -> list[str]:
     """Return ``--fairness`` for a suggested command, if the system's fairness is not its protocol's default."""
     if not isinstance(system, System) or system.fairness == System(system.protocol).fairness:
         return []

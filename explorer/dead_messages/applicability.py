@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any
 
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.faults import Faults
 from everyway.language.network import Network
 from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem
 
 
 def reducible_networks(
-    system: Any, properties: Sequence[Property], faults: Faults | None = None
+    system: TransitionSystem, properties: Sequence[Property], faults: Faults | None = None
 ) -> tuple[frozenset[Network], str]:
     """Return the networks of a system that can be reduced; if there are none, also the reason.
 

@@ -7,12 +7,11 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence, Set
 from typing import Any
 
+from everyway.explorer.recoverability import confirmed_violation
 from everyway.explorer.statistics import Statistics, judge_unreached
-from everyway.explorer.time_limit import SearchAborted
 from everyway.explorer.verdict import Outcome, Path, Verdict, Visit
 from everyway.invariants.fair_runs import premises_of
-from everyway.invariants.property import Broken, Property, PropertyKind
-from everyway.invariants.traps import confirm_trap
+from everyway.invariants.property import Property, PropertyKind
 
 from .adapter import UnsupportedError
 from .counting import count
@@ -184,20 +183,12 @@ class Decider:
         if not trapped:
             return Verdict(prop, Outcome.HOLDS)
         path, is_shortest = self.path_to(trapped)
-        broken, worlds = self._confirmed_violation(prop, path[-1].state), Worlds(space, trapped)
+        broken = confirmed_violation(self._system, prop, path[-1].state, self._time_limit)
+        if broken is None:
+            raise _disagreement(prop)
+        worlds = Worlds(space, trapped)
         why = f"{worlds.size:,} of {count(space.reached):,} states are trapped"
         return Verdict(prop, Outcome.VIOLATED, path, broken, is_shortest, why=why, trapped=worlds)
-
-    def _confirmed_violation(self, prop: Property, state: Any) -> Broken | None:
-        """Return why a trapped state violates a property, after confirming the trap for as long as there is time."""
-        try:
-            with self._time_limit:
-                trap = confirm_trap(self._system, prop, state)
-        except SearchAborted:
-            return prop.judge(state)
-        if trap is None:
-            raise _disagreement(prop)
-        return trap.violation
 
     def distances(self, prop: Property, worlds: Sequence[Any]) -> list[int | None] | None:
         """Return the number of steps from each world to a violation; see ``DiagramSearch.distances``."""

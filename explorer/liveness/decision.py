@@ -11,6 +11,7 @@ from everyway.invariants.fair_runs import ClassOf, lasso_satisfies, unfairness
 from everyway.invariants.property import Broken, Property
 from everyway.invariants.temporal import Formula, negated
 from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import EverywayError
 
 from .cycles import fair_component
@@ -24,7 +25,7 @@ def decide(
     graph: StateGraph,
     letter_of: Callable[[Property], Any],
     state_of: Callable[[int], Any],
-    system: Any,
+    system: TransitionSystem,
     class_of: ClassOf,
     *,
     limit: str = "",
@@ -59,7 +60,11 @@ def decide(
 
 
 def _run(
-    lasso: Lasso, graph: StateGraph, state_of: Callable[[int], Any], system: Any, class_of: ClassOf
+    lasso: Lasso,
+    graph: StateGraph,
+    state_of: Callable[[int], Any],
+    system: TransitionSystem,
+    class_of: ClassOf,
 ) -> tuple[list[Visit], int]:
     """Return the path of a lasso, and the position where its loop begins."""
     path = [Visit(None, state_of(lasso.stem[0]))]
@@ -72,7 +77,7 @@ def _run(
     return path, loop
 
 
-def _step(before: Any, after: Any, key: Any, system: Any, class_of: ClassOf) -> Visit:
+def _step(before: Any, after: Any, key: Any, system: TransitionSystem, class_of: ClassOf) -> Visit:
     """Return a step between two states, optionally of the fairness class with this key."""
     for action, reached in system.steps(before):
         if reached == after:
@@ -91,7 +96,9 @@ def _shortened(path: list[Visit], loop: int) -> tuple[list[Visit], int]:
     return path, loop
 
 
-def violated(prop: Property, path: Sequence[Visit], loop: int, system: Any, class_of: ClassOf) -> Verdict:
+def violated(
+    prop: Property, path: Sequence[Visit], loop: int, system: TransitionSystem, class_of: ClassOf
+) -> Verdict:
     """Return the verdict for a lasso that violates a property, after validating it independently of the search.
 
     Raises ``EverywayError`` if the lasso is unfair or satisfies the property.

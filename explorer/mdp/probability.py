@@ -13,6 +13,8 @@ from attrs import field, frozen
 
 from everyway.invariants.property import Property, PropertyKind
 from everyway.invariants.temporal import has_goal
+from everyway.language.action import is_fault, is_repair
+from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import ModelError, UsageError
 from everyway.support.naming import enumerated, spaced
 from everyway.support.quantity import Count, parse_count
@@ -64,7 +66,7 @@ class Probability:
 
 
 def probability(
-    system: Any, goal: Any, *, reward: Reward | None = None, max_states: Count | None = None
+    system: TransitionSystem, goal: Any, *, reward: Reward | None = None, max_states: Count | None = None
 ) -> Probability:
     """Return the probability that a system reaches a goal.
 
@@ -126,7 +128,7 @@ class _Graph:
     """The decision process of a system, explored up to the goal."""
 
     def __init__(
-        self, system: Any, is_goal: Callable[[Any], bool], reward: Reward | None, max_states: int
+        self, system: TransitionSystem, is_goal: Callable[[Any], bool], reward: Reward | None, max_states: int
     ) -> None:
         self._reward = reward
         self._numbers: dict[Any, int] = {}
@@ -161,7 +163,7 @@ class _Graph:
             self.alternatives.append([])
         return self._numbers[state]
 
-    def _choices(self, system: Any, state: Any) -> list[Alternative]:
+    def _choices(self, system: TransitionSystem, state: Any) -> list[Alternative]:
         """Return the adversary's alternatives in a state."""
         weighted: dict[Any, dict[Any, list[tuple[Any, Any]]]] = {}
         found: list[Alternative] = []
@@ -232,4 +234,4 @@ class _Graph:
 
 
 def _is_optional(action: Any) -> bool:
-    return bool(getattr(action, "is_fault", False) or getattr(action, "is_repair", False))
+    return bool(is_fault(action) or is_repair(action))

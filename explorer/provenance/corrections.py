@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from itertools import chain
-from typing import Any
 
 from attrs import frozen
 
@@ -23,6 +22,7 @@ from everyway.language.node import Process
 from everyway.language.purity.model_code import ModelCode
 from everyway.language.shared import Shared, layout_of
 from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem
 
 REVISION = 4
 """Stored with every search. ``everyway-checkpoint/6`` and ``everyway-climb/1`` have revision 1."""
@@ -32,7 +32,7 @@ REVISION = 4
 class Subject:
     """The system, properties and faults of a stored result."""
 
-    system: Any
+    system: TransitionSystem
     properties: Sequence[Property]
     faults: Faults
     may_have_livelocks: bool = True
@@ -80,7 +80,8 @@ def _has_restarts(subject: Subject) -> bool:
 def _has_late_timeouts_and_restarts(subject: Subject) -> bool:
     system = subject.system
     return (
-        _has_restarts(subject)
+        isinstance(system, System)
+        and _has_restarts(subject)
         and system.has_late_timeouts
         and (system.networks != {Network.SET} or Process in subject.classes)
     )
@@ -149,7 +150,7 @@ def _reads_entries(subject: Subject) -> bool:
     """Return whether a ``Shared`` model may read ``Map.entries``, rather than a parameter of that name."""
     code = _code_on_shared_state(subject)
     names = {name for function in code.functions for name in names_in(function.__code__)}
-    if "entries" not in names:
+    if "entries" not in names or not isinstance(subject.system, Shared):
         return False
     values = [*(one.get() for one in code.variables.values()), *chain(*layout_of(subject.system)[1])]
     return "Map" in names or any(isinstance(value, Map) for value in values)
@@ -182,7 +183,7 @@ CORRECTIONS = (
 
 def corrections_since(
     revision: int,
-    system: Any,
+    system: TransitionSystem,
     properties: Sequence[Property],
     faults: Faults | None = None,
     *,

@@ -31,6 +31,7 @@ from everyway.invariants.property import Property
 from everyway.language.declaration import call_declaration
 from everyway.language.shared import Shared, layout_of
 from everyway.language.system import System
+from everyway.language.transition_system import model_of
 from everyway.support.errors import UsageError
 from everyway.support.printable import printable
 
@@ -84,7 +85,7 @@ class Provenance:
     def of(cls, system: System | Shared, properties: Sequence[Property]) -> Provenance:
         """Return the current provenance of a search, as far as it is known before the search starts."""
         files = model_files(system, properties)
-        model = system.protocol if isinstance(system, System) else system
+        model = model_of(system)
         roots: dict[str, Any] = {
             "the parameters": model,
             "the promises": [*properties, *properties_to_evaluate(properties)],
@@ -92,7 +93,7 @@ class Provenance:
         with recording_inputs(enabled=not type(model).__module__.startswith("everyway.")) as inputs:
             if isinstance(system, System):
                 call_declaration(model, "nodes")  # again, to see which files it reads
-                roots |= {"the nodes": system.starts, "the observers": system._memory}
+                roots |= {"the nodes": system.starts, "the observers": system.initial_observers}
             else:
                 roots["the variables"] = layout_of(system)[1]
         folder = str(next(iter(files.values())).resolve().parent) if files else ""

@@ -112,7 +112,7 @@ def _definitions(system: System | Shared, properties: Sequence[Property]) -> Ite
     """Yield the classes and functions that define the model and its properties."""
     kinds: list[type] = [type(system)]
     if isinstance(system, System):
-        kinds = [type(system.protocol), *system.node_classes, *map(type, system._memory)]
+        kinds = [type(system.protocol), *system.node_classes, *map(type, system.initial_observers)]
     for kind in kinds:
         yield from kind.__mro__
     for prop in [*properties, *properties_to_evaluate(properties)]:

@@ -15,6 +15,7 @@ from everyway.invariants.property import Property
 from everyway.language.faults import Faults
 from everyway.language.model import Model
 from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import EverywayError
 
 from .replayer import Replayer
@@ -32,12 +33,12 @@ CheckFactory = Callable[[Any, Faults | None], Check]
 class Counterexample:
     """A run that violates a property, with the system that it belongs to."""
 
-    system: Any
+    system: TransitionSystem
     property: Property
     path: Path
 
 
-def model_and_faults(system: Any) -> tuple[Any, Faults | None]:
+def model_and_faults(system: TransitionSystem) -> tuple[Any, Faults | None]:
     """Return the model of a system, and its faults if it has nodes."""
     return (system.protocol, system.faults) if isinstance(system, System) else (system, None)
 
@@ -56,14 +57,15 @@ def transfer(found: Counterexample, check: Check) -> Counterexample | None:
     return None
 
 
-def _renamings(found: Counterexample, other: Any) -> Iterator[dict[str, str]]:
+def _renamings(found: Counterexample, other: TransitionSystem) -> Iterator[dict[str, str]]:
     """Yield the ways to map nodes to those of a system with fewer, in their order; those that act are kept first."""
-    if not isinstance(other, System):
+    if not isinstance(found.system, System) or not isinstance(other, System):
         yield {}
         return
     acting, choices = {visit.action.node for visit in found.path[1:]}, []
+    systems = (found.system, other)
     for role in dict.fromkeys(found.system.roles.values()):
-        old, new = ([name for name in one.roles if one.roles[name] == role] for one in (found.system, other))
+        old, new = ([name for name in system.roles if system.roles[name] == role] for system in systems)
         if len(new) < len(old):
             preferred = sorted(old, key=lambda name: name not in acting)
             subsets = islice(combinations(preferred, len(new)), MAX_RENAMINGS)
@@ -123,7 +125,7 @@ def describe_lower_bounds(
     return f"it is also violated with {lower}" if lower else ""
 
 
-def _differences(system: Any, smaller: Any) -> Iterator[str]:
+def _differences(system: TransitionSystem, smaller: Any) -> Iterator[str]:
     (model, faults), (small_model, fewer) = model_and_faults(system), model_and_faults(smaller)
     for parameter in type(model).parameters() if isinstance(model, Model) else ():
         if (value := getattr(small_model, parameter.name)) != getattr(model, parameter.name):
@@ -133,7 +135,7 @@ def _differences(system: Any, smaller: Any) -> Iterator[str]:
             yield f"{kind} ≤ {budget.count}"
 
 
-def _lowest_values(system: Any) -> dict[str, Any]:
+def _lowest_values(system: TransitionSystem) -> dict[str, Any]:
     model, faults = model_and_faults(system)
     parameters = type(model).parameters() if isinstance(model, Model) else ()
     numbers = {

@@ -15,6 +15,7 @@ from everyway.language.faults import Timeouts
 from everyway.language.message import Envelope
 from everyway.language.shared import Act
 from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import ModelError
 
 from .violations import SAFETY, ViolationTest
@@ -50,7 +51,7 @@ def _similarity(step: Visit, wanted: Visit, envelope: Envelope | None) -> tuple[
 class Replayer:
     """Replays steps in one system, and tests the runs against one property."""
 
-    def __init__(self, system: Any, prop: Property) -> None:
+    def __init__(self, system: TransitionSystem, prop: Property) -> None:
         self.test = ViolationTest(system, prop)
         self.work = 0
         """How many steps were replayed, not counting those whose result was cached."""
@@ -119,17 +120,17 @@ class Replayer:
 
     def _steps_like(self, state: Any, action: Any, envelope: Envelope | None) -> list[Visit]:
         system, shape = self._system, _shape(action)
-        if not self._is_local(action):
+        if not isinstance(system, System) or not _is_local(system, action):
             return [Visit(*step) for step in system.steps(state) if _shape(step[0]) == shape]
         # Computing the successors of all other steps would take most of the time.
         outcomes = [one for one in system.outcomes_of(state, action.node) if _shape(one.action) == shape]
         likely = [one for one in outcomes if one.action.envelope in (envelope, action.envelope)]
         return [Visit(*step) for outcome in likely or outcomes for step in system.taken(state, outcome)]
 
-    def _is_local(self, action: Any) -> bool:
-        """Return whether it depends only on the acting node and its messages whether an action is enabled."""
-        system = self._system
-        if not isinstance(system, System) or action.node not in system.start or action.node in system.clocked:
-            return False
-        is_early = action.kind is Kind.TIMEOUT and system.timeouts is Timeouts.EARLY
-        return is_early or action.kind.effects.is_local
+
+def _is_local(system: System, action: Any) -> bool:
+    """Return whether it depends only on the acting node and its messages whether an action is enabled."""
+    if action.node not in system.start or action.node in system.clocked:
+        return False
+    is_early = action.kind is Kind.TIMEOUT and system.timeouts is Timeouts.EARLY
+    return is_early or action.kind.effects.is_local

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from itertools import combinations
-from typing import Any
 
 from attrs import evolve
 
 from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.property import Property
-from everyway.language.action import Action
+from everyway.language.action import Action, is_fault
+from everyway.language.transition_system import TransitionSystem
 
 from .replayer import Replayer
 
@@ -22,11 +22,13 @@ _Edit = tuple[int, Sequence[Visit]]
 
 
 def _size(path: Path) -> tuple[int, int]:
-    faults = (getattr(visit.action, "is_fault", False) for visit in path)
+    faults = (is_fault(visit.action) for visit in path)
     return len(path), sum(faults)
 
 
-def shrink_path(system: Any, prop: Property, path: Path, should_stop: Callable[[], bool] = bool) -> Path:
+def shrink_path(
+    system: TransitionSystem, prop: Property, path: Path, should_stop: Callable[[], bool] = bool
+) -> Path:
     """Return a counterexample from which no step can be deleted, and no fault removed, without losing the violation.
 
     Args:

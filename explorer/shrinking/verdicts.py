@@ -15,6 +15,7 @@ from everyway.invariants.property import PropertyKind
 from everyway.language.fairness import fairness_classes
 from everyway.language.faults import Faults
 from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem
 
 from .bounds import Counterexample, describe_lower_bounds
 from .steps import shrink_path
@@ -41,7 +42,7 @@ def shrink_verdicts(check: Check, verdicts: Iterable[Verdict], time_limit: TimeL
     return shrunk
 
 
-def _with_shrunk_path(system: Any, verdict: Verdict) -> Verdict:
+def _with_shrunk_path(system: TransitionSystem, verdict: Verdict) -> Verdict:
     assert verdict.path is not None
     prop, path = verdict.property, shrink_path(system, verdict.property, verdict.path)
     if path is verdict.path:

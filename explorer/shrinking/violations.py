@@ -9,8 +9,10 @@ from everyway.explorer.verdict import Visit
 from everyway.invariants.fair_runs import lasso_satisfies, unfairness
 from everyway.invariants.property import Broken, Property, PropertyKind
 from everyway.invariants.state_constraint import unless_at_a_bound
+from everyway.language.action import is_fault, is_repair
 from everyway.language.boundary import boundary_of
 from everyway.language.fairness import fairness_classes
+from everyway.language.transition_system import TransitionSystem
 from everyway.language.world import is_progress
 
 SAFETY = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.EVERY_STEP)
@@ -43,7 +45,7 @@ def is_broken_by(prop: Property, before: Any, action: Any, after: Any) -> bool:
 class ViolationTest:
     """Tests runs of one system against one property. When in doubt, a run does not violate it."""
 
-    def __init__(self, system: Any, prop: Property) -> None:
+    def __init__(self, system: TransitionSystem, prop: Property) -> None:
         self._system, self._property = system, prop
         self._boundary = boundary_of(system)
         self._by_state: dict[Any, bool] = {}
@@ -85,8 +87,8 @@ class ViolationTest:
     def ordinary_steps(self, state: Any) -> Iterator[Visit]:
         """Yield the steps that change something and that a property may rely on: no faults."""
         for action, after in self._system.steps(state) if self.is_within_boundary(state) else ():
-            is_excluded = getattr(action, "is_repair", False) and not self._property.repairs
-            if after != state and not getattr(action, "is_fault", False) and not is_excluded:
+            is_excluded = is_repair(action) and not self._property.repairs
+            if after != state and not is_fault(action) and not is_excluded:
                 yield Visit(action, after)
 
     def _lasts(self, state: Any) -> bool:

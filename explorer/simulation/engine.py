@@ -7,13 +7,14 @@ from typing import Any
 
 from everyway.invariants.property import Property
 from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import UsageError
 
 from .walks import ReferenceWalks, Walks
 
 
 def walk(
-    system: Any,
+    system: TransitionSystem,
     properties: Sequence[Property] = (),
     *,
     engine: str = "auto",

@@ -12,7 +12,7 @@ from typing import Any
 
 import numpy as np
 
-from everyway.language.action import Action, Kind
+from everyway.language.action import Action, Kind, is_fault
 from everyway.language.faults import FAULTS
 
 _RATE_RESOLUTION = 1 << 16
@@ -64,7 +64,7 @@ def random_indices(walks: Any, at: Any, counts: Any) -> Any:
 
 def step_kind(action: Any) -> int:
     """Return the number of an action's kind of fault, or ``ORDINARY`` if it is not a fault."""
-    if not getattr(action, "is_fault", False):
+    if not is_fault(action):
         return ORDINARY
     if not isinstance(action, Action):
         return _PLAIN_FAULT

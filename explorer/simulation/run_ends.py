@@ -15,7 +15,9 @@ from attrs import evolve, field, frozen
 from everyway.invariants.progression import Progression
 from everyway.invariants.property import Property, PropertyKind
 from everyway.invariants.state_constraint import unless_at_a_bound
+from everyway.language.action import is_fault, is_repair
 from everyway.language.fairness import fairness_classes
+from everyway.language.transition_system import TransitionSystem
 
 WHOLE_RUN_KINDS = (PropertyKind.NO_DEADLOCK, PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL)
 """The kinds of property that only a complete run can violate."""
@@ -44,7 +46,7 @@ class MonitoredProperty:
     progression: Progression = field(repr=False)
 
 
-def end_conditions(properties: Sequence[Property], system: Any) -> list[EndCondition]:
+def end_conditions(properties: Sequence[Property], system: TransitionSystem) -> list[EndCondition]:
     """Return the end conditions that these properties need."""
     class_of = fairness_classes(system)
 
@@ -53,10 +55,10 @@ def end_conditions(properties: Sequence[Property], system: Any) -> list[EndCondi
         return kind is not None and kind.is_urgent
 
     def is_not_fault(action: Any) -> bool:
-        return not getattr(action, "is_fault", False)
+        return not is_fault(action)
 
     def is_not_fault_or_repair(action: Any) -> bool:
-        return is_not_fault(action) and not getattr(action, "is_repair", False)
+        return is_not_fault(action) and not is_repair(action)
 
     # No other state is reachable from the end of a run, so there a goal is recoverable only if it already holds.
     last = [

@@ -10,7 +10,7 @@ This module runs walks one at a time. ``tables/walks.py`` runs many at once.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any
 
 from attrs import frozen
@@ -18,13 +18,14 @@ from attrs import frozen
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.disagreement import disagreement
-from everyway.explorer.reference import Exploration, starts_of
 from everyway.explorer.searching import BoundedSearch
 from everyway.explorer.time_limit import NOT_REPLAYED, ProgressCallback, SearchAborted
 from everyway.explorer.verdict import Outcome, Path, Verdict, Visit
 from everyway.invariants.property import Property, PropertyKind
+from everyway.language.action import is_fault
 from everyway.language.fairness import fairness_classes
 from everyway.language.faults import Faults
+from everyway.language.transition_system import SearchedSystem, TransitionSystem
 from everyway.language.world import is_progress
 from everyway.support.naming import counted
 
@@ -69,7 +70,7 @@ class Walks(BoundedSearch):
 
     def __init__(
         self,
-        system: Any,
+        system: TransitionSystem,
         properties: Sequence[Property] = (),
         *,
         walks: int,
@@ -205,18 +206,16 @@ class Walks(BoundedSearch):
 class ReferenceWalks(Walks):
     """Runs walks one at a time under the Python semantics. Also works for plain transition systems."""
 
-    def __init__(self, system: Any, properties: Sequence[Property] = (), **options: Any) -> None:
+    def __init__(self, system: TransitionSystem, properties: Sequence[Property] = (), **options: Any) -> None:
         super().__init__(system, properties, **options)
         self._seen: set[Any] = set()
-        self._spent: Callable[[Any], Iterable[str]] = getattr(system, "spent", lambda _: ())
+        self._searched = SearchedSystem(system)
         self._by_kind = {kind: [p for p in self._asked if p.kind is kind] for kind in PropertyKind}
         self._left: dict[MonitoredProperty, int] = {}
         """The progression state of each temporal property on the current walk."""
-        self._steps = Exploration(system)._steps
-        """Returns a state's steps; raises ``ModelError`` if they are malformed."""
 
     def _search(self) -> None:
-        self._begin_at(starts_of(self.system, self.time_limit))
+        self._begin_at(self.time_limit.each(self._searched.initial))
         while self.starts and self.begun < self.walks:
             key = int(self._keys(1)[0])
             self.begun += 1
@@ -251,7 +250,7 @@ class ReferenceWalks(Walks):
             self.statistics.cut += 1
             return []
         moving, is_end = [], True
-        for ordinal, (action, after) in enumerate(self._steps(state)):
+        for ordinal, (action, after) in enumerate(self._searched.steps(state)):
             self.statistics.transitions += 1
             self.statistics.count(action)
             for prop in self._by_kind[PropertyKind.EVERY_STEP]:
@@ -261,7 +260,7 @@ class ReferenceWalks(Walks):
                         self._note(prop.name, WalkPosition(here.length + 1, here.walk, here.key, ordinal))
             if after != state:
                 moving.append((action, after))
-                is_end = is_end and getattr(action, "is_fault", False)
+                is_end = is_end and is_fault(action)
         for ends in self._ends:
             counted = (step for step in moving if not ends.ignores_observers or is_progress(state, *step))
             if not any(ends.forces_progress(action) for action, _ in counted):
@@ -279,7 +278,7 @@ class ReferenceWalks(Walks):
             self._counts_distinct = len(self._seen) < MAX_DISTINCT_STATES
             self._seen.add(state)
             self.statistics.states = len(self._seen)
-            self.statistics.spent.update(self._spent(state))
+            self.statistics.spent.update(self._searched.spent(state))
         for prop in [*self._by_kind[PropertyKind.ALWAYS], *self._by_kind[PropertyKind.NEVER]]:
             is_met = prop.is_premise_met(state)
             self.statistics.premises[prop.name] += (

@@ -15,12 +15,15 @@ from everyway.inspection.source import current_source
 from everyway.invariants.property import Property
 from everyway.language.finding import Finding
 from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import did_you_mean
 
 from .detection import SLIP
 
 
-def unknown_promises_in_assumptions(system: Any, checked: Sequence[Property]) -> Iterator[Finding]:
+def unknown_promises_in_assumptions(
+    system: TransitionSystem, checked: Sequence[Property]
+) -> Iterator[Finding]:
     """Yield a notice for each name in ``assumes`` that neither the protocol nor one of its bases promises."""
     if not isinstance(system, System):
         return

@@ -14,6 +14,7 @@ from typing import Any
 from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.finding import Finding
+from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import ModelError
 
 from .conditions import slips_in
@@ -31,7 +32,10 @@ Sample = Sequence[tuple[Any, Sequence[tuple[Any, Any]]]]
 
 
 def find_slips(
-    system: Any, properties: Iterable[Property], sample: Sample, functions: Collection[FunctionType]
+    system: TransitionSystem,
+    properties: Iterable[Property],
+    sample: Sample,
+    functions: Collection[FunctionType],
 ) -> tuple[Finding, ...]:
     """Return a notice for each slip in the conditions that the properties evaluate on a sample.
 

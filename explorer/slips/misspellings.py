@@ -9,7 +9,6 @@ import ast
 import difflib
 import re
 from collections.abc import Collection, Iterable, Iterator
-from typing import Any
 
 import attrs
 
@@ -22,6 +21,7 @@ from everyway.language.message import Envelope
 from everyway.language.node import Node
 from everyway.language.shared import Act, Shared, inherited_action_names
 from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem
 from everyway.language.world import World
 
 MIN_SIMILARITY = 0.85
@@ -45,7 +45,7 @@ _NODE_NAMES = {
 }
 
 
-def misspelt_declarations(system: Any) -> Iterator[Finding]:
+def misspelt_declarations(system: TransitionSystem) -> Iterator[Finding]:
     """Yield a notice for each unused attribute of a model or a node that resembles one that everyway reads."""
     classes: dict[type, Collection[str]] = {}
     if isinstance(system, System):
@@ -69,7 +69,7 @@ def misspelt_declarations(system: Any) -> Iterator[Finding]:
                     )
 
 
-def misspelt_name(field: str, owners: Iterable[type], written: ast.expr, system: Any) -> str:
+def misspelt_name(field: str, owners: Iterable[type], written: ast.expr, system: TransitionSystem) -> str:
     """Return what is wrong with the names of nodes or actions that a field is compared with; may be empty."""
     known: set[str] = set()
     for owner in owners:

@@ -16,6 +16,7 @@ from everyway.inspection.references import closure_of
 from everyway.inspection.source import definition_of
 from everyway.language.shared import State
 from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem
 from everyway.language.world import World
 
 from .expressions import ANYTHING, DISPLAYS, UNRESOLVED, fallbacks_in, resolve
@@ -49,7 +50,11 @@ class StoredValues:
     """
 
     def __init__(
-        self, system: Any, functions: Collection[FunctionType], states: Sequence[Any], record: Record
+        self,
+        system: TransitionSystem,
+        functions: Collection[FunctionType],
+        states: Sequence[Any],
+        record: Record,
     ) -> None:
         self.system, self._functions, self._states, self._record = system, functions, states, record
 

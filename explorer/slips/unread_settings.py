@@ -8,13 +8,13 @@ import linecache
 from collections.abc import Collection, Iterator
 from contextlib import suppress
 from types import MemberDescriptorType
-from typing import Any
 
 from everyway.explorer.control.limits import Limits
 from everyway.inspection.ownership import Owner, namespace_of, owner_of_class
 from everyway.language import Budget, Fairness, Faults, Network, Observer, Shared, System, Timeouts, Timing
 from everyway.language.assumption import Assumption
 from everyway.language.finding import Finding
+from everyway.language.transition_system import TransitionSystem
 
 _PASS_FAULTS = (
     "Give fault budgets to the check, as in --losses 1, or limit them with assumes = (assume(...),)"
@@ -34,7 +34,7 @@ _ADVICE: dict[type, str] = {
 _READ_OF_PROTOCOLS = ("fairness", "network", "links", "timeouts", "assumes")
 
 
-def unread_settings(system: Any) -> Iterator[Finding]:
+def unread_settings(system: TransitionSystem) -> Iterator[Finding]:
     """Yield a notice for each attribute of a model or node that holds a setting which has no effect."""
     if isinstance(system, Shared):
         yield from _unread(system, ("fairness",))

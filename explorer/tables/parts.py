@@ -215,7 +215,7 @@ class ProtocolParts:
 
     def spent(self, rows: Rows) -> Counter[str]:
         """Count the states in which each fault budget is used up."""
-        found, budgets = Counter[str](), list(self.system._budgets())
+        found, budgets = Counter[str](), list(self.system.budgets())
         counts = np.bincount(self.model.layout.column(rows, self.left)).tolist() if any(budgets) else []
         for left, count in zip(self.model.parts[self.left].values, counts, strict=False):
             for kind, budget, number in zip(FAULT_KINDS, budgets, left, strict=True):

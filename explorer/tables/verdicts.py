@@ -10,12 +10,13 @@ import numpy as np
 
 from everyway.explorer.control.memory import format_size, release_freed_memory
 from everyway.explorer.disagreement import disagreement
+from everyway.explorer.recoverability import confirmed_violation
 from everyway.explorer.statistics import judge_unreached
 from everyway.explorer.time_limit import NOT_REPLAYED, UNDECIDED, SearchAborted
 from everyway.explorer.verdict import Outcome, Path, Verdict
 from everyway.invariants.fair_runs import ClassOf, premises_of
 from everyway.invariants.property import Broken, Property, PropertyKind
-from everyway.invariants.traps import MAX_TRAP_STATES, confirm_trap
+from everyway.invariants.traps import MAX_TRAP_STATES
 from everyway.language.fairness import fairness_classes
 
 if TYPE_CHECKING:
@@ -154,7 +155,7 @@ def _recoverability(search: ExploredStates, prop: Property) -> Verdict:
         prop,
         Outcome.VIOLATED,
         path,
-        confirmed_violation(search, prop, path[-1].state),
+        violation_in_trap(search, prop, path[-1].state),
         search.finds_shortest,
         why=f"{np.count_nonzero(is_trapped):,} of {search.store.count:,} states are trapped",
         trapped=Trapped(search, is_trapped),
@@ -202,20 +203,16 @@ def _among(chosen: Mask, blocks: Iterable[slice]) -> Iterator[Numbers]:
     return (some.start + np.flatnonzero(chosen[some]) for some in blocks)
 
 
-def confirmed_violation(
+def violation_in_trap(
     search: ExploredStates, prop: Property, state: Any, max_states: int = MAX_TRAP_STATES
-) -> Broken | None:
+) -> Broken:
     """Return why a trapped state violates a property, after confirming the trap for as long as there is time.
 
     Raises ``EverywayError``, or ``NotSymmetricError`` under symmetry, if the reference semantics reaches the goal.
     """
-    try:
-        with search.time_limit:
-            trap = confirm_trap(search.system, prop, state, max_states)
-    except SearchAborted:
-        return prop.judge(state)
-    if trap is not None:
-        return trap.violation
+    violation = confirmed_violation(search.system, prop, state, search.time_limit, max_states)
+    if violation is not None:
+        return violation
     if search.symmetry is not None:
         raise NotSymmetricError(f"'{prop.name}' depends on the names of nodes")
     raise disagreement(

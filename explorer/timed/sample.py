@@ -29,10 +29,12 @@ class TimedSample(Sample):
         max_depth: int | None,
         time_limit: TimeLimit,
     ) -> None:
-        self._timed, self._within_boundary = TimedSystem(system, timing), boundary_of(system)
+        self._timed = TimedSystem(system, timing)
         self._lifted = {prop: self._lift(prop) for prop in properties}
         super().__init__(self._timed, list(self._lifted.values()), max_depth, time_limit)
-        self._checks_equality = False
+        self._checks_states = False
+        if (is_within := boundary_of(system)) is not None:
+            self._searched.boundary = lambda state: is_within(state.world)
 
     def _lift(self, prop: Property) -> Property:
         """Return a property of worlds as one of worlds with clocks."""
@@ -43,7 +45,7 @@ class TimedSample(Sample):
         def applies_to_state(state: TimedWorld) -> bool:
             if prop.kind is not PropertyKind.NO_DEADLOCK:
                 return prop.is_premise_met(state.world)
-            return not self._is_pruned(state) and not any(
+            return not self._searched.is_pruned(state) and not any(
                 is_progress(state.world, *step) for step in self._timed.clocks.situation(state.world).steps
             )
 
@@ -56,9 +58,6 @@ class TimedSample(Sample):
         if prop.kind is PropertyKind.POSSIBLE:
             return Property(prop.name, prop.kind, holds)
         return Property(prop.name, PropertyKind.ALWAYS, holds, when=applies_to_state)
-
-    def _is_pruned(self, state: TimedWorld) -> bool:
-        return self._within_boundary is not None and not self._within_boundary(state.world)
 
     def worlds(self) -> list[Any]:
         """Return the states without their clocks."""

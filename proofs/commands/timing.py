@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any
+from typing import Annotated
 
 import typer
 from rich.console import Console
@@ -26,6 +26,7 @@ from everyway.explorer import DEFAULT_MAX_STATES, Limits
 from everyway.explorer.check import as_system, find_property, promised
 from everyway.explorer.timed.search import DECIDED
 from everyway.language import UsageError
+from everyway.language.system import System
 from everyway.language.time.timing import Bounds, Timing
 from everyway.proofs.reports.timing_json import timing_as_json
 from everyway.proofs.timing.boundary import Sides, borders
@@ -123,7 +124,7 @@ def _format_cells(found: Region, cells: tuple[Cell, ...]) -> list[str]:
     return [f"{'or ' if number else ''}{one}" for number, one in enumerate(words)]
 
 
-def _print(found: Region, sides: list[Sides], name: str, system: Any, terminal: Console) -> None:
+def _print(found: Region, sides: list[Sides], name: str, system: System, terminal: Console) -> None:
     def write(words: str, style: str = "", lead: str = "", column: int = 0) -> None:
         say(terminal, words, style, lead=lead, lead_style="dim", column=column)
 

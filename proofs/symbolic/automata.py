@@ -28,6 +28,7 @@ from everyway.language import (
 )
 from everyway.language.handler import Occasion, handlers_for
 from everyway.language.message import Envelope
+from everyway.language.transition_system import TransitionSystem
 
 MAX_HANDLER_CALLS = 300_000
 
@@ -223,7 +224,7 @@ class Automata:
         return self._to[node]
 
 
-def require_supported(system: Any) -> None:
+def require_supported(system: TransitionSystem) -> None:
     """Raise ``UsageError``, with the reason, if symbolic checking does not support the system."""
     where = "symbolic checking"
     if not isinstance(system, System):

@@ -15,6 +15,7 @@ from everyway.language.declaration import constructor_fields
 from everyway.language.faults import FAULTS, UNLIMITED
 from everyway.language.handler import Occasion, handlers_for
 from everyway.language.node import Process
+from everyway.language.transition_system import TransitionSystem
 
 MAX_INCREASE = 3
 """How far above its default level an axis is sampled, and combined with others."""
@@ -57,7 +58,7 @@ class Axis:
         return value if self.is_fault else abs(value - int(self.values[0]))
 
 
-def axes_of(system: Any) -> tuple[Axis, ...]:
+def axes_of(system: TransitionSystem | Model) -> tuple[Axis, ...]:
     """Return the axes of a system. Its own parameters and faults are the default levels, except faults on request."""
     if isinstance(system, System):
         _require_numbers(system.faults)
@@ -145,7 +146,7 @@ def _applicable_fault_axes(system: System) -> Iterator[Axis]:
             yield Axis(kind, tuple(evolve(budget, count=count) for count in levels), first, first)
 
 
-def fault_axes(system: Any, max_faults: Faults) -> tuple[Axis, ...]:
+def fault_axes(system: TransitionSystem, max_faults: Faults) -> tuple[Axis, ...]:
     """Return one axis for each fault budget in ``max_faults``, from 0 up to that budget, and none for parameters.
 
     Raises ``UsageError`` if the system has no nodes.

@@ -32,12 +32,14 @@ from everyway.explorer.tables.order import Beam
 from everyway.explorer.tables.properties import PropertyTables
 from everyway.explorer.tables.search import TableSearch
 from everyway.explorer.tables.symmetry.symmetry import MAX_FULL_PROPERTY_GROUP, interchangeable
-from everyway.explorer.tables.verdicts import confirmed_violation, decide_temporal, trapped
+from everyway.explorer.tables.verdicts import decide_temporal, trapped, violation_in_trap
 from everyway.explorer.time_limit import ProgressCallback, SearchAborted
 from everyway.explorer.verdict import Outcome, Path, Verdict, Visit
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import FAULT_KINDS, Budget, Faults, System, Timeouts
 from everyway.language.faults import FAULTS, NO_FAULTS
+from everyway.language.shared import Shared
+from everyway.language.transition_system import TransitionSystem
 
 from .coverage import Coverage, measure_coverage, with_budgets
 from .inference import delaying_faults, is_node_invariant
@@ -369,7 +371,7 @@ class CachedChecker:
             self._system, self._worker = _with_every_fault(self._system, faults), None
 
 
-def _can_use_symmetry(system: Any, properties: Sequence[Property]) -> bool:
+def _can_use_symmetry(system: System | Shared, properties: Sequence[Property]) -> bool:
     """Return whether there are interchangeable nodes, and so few that every permutation is tested."""
     permutations = math.prod(math.factorial(len(group)) for group in interchangeable(system))
     has_liveness = any(prop.kind is PropertyKind.TEMPORAL for prop in properties)
@@ -442,7 +444,7 @@ def _non_temporal_violation(search: _Search, prop: Property) -> Violation | None
         if not is_trapped.any():
             return None
         path = search.path_to(search.order.nearest(is_trapped))
-        confirmed_violation(search, prop, path[-1].state, MAX_CONFIRMED_TRAP_STATES)
+        violation_in_trap(search, prop, path[-1].state, MAX_CONFIRMED_TRAP_STATES)
         return Violation(path, is_shortest=search.is_complete)
     if prop not in search.found:
         return None
@@ -453,7 +455,7 @@ def _non_temporal_violation(search: _Search, prop: Property) -> Violation | None
     )
 
 
-def normalize_path(system: Any, path: Path) -> Path:
+def normalize_path(system: TransitionSystem, path: Path) -> Path:
     """Convert a path on the shared tables to a path of the system with the check's own fault budgets.
 
     A system whose nodes are never reset does not record which initial state a run started from.

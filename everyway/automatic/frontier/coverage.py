@@ -29,6 +29,7 @@ from everyway.language import Action, Envelope, Faults, Kind, System
 from everyway.language.faults import FAULTS
 from everyway.language.finding import Finding
 from everyway.language.handler import Occasion, handlers_for, message_types
+from everyway.language.transition_system import TransitionSystem
 
 from .inference import PARTITION_NAMES, names_used
 
@@ -73,7 +74,7 @@ class Coverage:
 
 
 def measure_coverage(
-    system: Any,
+    system: TransitionSystem,
     properties: Sequence[Property],
     statistics: Statistics,
     actions: Iterable[Any],
@@ -132,7 +133,7 @@ def _sees_partitions(system: System, properties: Sequence[Property]) -> bool:
     return not PARTITION_NAMES.isdisjoint(names)
 
 
-def _node_findings(system: Any) -> list[Finding]:
+def _node_findings(system: TransitionSystem) -> list[Finding]:
     nodes = system.start if isinstance(system, System) else {}
     return [one for node in nodes.values() for one in node._findings(nodes)]
 
@@ -228,7 +229,7 @@ class TotalCoverage:
             return False  # the merged statistics do not list the actions of ``Shared`` models
         return notice == NOTHING_PROMISED or notice.code == SLIP or notice in self._notices
 
-    def _statistics(self, system: Any, properties: Iterable[Property]) -> Statistics:
+    def _statistics(self, system: TransitionSystem, properties: Iterable[Property]) -> Statistics:
         """Return statistics in which everything that happened in any check is counted once."""
         true = {name for coverage in self._checks for name in coverage.premises}
         merged = Statistics(premises=Counter({prop.name: int(prop.name in true) for prop in properties}))
@@ -256,7 +257,7 @@ class _MessageClasses(dict[str, type]):
         return self.setdefault(name, type(name.replace(":", ".").rpartition(".")[2], (), {}))
 
 
-def with_budgets(system: Any, faults: Faults) -> Any:
+def with_budgets(system: TransitionSystem, faults: Faults) -> Any:
     """Return a view of a system with other fault budgets. It shares the nodes and the cached answers of handlers.
 
     Its steps are right only if the system itself allows every kind of fault that the view does.

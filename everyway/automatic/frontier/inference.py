@@ -7,7 +7,6 @@ is extended only if the reads that the search has recorded confirm the guess.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
-from typing import Any
 
 from everyway.explorer.reads import Read
 from everyway.inspection.references import names_in
@@ -17,6 +16,7 @@ from everyway.language import Network, System
 from everyway.language.boundary import boundary_of
 from everyway.language.node import Process
 from everyway.language.purity.model_code import ModelCode
+from everyway.language.transition_system import TransitionSystem
 
 SOUND_FAULTS = frozenset(
     {
@@ -73,7 +73,7 @@ def is_node_invariant(prop: Property, reads: Iterable[Read]) -> bool:
     return is_invariant and all(read.part in _NODE_PARTS for read in reads)
 
 
-def delaying_faults(system: Any) -> frozenset[str]:
+def delaying_faults(system: TransitionSystem) -> frozenset[str]:
     """Return the kinds of faults that only delay messages in a system, and so lead to no new states of its nodes."""
     if not isinstance(system, System) or system.has_late_timeouts or system.clocked or boundary_of(system):
         return frozenset()
@@ -82,7 +82,7 @@ def delaying_faults(system: Any) -> frozenset[str]:
     return frozenset({"partitions", "cuts", *(["losses"] if _is_unordered(system) else [])})
 
 
-def can_relax(system: Any) -> bool:
+def can_relax(system: TransitionSystem) -> bool:
     """Return whether a set network with early timeouts reaches all node states that ``RELAXED_FAULTS`` lead to."""
     if not isinstance(system, System) or system.faults.other_than(SOUND_FAULTS):
         return False

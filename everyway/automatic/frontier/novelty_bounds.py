@@ -10,13 +10,13 @@ import math
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import product
-from typing import Any
 
 from attrs import evolve, frozen
 
 from everyway.explorer.check import as_system
 from everyway.language.faults import FAULTS, Faults
 from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem
 
 from .axes import Axis
 from .inference import delaying_faults
@@ -37,7 +37,9 @@ class Bounds:
     """The names of the properties that the protocol's assumptions promise there."""
 
 
-def choose_bounds(system: Any, axes: Sequence[Axis], properties: Sequence[str]) -> dict[Bounds, float]:
+def choose_bounds(
+    system: TransitionSystem, axes: Sequence[Axis], properties: Sequence[str]
+) -> dict[Bounds, float]:
     """Return the configurations to search, each with its share of the work; the largest share comes first.
 
     Args:
@@ -54,7 +56,7 @@ def choose_bounds(system: Any, axes: Sequence[Axis], properties: Sequence[str]) 
     return dict(sorted(shares.items(), key=lambda item: -item[1]))
 
 
-def _families(system: Any, axes: Sequence[Axis]) -> Iterator[tuple[float, Choices]]:
+def _families(system: TransitionSystem, axes: Sequence[Axis]) -> Iterator[tuple[float, Choices]]:
     """Yield groups of similar choices, each with its share of the work."""
     # Counters bound how much happens: terms, log entries, or nodes that no other node knows, such as clients.
     counters = [axis for axis in axes if _is_counter(system, axis)]
@@ -120,7 +122,7 @@ def _raise_one(axes: Sequence[Axis], by: int) -> Choices:
     return [*choices] or _only({})
 
 
-def _triggers(system: Any, axes: Sequence[Axis]) -> Choices:
+def _triggers(system: TransitionSystem, axes: Sequence[Axis]) -> Choices:
     """Return the faults without which a model never uses its further terms or nodes.
 
     An early timeout needs none. A late timeout or a suspicion needs a false alarm, or a node that is really gone.
@@ -131,13 +133,13 @@ def _triggers(system: Any, axes: Sequence[Axis]) -> Choices:
     return [(0.6, alarms), (0.4, {**dict.fromkeys(alarms, 1), "crashes": 2, "restarts": 2})]
 
 
-def _is_counter(system: Any, axis: Axis) -> bool:
+def _is_counter(system: TransitionSystem, axis: Axis) -> bool:
     if axis.kind == "size":
         return _is_independent(system, axis)
     return axis.kind == "wider" and type(axis.value(axis.usual)) is int and axis.value(axis.usual) > 0
 
 
-def _is_independent(system: Any, axis: Axis) -> bool:
+def _is_independent(system: TransitionSystem, axis: Axis) -> bool:
     """Return whether an additional node leaves the initial states of all others as they are."""
     if not isinstance(system, System):
         return False
@@ -148,14 +150,14 @@ def _is_independent(system: Any, axis: Axis) -> bool:
     return all(larger.start.get(name) == node for name, node in system.start.items())
 
 
-def _relevant_faults(system: Any, axes: Sequence[Axis]) -> list[str]:
+def _relevant_faults(system: TransitionSystem, axes: Sequence[Axis]) -> list[str]:
     """Return the kinds of faults that can cause a violation of safety, without those that only delay messages."""
     kinds = [axis.name for axis in axes if axis.is_fault]
     return [kind for kind in kinds if kind not in delaying_faults(system)]
 
 
 def _within_assumptions(
-    system: Any, axes: Sequence[Axis], changes: Changes, properties: Sequence[str]
+    system: TransitionSystem, axes: Sequence[Axis], changes: Changes, properties: Sequence[str]
 ) -> list[Bounds]:
     """Return a configuration, with the faults reduced to what the assumptions allow for each property."""
     wanted = {

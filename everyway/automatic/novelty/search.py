@@ -31,6 +31,7 @@ from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.shared import Shared
 from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import ModelError
 
 from .facts import Facts
@@ -67,7 +68,7 @@ class Sample:
     """The position of its first state among the initial states."""
     actions: tuple[Any, ...]
 
-    def replay(self, system: Any, prop: Property) -> Path:
+    def replay(self, system: TransitionSystem, prop: Property) -> Path:
         """Return the run in the reference semantics.
 
         Raises ``ModelError`` unless it violates the property there, or if a handler that it calls is impure.
@@ -83,7 +84,7 @@ class Sample:
         return path
 
 
-def _follow(system: Any, start: Any, actions: Iterable[Any]) -> Path:
+def _follow(system: TransitionSystem, start: Any, actions: Iterable[Any]) -> Path:
     """Return the run with these actions, up to the first one that is not enabled."""
     path = [Visit(None, start)]
     for action in actions:

@@ -500,7 +500,7 @@ class LogSearch:
         run: list[tuple[Any, World]] = [(None, with_exact_budget(start))]
         for action, world in (step for move in reversed(moves) for step in move.steps):
             adjusted = evolve(with_exact_budget(world), memory=run[-1][1].memory)
-            run.append(system._observed(run[-1][1], action, adjusted, action.node))
+            run.append(system.with_observation(run[-1][1], action, adjusted, action.node))
         budgets: Any = dict(zip(FAULT_KINDS, run[0][1].left, strict=True)) | {"heals": None}
         exact = System(system.protocol, Faults(**budgets), timeouts=system.timeouts, network=system.network)
         exact.allows_resending = True

@@ -13,6 +13,7 @@ from everyway.explorer.tables.search import TableSearch
 from everyway.explorer.tables.symmetry.symmetry import NotSymmetricError, interchangeable
 from everyway.language.shared import Shared
 from everyway.language.system import System
+from everyway.language.transition_system import model_of
 from everyway.support.errors import UsageError
 
 
@@ -20,7 +21,7 @@ def identity(search: TableSearch) -> dict[str, Any]:
     """Return what must not change when a search is resumed: the model, bounds, properties, depth limit and order."""
     system = search.system
     asked = Check(system, search.properties, limits=search.limits).as_json()
-    kind = type(system.protocol if isinstance(system, System) else system)
+    kind = type(model_of(system))
     bounds = f"; {system.bounds}" if isinstance(system, System) else ""
     return {
         "alike": search.symmetry.description if search.symmetry is not None else "",

@@ -1,0 +1,97 @@
+"""Transition systems: what the engines may ask of a ``System``, a ``Shared`` model or a user's plain system.
+
+A plain system needs only ``initial`` and ``steps``, and its actions may be any values. This module supplies the
+defaults for everything else; ``is_fault`` and ``is_repair`` in ``action.py`` do so for actions.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any, Protocol
+
+from everyway.support.errors import ModelError
+
+from .action import is_fault, is_repair
+from .boundary import boundary_of
+from .system import System
+
+
+class TransitionSystem(Protocol):
+    """A transition system with hashable states; the actions of a state must be distinct.
+
+    It may also define ``promises()``, ``is_final(state)``, ``within_boundary(state)`` and ``fair(action)``.
+    """
+
+    def initial(self) -> Iterable[Any]:
+        """Return the initial states."""
+        ...
+
+    def steps(self, state: Any) -> Iterable[tuple[Any, Any]]:
+        """Return the enabled actions, each with its next state."""
+        ...
+
+
+def model_of(system: TransitionSystem) -> Any:
+    """Return the object that the user wrote: the protocol of a ``System``, and any other system itself."""
+    return system.protocol if isinstance(system, System) else system
+
+
+class SearchedSystem:
+    """Any transition system as a search sees it: its results are validated, and it ends at its boundary.
+
+    Its methods raise ``ModelError`` if the system returns something malformed.
+    """
+
+    def __init__(self, system: TransitionSystem) -> None:
+        self._system = system
+        self.boundary: Callable[[Any], bool] | None = boundary_of(system)
+        self.spent: Callable[[Any], Iterable[str]] = getattr(system, "spent", lambda _: ())
+        """Returns the kinds of faults whose budget is used up in a state."""
+
+    def initial(self) -> Iterator[Any]:
+        """Yield the initial states."""
+        for state in self._as_iterable(self._system.initial(), "initial"):
+            check_hashable(state)
+            yield state
+
+    def is_pruned(self, state: Any) -> bool:
+        """Return whether a state is outside the boundary, and so is visited but not expanded."""
+        return self.boundary is not None and not self.boundary(state)
+
+    def steps(self, state: Any) -> list[tuple[Any, Any]]:
+        """Return the steps that a search takes from a state."""
+        if self.is_pruned(state):
+            return []
+        steps = list(self._as_iterable(self._system.steps(state), "steps", state))
+        for step in steps:
+            if not isinstance(step, tuple) or len(step) != 2:
+                raise ModelError(
+                    f"steps({state}) returned {step!r}, but each step is a pair (action, next state)."
+                )
+        return steps
+
+    def recovery_steps(self, state: Any, *, repairs: bool) -> list[tuple[Any, Any]]:
+        """Return the steps to other states that a recovery may rely on: no faults, and repairs only if allowed."""
+        return [
+            (action, after)
+            for action, after in self.steps(state)
+            if after != state and not is_fault(action) and (repairs or not is_repair(action))
+        ]
+
+    def _as_iterable(self, answer: Any, method: str, *arguments: Any) -> Iterable[Any]:
+        if not isinstance(answer, Iterable):
+            call = f"{type(self._system).__name__}.{method}({', '.join(map(str, arguments))})"
+            raise ModelError(f"{call} returned {answer!r}, but must return a list, which may be empty.")
+        return answer
+
+
+def check_hashable(state: Any) -> None:
+    """Raise ``ModelError`` if a state cannot be stored in a set."""
+    try:
+        hash(state)
+    except TypeError:
+        raise ModelError(
+            f"the state {state!r} cannot be compared and stored, because it can be changed in place.\n"
+            f"Use a tuple instead of a list, a frozenset instead of a set, a tuple of pairs instead of a dict.",
+            code="mutable-value",
+        ) from None
