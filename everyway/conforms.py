@@ -34,7 +34,6 @@ import attrs
 from everyway.explorer.check import SystemOptions
 from everyway.language import EverywayError, Kind, Protocol, UsageError, did_you_mean
 from everyway.language.declaration import signature_of
-from everyway.language.plain import plain, plain_fields
 from everyway.recorded.conformance import (
     DEFAULT_MAX_STATES,
     NOT_COVERED,
@@ -44,6 +43,7 @@ from everyway.recorded.conformance import (
     Suite,
     suite_of,
 )
+from everyway.recorded.plain_values import plain, plain_fields
 from everyway.support.naming import enumerated, shown
 from everyway.support.printable import printable_lines
 from everyway.support.quantity import Count

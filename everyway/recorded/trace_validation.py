@@ -21,8 +21,8 @@ from everyway.explorer.control.memory import reduced_gc
 from everyway.invariants.property import possible
 from everyway.language import Action, Message, Network, NodeId, Protocol, System, UsageError, World
 from everyway.language.handler import handlers_of, message_types
-from everyway.language.plain import plain
 from everyway.recorded.matching.log_search import Line, LogSearch, Obstacle
+from everyway.recorded.plain_values import plain
 from everyway.support.naming import counted, enumerated, hyphenated, spaced, truncate
 from everyway.support.quantity import Duration, parse_duration
 

@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 from random_cases import tried
 
 from everyway import Action, Faults, Kind, System
-from everyway.language.plain import plain_fields
 from everyway.recorded.matching.log_search import Line, LogSearch
+from everyway.recorded.plain_values import plain_fields
 
 DOWN = frozenset({Kind.RESTART}), frozenset({Kind.CRASH})
 MAX_STEPS = 9

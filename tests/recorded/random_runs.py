@@ -11,7 +11,7 @@ import attrs
 
 from everyway import Faults, Kind, Protocol, System
 from everyway.language.node import is_managed_field, survives
-from everyway.language.plain import plain
+from everyway.recorded.plain_values import plain
 
 WEIGHTS = {Kind.TIMEOUT: 0.05, Kind.SUSPICION: 0.02, Kind.CRASH: 0.02}
 Run = list[tuple[Any, Any]]

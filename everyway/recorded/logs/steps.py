@@ -18,10 +18,10 @@ from everyway.inspection.classes import with_subclasses
 from everyway.language import Kind, NodeId, System, UsageError, did_you_mean
 from everyway.language.handler import handlers_of, message_handlers, message_types
 from everyway.language.node import is_managed_field
-from everyway.language.plain import TYPE
 from everyway.recorded.matching.comparison import NULLS, Comparison, name_key
 from everyway.recorded.matching.log_search import STEPS, Line
 from everyway.recorded.matching.printed import member_name, parse_printed, unquote
+from everyway.recorded.plain_values import TYPE
 
 from .order import order_records
 from .paths import open_value, pairs_as_object

@@ -17,7 +17,7 @@ import attrs
 
 from everyway.language import Map, Message, Node, NodeId
 from everyway.language.node import is_managed_field
-from everyway.language.plain import TYPE, plain
+from everyway.recorded.plain_values import TYPE, plain
 
 from .printed import Printed, member_name, parse_printed, unquote
 

@@ -43,7 +43,7 @@ from everyway.language import (
 from everyway.language.handler import Occasion, handlers_for, handlers_of
 from everyway.language.network import replace_at
 from everyway.language.node import is_exempt
-from everyway.language.plain import plain_fields
+from everyway.recorded.plain_values import plain_fields
 from everyway.support.naming import enumerated, shown, spaced
 
 from .comparison import Agreement, Comparison

@@ -8,9 +8,8 @@ from typing import Any
 
 import attrs
 
+from everyway.language.node import Node, is_managed_field
 from everyway.support.naming import order_key
-
-from .node import Node, is_managed_field
 
 TYPE = "type"
 """The JSON key that holds the class name of a message or another object."""
