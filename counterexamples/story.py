@@ -56,7 +56,7 @@ def told(action: Any, system: TransitionSystem | None = None, *, with_writes: bo
     return words
 
 
-def _reaction(action: Action, system: TransitionSystem) -> str:
+def _reaction(action: Action, system: TransitionSystem | None) -> str:
     """Return a step's label as the predicate of a sentence, or else after a colon."""
     label, phrase = action.label, conjugate(action.label)
     is_handler_name = action.handler and label == spaced(action.handler)
@@ -69,7 +69,7 @@ def _reaction(action: Action, system: TransitionSystem) -> str:
     )
 
 
-def _is_prose(action: Action, system: TransitionSystem) -> bool:
+def _is_prose(action: Action, system: TransitionSystem | None) -> bool:
     if not isinstance(system, System) or action.node is None:
         return False
     return is_built_in(getattr(system.start[action.node], action.handler, None))
