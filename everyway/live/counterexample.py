@@ -100,7 +100,7 @@ def make_trace(
         tones=tones,
         requests=log,
         painter=paint_trace,
-        root_causes=(RootCause(log.culprit, log.description),) if log.culprit else (),
+        root_causes=(RootCause(log.cause, log.description),) if log.cause else (),
         blame=tuple(
             sorted((Cause(last_steps.get(one, 0), one) for one in failure.actors), key=lambda one: one.step)
         ),

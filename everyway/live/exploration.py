@@ -20,6 +20,7 @@ from .audits.divergence import explain_divergence
 from .audits.reduction import is_unpredicted, run_random_schedules
 from .audits.timestamps import schema_uses_time
 from .errors import DivergedError, EndlessError, OutOfTimeError
+from .explanation.diagnosis import diagnose
 from .report import LiveReport, Progress
 from .runner import Runner
 from .scheduler import ScheduleResult
@@ -219,7 +220,8 @@ class Exploration:
                 give_up = time.monotonic() + REPLAY_SECONDS
                 replayed = self._runner.run(FollowLoosely(steps), give_up, is_fresh=True, is_recording=True)
                 if failed.failure.is_like(replayed.failure):
-                    return self._report("decided", counterexample=replayed)
+                    conflicts = diagnose(self._runner, replayed)
+                    return evolve(self._report("decided", counterexample=replayed), conflicts=conflicts)
         message = failed.failure.message.partition("\n")[0]
         return self._report("not_reproduced", f"a schedule failed ({message}), but not when it was replayed")
 

@@ -18,7 +18,7 @@ from everyway.support.printable import printable_lines
 
 from .counterexample import describe_failure, make_trace
 from .events import LiveEvent, ScheduleFailure
-from .explanation import Conflict, find_conflicts
+from .explanation import Conflict
 from .explanation.request_log import make_request_log
 from .listing import format_conflict, format_schedule, wrap
 from .run import unpack
@@ -77,6 +77,8 @@ class LiveReport:
     """How many random schedules were run after the search, without the reduction and the cache."""
     masked: tuple[str, ...] | None = None
     """After ``verify_serializable``, the columns and results whose values were not compared."""
+    conflicts: tuple[Conflict, ...] = ()
+    """The causes of the counterexample that a replay has confirmed, the most relevant first."""
     _uses_time: bool = False
     _independent: tuple[str, ...] = ()
     _replaces_replay: bool = False
@@ -94,11 +96,6 @@ class LiveReport:
             if value not in values:
                 values.append(value)
         return values
-
-    @cached_property
-    def conflicts(self) -> tuple[Conflict, ...]:
-        """The requests of the counterexample that interfere with each other, the most relevant conflict first."""
-        return find_conflicts(self.steps, self.failure, self._check_requests) if self.failure else ()
 
     @cached_property
     def _log(self) -> RequestLog:
@@ -184,6 +181,8 @@ class LiveReport:
             lines += [*conflict, ""]
         if self.steps:
             lines += [*format_schedule(self._log), ""]
+        if self._log.experiment:
+            lines += wrap(self._log.experiment)
         if len(details) > MAX_MESSAGE_LINES:
             lines += ["The whole assertion:", *failure.message.splitlines(), ""]
         if failure.traceback and failure.exception != "AssertionError":

@@ -50,6 +50,8 @@ def test_a_lost_update_has_its_row_values_and_steps(live):
         "culprit": 5,
         "read": "0",
         "written": ["1", "1"],
+        "stale_read": 1,
+        "experiment": "In a replay with step 1 after step 4, the failure is gone.",
     }
 
 

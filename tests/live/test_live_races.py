@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import live_support  # noqa: F401  # skips the module without the servers
 import pytest
-from attrs import evolve, make_class
+from attrs import make_class
 
 from everyway import UsageError
 from everyway.live.events import LiveEvent
@@ -19,6 +19,7 @@ from everyway.live.races.hunter import OUT_OF_TIME
 from everyway.live.races.ledger import MAX_ATTEMPTS, Ledger, RaceRecord, RequestTally
 from everyway.live.races.plugin import repeatable_arguments
 from everyway.live.races.recorder import Recorder
+from everyway.live.races.remedies import Remedies
 from everyway.live.races.report import RaceReport
 from everyway.live.search.schedule import Move
 from everyway.live.serial.contents import RowChange
@@ -147,8 +148,10 @@ def test_the_remedy_for_a_number_from_max_keeps_both_rows(value, pattern, answer
         )
         for actor, sql, reply in requests
     )
-    conflict = Conflict(pattern, "PostgreSQL", "bill", "", (), "", (1, 2, 3))
-    assert evolve(finding(), conflict=conflict, steps=steps).remedy.startswith(start)
+    conflict = Conflict(
+        pattern, "PostgreSQL", "bill", "", (), "", (1, 2, 3), stale_read=1, experiment="tested"
+    )
+    assert Remedies(steps, [], ["a"], lambda index: True).propose(conflict).startswith(start)
 
 
 @pytest.mark.parametrize(

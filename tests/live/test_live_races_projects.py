@@ -124,7 +124,10 @@ def test_a_shared_helper_does_not_merge_two_checks(django):
 
 def test_the_remedy_after_a_sum_is_a_lock_and_no_constraint(django):
     refund, spend = (django.report["findings"][index]["remedy"] for index in (0, 3))
-    assert refund == "Add a unique constraint on store_entry (kind) and handle its error."
+    assert (
+        refund
+        == "Add a partial unique index on store_entry (kind) WHERE kind = 'refund' and handle its error."
+    )
     assert ("lock the parent" in spend, "unique" in spend) == (True, False)
 
 
@@ -167,9 +170,11 @@ def test_starlette_with_sync_and_async_sessions_under_xdist(starlette):
             "ledger.voucher",
             "write skew",
         ),
-        ("double-success", "POST /racy/close/{number}", "ledger.voucher", "check then update"),
         ("double-success", "POST /racy/redeem", "ledger.voucher", "check then update"),
     ]
+    # Closing one voucher twice has the same stale read as closing two.
+    skew = starlette.report["findings"][1]
+    assert (skew["other_races"], "double success" in skew["damage"]) == (["POST /racy/close/{number}"], True)
     assert raced(starlette)[4:] == [
         "POST /safe/close/{number}",
         "POST /safe/close/{number} + POST /safe/close/{number}",

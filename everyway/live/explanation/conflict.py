@@ -1,4 +1,4 @@
-"""``Conflict``: the result of the analysis."""
+"""``Conflict``, the result of the analysis, and ``Candidate``, a conflict that has yet to pass its test."""
 
 from __future__ import annotations
 
@@ -9,6 +9,11 @@ from typing import Any
 from attrs import frozen
 
 from .operations import Operation
+
+Swap = tuple[int, int]
+"""The numbers of two steps, the earlier one first."""
+NEXT_COMMIT = 0
+"""In a swap, the commit of a conflict's first step, if the schedule has ended before it."""
 
 
 class Pattern(StrEnum):
@@ -50,6 +55,10 @@ class Conflict:
     """The value of the first column that the losing actor read, as SQL."""
     written: tuple[str, ...] = ()
     """The values that were written to that column, in order."""
+    stale_read: int | None = None
+    """The read that missed another actor's write, and on which its actor then relied."""
+    experiment: str = ""
+    """The replay that has confirmed it as a cause, as a sentence; empty if none has."""
 
     @classmethod
     def on(
@@ -68,5 +77,18 @@ class Conflict:
     @property
     def title(self) -> str:
         """The pattern and the target, as in "Lost update on account"."""
-        name = (self.pattern or "conflict").capitalize()
+        name = (self.pattern or "conflict").capitalize() if self.experiment else "Overlap"
+        if not self.target:
+            return "Cause" if self.experiment else name
         return f"{name} on {self.server if self.target.startswith('/') else ''}{self.target}"
+
+
+@frozen
+class Candidate:
+    """A conflict that fits a pattern. It is a cause if each of its experiments removes the failure."""
+
+    conflict: Conflict
+    swaps: tuple[Swap, ...] = ()
+    """The pairs whose order it blames. A write and its actor's crash are a pair, too."""
+    fault: int | None = None
+    """The fault that it blames."""

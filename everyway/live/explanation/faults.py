@@ -1,21 +1,22 @@
-"""Finds what crashes, lost answers and pauses did to the writes around them."""
+"""Proposes what crashes, lost answers and pauses did to the writes around them."""
 
 from __future__ import annotations
 
 import itertools
 from collections.abc import Iterator, Sequence
 
-from ..events import LiveEvent
-from ..search.schedule import Move
-from .conflict import Conflict, Pattern
+from ..events import LiveEvent, UnsentRequest
+from ..search.schedule import FAULTS, Move
+from .conflict import Candidate, Conflict, Pattern
 from .operations import POSTGRES, REDIS, Operation
 from .statements import table_uses
 
+MAX_WRITES_BEFORE_CRASH = 8
 _REDIS_WRITES = ("SET", "DEL", "UNLINK", "PUSH", "ADD", "INCR", "DECR", "PUBLISH", "REM", "XACK")
 """Parts of the names of commands that write. The server never saw an unsent command, so it cannot be asked."""
 
 
-def find_fault_effects(events: Sequence[LiveEvent], operations: Sequence[Operation]) -> Iterator[Conflict]:
+def find_fault_effects(events: Sequence[LiveEvent], operations: Sequence[Operation]) -> Iterator[Candidate]:
     """Yield the conflicts that involve a fault."""
     for number, event in enumerate(events, 1):
         own = [one for one in operations if one.actor == event.option.actor]
@@ -28,7 +29,7 @@ def find_fault_effects(events: Sequence[LiveEvent], operations: Sequence[Operati
 
 def _repeated_write(
     fault: int, events: Sequence[LiveEvent], own: Sequence[Operation], operations: Sequence[Operation]
-) -> Iterator[Conflict]:
+) -> Iterator[Candidate]:
     is_crash = events[fault - 1].option.move is Move.CRASH
     for first in own:
         if not first.committed or first.is_pop or first.step > fault:
@@ -47,38 +48,45 @@ def _repeated_write(
                     f"but {cause}. In step {again.step}, {again.actor} sends the same request again."
                 )
                 steps, culprit = (first.step, fault, again.step), fault if is_crash else again.step
-                yield Conflict.on(first, Pattern.REPEATED_WRITE, description, steps, culprit=culprit)
+                conflict = Conflict.on(first, Pattern.REPEATED_WRITE, description, steps, culprit=culprit)
+                yield (
+                    Candidate(conflict, ((first.step, fault),))
+                    if is_crash
+                    else Candidate(conflict, fault=fault)
+                )
                 break
 
 
-def _interrupted(crash: int, events: Sequence[LiveEvent], own: Sequence[Operation]) -> Iterator[Conflict]:
-    """Yield a crash after a write that lasts. It is a dual write if a write to another server is left undone."""
+def _interrupted(crash: int, events: Sequence[LiveEvent], own: Sequence[Operation]) -> Iterator[Candidate]:
+    """Yield a crash after each of the last writes that last."""
     starts = [n for n, one in enumerate(events[:crash], 1) if one.option.move is Move.RESTART]
     before = [one for one in own if max(starts, default=0) < one.step < crash and one.has_effect]
-    lasting = [one for one in before if one.committed]
-    if not lasting:
-        return
-    last, unsent = lasting[-1], events[crash - 1].unsent
-    undone = [
-        one
-        for one in before
-        if not one.committed and one.server != last.server and not 0 < one.closed < crash
-    ]
-    verb = "takes an item from" if last.is_pop else "writes to"
-    when = f"in step {last.step}"
-    if last.committed != last.step:
-        when = f"(step {last.step}, committed in {last.committed})"
-    start = f"{last.actor} {verb} {last.subject} {when}, and crashes in step {crash}"
-    is_dual, steps, end = bool(undone), [last.step, crash], ""
+    for write in [one for one in before if one.committed][-MAX_WRITES_BEFORE_CRASH:]:
+        uncommitted = [one for one in before if not one.committed and not 0 < one.closed < crash]
+        undone = [one for one in uncommitted if one.server != write.server]
+        conflict = _describe_crash(write, crash, undone, events[crash - 1].unsent)
+        yield Candidate(conflict, ((write.step, crash),))
+
+
+def _describe_crash(
+    write: Operation, crash: int, undone: Sequence[Operation], unsent: UnsentRequest | None
+) -> Conflict:
+    """Describe a crash after a write. It is a dual write if a write to another server is left undone."""
+    verb = "takes an item from" if write.is_pop else "writes to"
+    when = f"in step {write.step}"
+    if write.committed != write.step:
+        when = f"(step {write.step}, committed in {write.committed})"
+    start = f"{write.actor} {verb} {write.subject} {when}, and crashes in step {crash}"
+    is_dual, steps, end = bool(undone), [write.step, crash], ""
     if undone:
         end = f", before it commits its write to {undone[-1].subject}"
         steps.append(undone[-1].step)
     elif unsent is not None:
         is_write = _is_write(unsent.server, unsent.request)
-        is_dual = is_write and unsent.server != last.server
+        is_dual = is_write and unsent.server != write.server
         end = f", before its {'write' if is_write else 'next request'} to {unsent.server}"
-    pattern = Pattern.DUAL_WRITE if is_dual and not last.is_pop else Pattern.CRASH_AFTER_WRITE
-    yield Conflict.on(last, pattern, f"{start}{end}.", steps, culprit=crash)
+    pattern = Pattern.DUAL_WRITE if is_dual and not write.is_pop else Pattern.CRASH_AFTER_WRITE
+    return Conflict.on(write, pattern, f"{start}{end}.", steps, culprit=crash)
 
 
 def _is_write(server: str, request: str) -> bool:
@@ -90,7 +98,7 @@ def _is_write(server: str, request: str) -> bool:
     return request.startswith(("POST ", "PUT ", "PATCH ", "DELETE "))
 
 
-def _expired_lock(events: Sequence[LiveEvent], operations: Sequence[Operation]) -> Iterator[Conflict]:
+def _expired_lock(events: Sequence[LiveEvent], operations: Sequence[Operation]) -> Iterator[Candidate]:
     writes = sorted(
         (one for one in operations if one.server == REDIS and one.has_effect), key=lambda one: one.target
     )
@@ -114,4 +122,8 @@ def _expired_lock(events: Sequence[LiveEvent], operations: Sequence[Operation]) 
                 f"{later[0].step}."
             )
             steps = (first.step, longest, second.step, later[0].step)
-            yield Conflict.on(first, Pattern.EXPIRED_LOCK, description, steps, culprit=longest)
+            conflict = Conflict.on(first, Pattern.EXPIRED_LOCK, description, steps, culprit=longest)
+            if events[longest - 1].option.move in FAULTS:
+                yield Candidate(conflict, fault=longest)
+            elif later[-1].step > second.step:  # the holder sleeps
+                yield Candidate(conflict, ((second.step, later[-1].committed or later[-1].step),))

@@ -38,7 +38,7 @@ def make_request_log(
 ) -> RequestLog:
     """Return what the listing, the picture and the page show. The first of the ``conflicts`` is marked."""
     operations, checked = operations_of(events), operations_of(check_requests)
-    conflicts = [*conflicts[:1], *[one for one in conflicts[1:] if one.pattern][:MAX_OTHER_CONFLICTS]]
+    conflicts = conflicts[: 1 + MAX_OTHER_CONFLICTS]
     describer = _Describer(events, operations, conflicts)
     steps = tuple(describer.step(number, event) for number, event in enumerate(events, 1))
     places = {one.place for one in operations if conflicts and one.step in conflicts[0].steps}
@@ -53,7 +53,17 @@ def make_request_log(
     if not conflicts:
         return RequestLog(steps, folds, notes=tuple(notes))
     first = conflicts[0]
-    return RequestLog(steps, folds, first.title, first.description, first.steps, first.culprit, tuple(notes))
+    return RequestLog(
+        steps,
+        folds,
+        first.title,
+        first.description,
+        first.steps,
+        first.culprit,
+        tuple(notes),
+        stale_read=first.stale_read,
+        experiment=first.experiment,
+    )
 
 
 class _Describer:
@@ -65,7 +75,7 @@ class _Describer:
         self._by_step: dict[int, list[Operation]] = defaultdict(list)
         self._tested: dict[str, set[str]] = defaultdict(set)
         self._changed: dict[str, set[str]] = defaultdict(set)
-        self._events = events
+        self._events, self._targets = events, {conflict.target for conflict in conflicts}
         self._callers: dict[tuple[str, str], set[str]] = defaultdict(set)
         for event in events:
             self._callers[event.option.actor, event.source].add(event.call_site.caller)
@@ -126,7 +136,9 @@ class _Describer:
             rows.append(f"… ({counted(event.result.count, 'row')})")
         caller = site.caller.removeprefix(site.line.rpartition("/")[0] + "/")
         is_helper = len(self._callers[event.option.actor, site.line]) > 1
-        accesses = [self._access(one, number) for one in operations]
+        # The picture has room for the first few only.
+        first = sorted(operations, key=lambda one: one.target not in self._targets)
+        accesses = [self._access(one, number) for one in first]
         return RequestStep(
             number,
             "" if event.option.actor == CLOCK else event.option.actor,
@@ -180,6 +192,9 @@ def _shown_steps(
     numbered = list(enumerate(events, 1))
     essential = {number for one in conflicts for number in one.steps}
     places = {one.place for one in operations if one.step in essential}
+    for one in operations:  # a request of a cause takes effect when it gets its lock, and when it commits
+        if any(one.step in conflict.steps for conflict in conflicts):
+            essential |= {one.ended, one.committed, 0 if one.is_write else one.snapshot} - {0}
     unsent = [one.unsent.request for one in events if one.unsent and one.unsent.server == POSTGRES]
     places |= {(POSTGRES, use.table) for request in unsent for use in table_uses(request)}
     essential |= {

@@ -58,6 +58,14 @@ class RequestLog:
     culprit: int | None = None
     notes: tuple[str, ...] = ()
     """Further conflicts, and what the check read."""
+    stale_read: int | None = None
+    experiment: str = ""
+    """The replay that has confirmed the conflict as the cause; empty if none has."""
+
+    @property
+    def cause(self) -> int | None:
+        """The step that is marked as the cause: the stale read, or else the one that does the damage."""
+        return (self.stale_read or self.culprit) if self.experiment else None
 
     def rows(self, *, is_folded: bool = True) -> list[RequestStep | StepFold]:
         """Return the steps, with each fold in the place of its steps."""

@@ -33,7 +33,7 @@ def requests_page(trace: Trace, log: RequestLog) -> str:
         return re.sub(r"<(style|defs)>.*?</\1>", "", svg)  # the page defines the colours
 
     title = log.conflict or trace.title
-    notes = (trace.title if log.conflict else "", *log.notes)
+    notes = (log.experiment, trace.title if log.conflict else "", *log.notes)
     parts = {
         "TITLE": escaped(title),
         "DESCRIPTION": escaped(log.description or trace.promise),
@@ -42,7 +42,7 @@ def requests_page(trace: Trace, log: RequestLog) -> str:
         "FOLDED": picture(is_folded=True),
         "UNFOLDED": picture(is_folded=False) if log.folds else "",
         "PANELS": "\n".join(_panel(step, log) for step in log.steps),
-        "SELECTED": str(log.culprit or max(log.conflicting, default=len(log.steps))),
+        "SELECTED": str(log.cause or max(log.conflicting, default=len(log.steps))),
     }
     page = resources.files(__package__).joinpath("page.html").read_text(encoding="utf-8")
     body = re.sub(rf"\b({'|'.join(parts)})\b", lambda name: parts[name[0]], page)
@@ -53,7 +53,7 @@ def _panel(step: RequestStep, log: RequestLog) -> str:
     heading = " → ".join(filter(None, (step.actor or "The clock", step.server)))
     parts = [f"<h2>{escaped(heading)}</h2>"]
     if step.number in log.conflicting:
-        role = "The cause" if step.number == log.culprit else "Part"
+        role = "The cause" if step.number == log.cause else "Part"
         parts.append(
             f'<p class="fate bad">{role} of the {escaped(log.conflict[0].lower() + log.conflict[1:])}</p>'
         )

@@ -18,7 +18,7 @@ TEXT_WIDTH = 370.0
 MIN_ACTOR_WIDTH, MIN_BOX_WIDTH, MAX_BOX_WIDTH = 60.0, 90.0, 210.0
 ARROW_ROOM = 50.0
 """Between the actors and the servers, for the labels of arrows."""
-BRACKET_ROOM = 42.0
+BRACKET_ROOM = 56.0
 """To the right of the bracket that joins the conflict."""
 MAX_ACCESSES = 4
 """The number of rows and keys that are drawn for one step."""
@@ -90,7 +90,10 @@ class _Painter:
             y += 24
         paragraphs = [
             (log.description, 14.0, theme.ink),
-            *((text, 12.5, theme.ink) for text in (trace.title if log.conflict else "", *log.notes)),
+            *(
+                (text, 12.5, theme.ink)
+                for text in (log.experiment, trace.title if log.conflict else "", *log.notes)
+            ),
             (f"{trace.subject} · {trace.summary}", 12.0, theme.soft),
         ]
         for text, size, colour in paragraphs:
@@ -170,11 +173,19 @@ class _Painter:
             self._actor(step, middle, heights, boxes)
         elif is_marked:
             self.marked.append((_TEXT_LEFT + TEXT_WIDTH, middle))
-        if step.number == self.log.culprit:
-            canvas.text(
-                self.width - PAD - BRACKET_ROOM + 6, middle + 4, "cause", 12, theme.fault, "start", bold=True
-            )
+        self._role(step.number, middle)
         return top + height
+
+    def _role(self, number: int, middle: float) -> None:
+        """Say beside the bracket which step is the cause, and which does the damage after a stale read."""
+        log, x, red = self.log, self.width - PAD - BRACKET_ROOM + 6, self.theme.fault
+        if number == log.cause == log.stale_read:
+            self.canvas.text(x, middle - 3, "cause", 12, red, "start", bold=True)
+            self.canvas.text(x, middle + 11, "stale read", SMALL_SIZE, red, "start")
+        elif number == log.cause:
+            self.canvas.text(x, middle + 4, "cause", 12, red, "start", bold=True)
+        elif number == log.culprit and log.cause:
+            self.canvas.text(x, middle + 4, "effect", SMALL_SIZE, red, "start")
 
     def _actor(
         self,

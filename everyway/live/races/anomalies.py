@@ -13,7 +13,7 @@ from ..serial.oracle import Oracle
 from .frameworks.request import FIRST_REFUSAL, SERVER_ERROR
 
 ACTORS = ("a", "b")
-DOUBLE_SUCCESS = "double success"
+DOUBLE_SUCCESS, ERROR = "double success", "error"
 
 
 @frozen
@@ -27,6 +27,16 @@ class Anomaly:
     """The mails, mocks and fakes that were used too often."""
     both_succeed: bool = False
     """Whether both requests were answered like a first one, although the second is refused in each serial order."""
+
+    @property
+    def symptoms(self) -> frozenset[str]:
+        """A name for each of its parts, whichever actor it strikes."""
+        names = {*map(name_table, self.tables), *map(name_calls, self.calls)}
+        if self.failed:
+            names.add(ERROR)
+        if self.both_succeed:
+            names.add(DOUBLE_SUCCESS)
+        return frozenset(names)
 
 
 @frozen
@@ -94,6 +104,11 @@ class SerialOutcomes:
                 for actor in ACTORS
             )
         )
+
+
+def name_table(table: str) -> str:
+    """Return the name of the symptom that a table differs."""
+    return f"rows of {table}"
 
 
 def name_calls(name: str) -> str:

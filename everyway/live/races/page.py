@@ -74,7 +74,7 @@ def _section(number: int, cause: Cause) -> str:
     svg = requests_to_svg(trace, log, "auto", is_folded=True, has_heading=False)
     paragraphs = {
         "Accepted": cause.accepted,
-        log.conflict: log.description,
+        log.conflict: f"{log.description} {log.experiment}",
         "Remedy": finding.remedy,
         "Also in": ", ".join(cause.other_races),
         "Further damage": "; ".join(cause.further_damage),

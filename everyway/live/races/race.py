@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import re
+import sys
 from collections.abc import Callable, Iterator, Sequence
 
 from attrs import evolve
 
 from ..counterexample import describe_failure
-from ..errors import UnsupportedError
+from ..errors import EndlessError, OutOfTimeError, UnsupportedError
+from ..explanation.experiments import Experiments, Symptoms
 from ..runner import Runner
 from ..search.footprint import Mode, conflict
 from ..search.schedule import Option, Options, Policy, Taken, default_choice
@@ -16,11 +18,14 @@ from ..serial.observer import Observation, ObservedRun, Observer
 from ..serial.oracle import Oracle
 from .anomalies import ACTORS, Anomaly, SerialOutcomes
 from .capture import SESSION_TABLES
+from .constraints import UniqueIndex, separates
 from .findings import Diagnosis, RaceFinding
 from .frameworks.request import FIRST_REFUSAL
 
 MAX_SPLITS = 8
 """For each request, at how many places the other one overtakes it."""
+GRACE_SECONDS = 15.0
+"""How long after the time limit the cause and the remedy of a finding may still be tested."""
 _WRITE = re.compile(r"(?i)(INSERT|UPDATE|DELETE|MERGE|WITH)\b")
 
 
@@ -72,6 +77,7 @@ class Race:
         self._statuses, self._give_up = dict(zip(ACTORS, statuses, strict=False)), give_up
         self._clean_up, self._after_first_run = clean_up, after_first_run
         self.observer, self.oracle = Observer(runner), Oracle(runner.stores.start.now, SESSION_TABLES)
+        self._runner = runner
         self._unvaried: dict[str, ObservedRun] = {}
         self.findings: list[RaceFinding] = []
 
@@ -159,9 +165,35 @@ class Race:
         anomaly, damage = _find_anomaly(replay, serial), _name_damage(replay, serial)
         if not damage or not damage <= _name_damage(run, serial):
             return set()
-        steps = [one for one in replay.result.events if one.summary != "record"]
-        self.findings += Diagnosis(steps, _outcome_of(replay), anomaly, serial).findings()
+        self.findings += self._diagnose(policy, replay, anomaly, serial).findings()
         return damage
+
+    def _diagnose(
+        self, policy: Policy, replay: ObservedRun, anomaly: Anomaly, serial: SerialOutcomes
+    ) -> Diagnosis:
+        """Prepare the experiments that test causes and remedies. They may go a little beyond the time limit."""
+        limit = self._give_up + GRACE_SECONDS
+
+        def find_symptoms(other: Policy, give_up: float = limit) -> Symptoms | None:
+            try:
+                run = self.observer.run(other, min(give_up, limit), variation=2)
+            except (EndlessError, OutOfTimeError):
+                return None
+            finally:
+                self._clean_up()
+            return None if run.outcome is None else _find_anomaly(run, serial).symptoms
+
+        def is_safe(index: UniqueIndex) -> bool:
+            orders = [_Overtake(actor, sys.maxsize) for actor in self._statuses]
+            return separates(
+                index, self._runner, lambda other: find_symptoms(other) is not None, policy, orders
+            )
+
+        recorded = zip(replay.result.events, replay.result.steps, strict=True)
+        shown = [(event, step.footprint) for event, step in recorded if event.summary != "record"]
+        events, footprints = zip(*shown, strict=True)
+        experiments = Experiments(self._runner, events, footprints, anomaly.symptoms, find_symptoms)
+        return Diagnosis(experiments, _outcome_of(replay), anomaly, serial, is_safe)
 
 
 def _outcome_of(run: ObservedRun) -> Observation:

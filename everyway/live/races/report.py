@@ -261,7 +261,9 @@ def _format_cause(number: int, cause: Cause) -> Iterator[str]:
     yield ""
     yield from (f"{indent}{line}".rstrip() for line in format_conflict(cause.log))
     yield ""
-    yield from _fill(f"Remedy: {cause.finding.remedy}", indent, indent)
+    yield from _fill(cause.finding.conflict.experiment, indent, indent)
+    if cause.finding.remedy:
+        yield from _fill(f"Remedy: {cause.finding.remedy}", indent, indent)
     if cause.other_races:
         yield from _fill(f"Also in: {', '.join(cause.other_races)}.", indent, indent)
     if cause.further_damage:

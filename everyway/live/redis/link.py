@@ -15,7 +15,7 @@ from ..search.footprint import Access, Mode
 from ..text import format_bytes, format_comparable
 from .blocking import Blocking
 from .expiry import remove_expired_keys
-from .resp import Command, Connection, Frame, encode, format_reply, split_frames
+from .resp import Command, Connection, ErrorReply, Frame, encode, format_reply, split_frames
 from .scripts import RUNS_SCRIPT, monitoring
 from .store import PUBLISH, SUBSCRIBED, key_access
 
@@ -54,6 +54,8 @@ def _describe(commands: Iterable[Command]) -> str:
 
 
 def _format_item(value: Any) -> str:
+    if isinstance(value, ErrorReply):
+        return f"ERROR: {format_bytes(value)}"
     return format_comparable(value) if isinstance(value, bytes) else format_reply(value)
 
 

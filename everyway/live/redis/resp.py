@@ -20,6 +20,10 @@ class Frame(NamedTuple):
     raw: bytes
 
 
+class ErrorReply(bytes):
+    """The text of an error."""
+
+
 class _IncompleteError(Exception):
     pass
 
@@ -41,6 +45,8 @@ def _parse(data: bytes, start: int) -> tuple[Any, int]:
             item, position = _parse(data, position)
             items.append(item)
         return items, position
+    if kind == b"-":
+        return ErrorReply(head), position
     return int(head) if kind == b":" else head, position
 
 
