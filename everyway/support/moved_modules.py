@@ -28,7 +28,11 @@ CURRENT_PATHS = {
     f"everyway.{old}.{module}": f"everyway.{new}.{module}"
     for (old, new), modules in _MOVES.items()
     for module in modules.split()
-} | {"everyway.explorer.tables.checkpoint": "everyway.explorer.tables.checkpoints.checkpoint"}
+} | {
+    "everyway.api.prove": "everyway.proofs.api",
+    "everyway.counterexamples.requests": "everyway.live.pictures.log",
+    "everyway.explorer.tables.checkpoint": "everyway.explorer.tables.checkpoints.checkpoint",
+}
 """The current path of each module or package, by its former path."""
 
 
