@@ -33,7 +33,7 @@ from everyway.language import (
 from everyway.language.assumption import check_assumptions
 from everyway.language.declaration import call_declaration, check_arguments, check_not_hidden
 from everyway.language.fairness import check_exemptions, describe_fairness
-from everyway.language.faults import FaultKeywords
+from everyway.language.faults import FaultKeywords, Scope
 from everyway.language.shared import State, inherited_action_names
 from everyway.language.time.timing import Bounds, Timing
 from everyway.language.transition_system import model_of
@@ -196,6 +196,15 @@ class Check:
         return attrs.evolve(self, properties=(*self.properties, *implicit)) if implicit else self
 
     @property
+    def scope(self) -> Scope:
+        """The sizes, the faults and the exempt nodes."""
+        return (
+            self.system.scope
+            if isinstance(self.system, System)
+            else Scope(_model_as_json(self.system)["parameters"])
+        )
+
+    @property
     def bounds(self) -> str:
         """The faults, time bounds, fairness and limits under which the verdicts are valid, as text."""
         parts = [self.system.bounds] if isinstance(self.system, System) else []
@@ -235,7 +244,7 @@ class Check:
                 "timing": str(self.timing) if self.timing else None,
                 "fairness": self.fairness or None,
             },
-            "exempt": self.system.scope.exempt_as_json(),
+            "exempt": self.scope.exempt_as_json(),
             "limits": limits,
             "search": self.search,
         }

@@ -16,7 +16,7 @@ from everyway.explorer import Limits, Outcome, Path
 from everyway.explorer.check import Check, Properties
 from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
 from everyway.invariants.property import PropertyKind
-from everyway.language import Action, EverywayError, Model, System, UsageError
+from everyway.language import Action, EverywayError, Model, System, Timing, UsageError
 from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.support.quantity import parse_duration
 
@@ -152,7 +152,9 @@ def compare(
         if any(_is_within(one.combination, found.combination) for one in frontier[name].breaks):
             continue  # both protocols break it
         other = _with_same_bounds(frontier.check.system, found)
-        outcome, states = _decide(name, other, max((until - time.monotonic()) / 2, 0.5))
+        outcome, states = _decide(
+            name, other, frontier.check.timing, max((until - time.monotonic()) / 2, 0.5)
+        )
         if outcome is Outcome.HOLDS:
             parting = _find_divergence(found.verdict.path, other) if are_related else None
             differences.append(Difference(found, breaker, states, parting))
@@ -188,10 +190,10 @@ def _is_within(one: Combination, other: Combination) -> bool:
     )
 
 
-def _decide(name: str, system: TransitionSystem, left: float) -> tuple[Outcome, int]:
+def _decide(name: str, system: TransitionSystem, timing: Timing | None, left: float) -> tuple[Outcome, int]:
     """Check one promise for at most ``left`` seconds, and return the outcome and the number of states."""
     try:
-        report = check(system, name, deadlock=False, limits=Limits(max_seconds=left))
+        report = check(system, name, timing=timing, deadlock=False, limits=Limits(max_seconds=left))
     except EverywayError:  # this model rejects the faults or parameters
         return Outcome.UNKNOWN, 0
     return report[name].outcome, report.statistics.states

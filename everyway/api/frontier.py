@@ -16,7 +16,7 @@ from everyway.explorer.check import Properties, as_system
 from everyway.explorer.control.deadline import try_until
 from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
 from everyway.inspection.places import forbid_exit
-from everyway.language import Fairness, Faults, Model, Network, Timeouts, UsageError
+from everyway.language import Fairness, Faults, Model, Network, Timeouts, Timing, UsageError
 from everyway.language.faults import FAULT_KINDS, FaultKeywords
 from everyway.support.quantity import Duration, Size, parse_count, parse_duration, parse_size
 
@@ -40,6 +40,7 @@ class ClimbOptions(FaultKeywords, total=False):
     timeouts: Timeouts | str | None
     network: Network | str | None
     fairness: Fairness | str | None
+    timing: Timing | None
     deadlock: bool | None
 
 
@@ -84,7 +85,7 @@ def climb(
         request: any JSON data to store there, such as the command line.
         max_memory: the memory limit of all local processes together, in bytes or as ``"4G"``; by default most of the
             free memory.
-        strict: whether a notice makes the outcome "violated".
+        strict: whether a notice makes the outcome "violated", and so does a kind of fault that is not decided.
         options: the options that all checks share.
 
     Raises:
@@ -208,6 +209,8 @@ def _replay(found: Break) -> Trace | None:
         [(visit.action, visit.state) for visit in verdict.path],
         is_shortest=verdict.is_shortest,
         loop=verdict.loop,
+        timing=found.check.timing,
+        times=verdict.times,
     )
 
 

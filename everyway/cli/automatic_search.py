@@ -264,7 +264,7 @@ def run_automatic_search(
     found = evolve(found, seconds=time.monotonic() - budget.started)
     proof: list[str] = []
     if found.outcome is Outcome.HOLDS and not (
-        report.json or report.quiet or report.brief or found.is_interrupted
+        report.json or report.quiet or report.brief or found.is_interrupted or found.check.timing
     ):
         proof = load(SUGGESTIONS["proof"])(subject, words_of(context, model))
     print_frontier(found, report, words_of(context, model), mutants, timing, base, proof)

@@ -17,12 +17,14 @@ from everyway.reports.frontier_brief_json import frontier_in_brief
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_table import cell, columns, footnote, heading, legend, rows
 from everyway.reports.frontier_wording import (
+    PARTIAL_MARK,
     LineKind,
     commands,
     deciding_commands,
     describe_outcome,
     describe_setting,
     describe_standing,
+    exempt_nodes,
     extent_sections,
     impossible_faults,
     strength_lines,
@@ -99,7 +101,10 @@ def print_frontier(
     out.print()
     print_section(out, "timing", timing_lines(timing), ascii_only=ascii_only)
     print_section(
-        out, "faults", [*impossible_faults(frontier), *untried_faults(frontier)], ascii_only=ascii_only
+        out,
+        "faults",
+        [*exempt_nodes(frontier), *impossible_faults(frontier), *untried_faults(frontier)],
+        ascii_only=ascii_only,
     )
     print_section(out, "assumes", frontier.assumptions, "yellow", ascii_only=ascii_only)
     print_section(out, "notice", frontier.notices, "yellow", ascii_only=ascii_only)
@@ -129,7 +134,9 @@ def print_standings(frontier: Frontier, out: Console, ascii_only: bool, *, is_ve
         if lines := tuple(
             describe_standing(frontier, standing, is_beside_table=has_table and not is_verbose)
         ):
-            groups.setdefault((_mark(standing, ascii_only), lines), []).append(standing.property.name)
+            groups.setdefault((_mark(frontier, standing, ascii_only), lines), []).append(
+                standing.property.name
+            )
     for ((mark, style), lines), names in groups.items():
         say(out, ", ".join(names), "bold", lead=f" {mark}", lead_style=style, column=3, ascii_only=ascii_only)
         for line, kind in lines:
@@ -149,7 +156,7 @@ def _print_table(frontier: Frontier, out: Console, ascii_only: bool) -> None:
         if any(line):
             out.print(Text(" " * indent + "".join(map(str.rjust, line, widths.values())), style="dim"))
     for standing in standings:
-        (mark, style), name = _mark(standing, ascii_only), printable(standing.property.name)
+        (mark, style), name = _mark(frontier, standing, ascii_only), printable(standing.property.name)
         if ascii_only:
             name = name.translate(TO_ASCII).encode("ascii", "replace").decode()
         text = Text.assemble((f" {mark}".ljust(3), style), (name, "bold"))
@@ -174,10 +181,12 @@ def _in_ascii(text: str, ascii_only: bool) -> str:
     return text.replace(MARKS[Outcome.VIOLATED], ASCII_MARKS[Outcome.VIOLATED]) if ascii_only else text
 
 
-def _mark(standing: Standing, ascii_only: bool) -> tuple[str, str]:
+def _mark(frontier: Frontier, standing: Standing, ascii_only: bool) -> tuple[str, str]:
     """Return the mark of a promise, and its style."""
     if standing.outcome is Outcome.HOLDS and standing.known_limits:
         return KNOWN_LIMIT_MARK, f"bold {KNOWN_LIMIT_STYLE}"
+    if frontier.scope_of(standing).undecided:
+        return PARTIAL_MARK, STYLES[Outcome.UNKNOWN]
     return (ASCII_MARKS if ascii_only else MARKS)[standing.outcome], STYLES[standing.outcome]
 
 

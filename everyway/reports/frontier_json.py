@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 from attrs import asdict
@@ -51,6 +50,7 @@ def as_json(frontier: Frontier) -> dict[str, Any]:
         "schema": SCHEMA,
         "model": asked["model"],
         "bounds": asked["bounds"],
+        "exempt": asked["exempt"],
         "outcome": frontier.outcome.value,
         "exit_code": exit_code(frontier),
         "is_done": frontier.is_done,
@@ -59,7 +59,7 @@ def as_json(frontier: Frontier) -> dict[str, Any]:
         "known_limits": [
             {"property": one.verdict.property.name, **_break(one)} for one in frontier.known_limits
         ],
-        "promises": [_standing(standing, columns(frontier)) for standing in frontier.standings],
+        "promises": [_standing(frontier, standing) for standing in frontier.standings],
         "grown": dict(frontier.grown),
         "checks": frontier.checks,
         "states": frontier.states,
@@ -101,7 +101,7 @@ def comparison_as_json(comparison: Comparison) -> dict[str, Any]:
     }
 
 
-def _standing(standing: Standing, table_kinds: Sequence[str]) -> dict[str, Any]:
+def _standing(frontier: Frontier, standing: Standing) -> dict[str, Any]:
     is_possible = standing.property.kind is PropertyKind.POSSIBLE
     number, kinds = standing.any_of
     return {
@@ -114,7 +114,8 @@ def _standing(standing: Standing, table_kinds: Sequence[str]) -> dict[str, Any]:
         "survives": [_combination(one) for one in standing.survived],
         "survives_any": {"number": number, "of": list(kinds)},
         "survives_unlimited": [list(together) for together in standing.budgets.unlimited()],
-        "by_fault": {kind: _cell(cell(standing, kind)) for kind in table_kinds if not is_possible},
+        "by_fault": {kind: _cell(cell(standing, kind)) for kind in columns(frontier) if not is_possible},
+        "undecided_faults": list(frontier.scope_of(standing).undecided),
         "needs_faults": None if standing.needs is None else _limits(standing.needs),
     }
 

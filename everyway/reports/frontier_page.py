@@ -20,14 +20,15 @@ from everyway.explorer.control.deadline import try_until
 from everyway.invariants.property import PropertyKind
 from everyway.support.naming import counted, enumerated
 
-from .frontier_table import violations_under
 from .frontier_wording import (
+    PARTIAL_MARK,
     LineKind,
     cause,
     describe_goal,
     describe_outcome,
     describe_setting,
     describe_standing,
+    exempt_nodes,
     extent_sections,
     impossible_faults,
     survived,
@@ -117,7 +118,7 @@ def _caveats(frontier: Frontier) -> Iterator[str]:
     """Yield what the verdicts assume, and what never happened."""
     sections = {
         "Assumes": frontier.assumptions,
-        "Faults": [*impossible_faults(frontier), *untried_faults(frontier)],
+        "Faults": [*exempt_nodes(frontier), *impossible_faults(frontier), *untried_faults(frontier)],
         "Notice": frontier.notices,
     }
     if frontier.fails_on_notices:
@@ -149,6 +150,8 @@ def _article(frontier: Frontier, standings: Sequence[Standing], runs: Runs) -> I
     first, names = standings[0], [standing.property.name for standing in standings]
     has_limit = first.known_limits and first.outcome is not Outcome.VIOLATED
     label = ' <span class="limit">! known limit</span>' if has_limit else ""
+    if limited := frontier.scope_of(first).without_undecided:
+        label += f' <span class="soft">{PARTIAL_MARK} {escaped(limited)}</span>'
     yield f"<article><h2>{escaped(enumerated(names).capitalize())}{label}</h2>"
     for standing in standings:
         if standing.property.promise:
@@ -198,7 +201,7 @@ def _cell(standing: Standing, kind: str, count: int) -> str:
 def cell_state(standing: Standing, kind: str, count: int) -> str:
     """Return what is known of a promise in a cell: "holds", "broken", "limit", "unused" or "unknown"."""
     budgets, known = only(kind, count), standing.budgets
-    if broken := violations_under(standing, kind, count):
+    if broken := standing.violations_under(kind, count):
         return "broken" if any(is_bug for _, is_bug in broken) else "limit"
     is_too_many = kind == "crashes" and (known.max_down or ANY) < count < ANY
     if known.survives(budgets) or (known.most(kind) == ANY and not is_too_many):

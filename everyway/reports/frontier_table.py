@@ -5,8 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from everyway.automatic.frontier.axes import ANY
-from everyway.automatic.frontier.budgets import is_within, only
-from everyway.automatic.frontier.frontier import Break, Frontier, Standing
+from everyway.automatic.frontier.frontier import Frontier, Standing
 from everyway.invariants.property import PropertyKind
 from everyway.language.faults import FAULTS
 
@@ -51,27 +50,11 @@ def heading(kind: str) -> tuple[str, str]:
 
 def cell(standing: Standing, kind: str) -> Cell:
     """Return what a promise survives of one kind of fault alone, with the default parameters."""
-    if broken := violations_under(standing, kind, ANY):
+    if broken := standing.violations_under(kind, ANY):
         number, is_bug = min(broken, key=lambda one: (not one[1], one[0]))
         return Cell(number, LineKind.BUG if is_bug else LineKind.KNOWN_LIMIT)
-    # A kind that occurs only together with others changes nothing alone.
-    most = ANY if standing.budgets.holds(only(kind, ANY)) else standing.budgets.most(kind)
+    most = standing.most_survived(kind)
     return Cell(most, LineKind.PLAIN if most else LineKind.UNDECIDED)
-
-
-def violations_under(standing: Standing, kind: str, count: int) -> list[tuple[int, bool]]:
-    """Return the violations that need at most some faults of one kind: how many each needs, and whether it is a bug."""
-
-    def applies(found: Break) -> bool:
-        faults = found.combination.faults
-        # Where restarts repair, a run that lacked one says nothing about a budget that has it.
-        lacks_restart = faults.get("restarts", 0) < faults.get("crashes", 0)
-        is_repaired = standing.budgets.restarts_repair and kind == "restarts" and lacks_restart
-        return not (found.combination.parameters or is_repaired) and is_within(faults, only(kind, count))
-
-    found = [(one.combination.fault_count, one.is_mistake) for one in standing.breaks if applies(one)]
-    despite = standing.broken_despite_restarts
-    return [*found, despite] if kind == "restarts" and despite and despite[0] <= count else found
 
 
 def footnote(standing: Standing, kinds: list[str]) -> tuple[str, LineKind] | None:

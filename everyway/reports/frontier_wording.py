@@ -27,10 +27,12 @@ from everyway.automatic.frontier.work import DEFAULT_WORK
 from everyway.explorer import Outcome
 from everyway.explorer.audit import AUDIT_FAILED
 from everyway.explorer.control.limits import DEFAULT_MAX_STATES
+from everyway.explorer.timed.search import DECIDED
 from everyway.explorer.vacuity import cannot_occur
 from everyway.invariants.property import PropertyKind
 from everyway.language import FAULT_KINDS, Model, Network, System
 from everyway.language.faults import FAULTS
+from everyway.language.time.timing import Bounds
 from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.support.naming import counted, enumerated
 
@@ -45,6 +47,9 @@ MAX_BEYOND = 2
 """How many survived combinations are listed in addition to "any N faults"."""
 MAX_MIXED = 2
 """How many combinations of several faults or sizes are listed as covered, and as not covered."""
+
+PARTIAL_MARK = "~"
+"""The mark of a promise that holds only without some kinds of faults, because these are not decided."""
 
 _ENDINGS = {
     Ending.BUG: "ended soon after finding a bug: --within 1m keeps searching",
@@ -71,6 +76,15 @@ def impossible_faults(frontier: Frontier) -> list[str]:
         if cannot_occur([kind], reason) not in frontier.notices:
             by_reason.setdefault(reason, []).append(kind)
     return [cannot_occur(kinds, reason) for reason, kinds in by_reason.items()]
+
+
+def exempt_nodes(frontier: Frontier) -> Iterator[str]:
+    """Yield why faults do not strike some nodes, which the verdict names, and how to exempt them from fewer."""
+    if frontier.scope.never_fail and frontier.kinds and not frontier.mistakes:
+        yield (
+            f"can_fail = False exempts {enumerated(frontier.scope.never_fail)} from all of them; can_crash = False "
+            f"would rule out only crashes"
+        )
 
 
 def untried_faults(frontier: Frontier) -> Iterator[str]:
@@ -101,12 +115,14 @@ def _exceeded_assumptions(frontier: Frontier) -> dict[str, int]:
 def extent_sections(frontier: Frontier, *, is_beside_table: bool = False) -> dict[str, list[str]]:
     """Return, by label, the bounds that a search without a bug has covered, and the next ones that it has not.
 
-    Beside the table of faults, only the parameters are listed.
+    Beside the table of faults, only those with other parameters are listed.
     """
     if frontier.mistakes:
         return {}
     covered, left = (
-        _listed([one for one in some if not is_beside_table or (one.size == 1 and one.parameters)])
+        _listed(
+            [one for one in some if one.parameters or not is_beside_table], has_faults=bool(frontier.kinds)
+        )
         for some in (frontier.covered, frontier.not_covered)
     )
     return {
@@ -116,12 +132,13 @@ def extent_sections(frontier: Frontier, *, is_beside_table: bool = False) -> dic
     }
 
 
-def _listed(combinations: Sequence[Combination]) -> str:
+def _listed(combinations: Sequence[Combination], *, has_faults: bool) -> str:
     """Return all combinations of one fault or parameter, and the first of the others."""
     single = [one for one in combinations if is_single([*one.faults, *one.parameters])]
     mixed = [one for one in combinations if one not in single]
+    without = " without faults" if has_faults else ""
     words = [one.describe() for one in (*single, *mixed[:MAX_MIXED])]
-    words = [re.sub(r"^no faults \((.*)\)$", r"\1", one) for one in words]
+    words = [re.sub(r"^no faults \((.*)\)$", rf"\1{without}", one) for one in words]
     more = len(mixed) - MAX_MIXED
     return "; ".join(words) + (f"; and {counted(more, 'other combination')}" if more > 0 else "")
 
@@ -142,7 +159,9 @@ def describe_setting(frontier: Frontier) -> str:
     system = frontier.check.system
     if not isinstance(system, System):
         return ""
-    return f"{system.timeouts.description}; {system.network_conditions}"
+    timing = frontier.check.timing
+    timeouts = system.timeouts.description if timing is None else Bounds(system, timing).describe()
+    return f"{timeouts}; {system.network_conditions}"
 
 
 def describe_outcome(frontier: Frontier) -> str:
@@ -163,11 +182,28 @@ def describe_outcome(frontier: Frontier) -> str:
         parts = ["no bug found, but a safety time limit ended the search early"]
     else:
         parts = ["no bug found" if undecided else "no bug found within the covered bounds"]
+    if not frontier.is_interrupted:
+        parts += _partial_promises(frontier)
+    if frontier.fails_on_scope:
+        parts.append("--strict makes that a failure")
+    parts += frontier.scope.exemptions(_occurring(frontier))
     if undecided:
         parts.append(f"not decided: {', '.join(undecided)}")
     if limits := [one.verdict.property.name for one in frontier.known_limits]:
         parts.append(f"known limit{'s' * (len(limits) > 1)}: {', '.join(limits)}")
     return "; ".join(parts)
+
+
+def _partial_promises(frontier: Frontier) -> list[str]:
+    """Return which promises hold only without some kinds of faults."""
+    by_scope: dict[str, list[str]] = {}
+    for standing in frontier.standings:
+        if limited := frontier.scope_of(standing).without_undecided:
+            by_scope.setdefault(limited, []).append(standing.property.name)
+    return [
+        f"{enumerated(names)} {'is' if len(names) == 1 else 'are'} known to hold {limited}"
+        for limited, names in by_scope.items()
+    ]
 
 
 def describe_standing(
@@ -195,6 +231,8 @@ def describe_standing(
             yield f"{scope}survives {_unlimited(standing, _occurring(frontier))[0]}{alone}", LineKind.PLAIN
     elif not standing.breaks or standing.outcome is Outcome.UNKNOWN:
         yield _why_undecided(frontier, standing), LineKind.UNDECIDED
+    if frontier.ended_by is not None and (limited := frontier.scope_of(standing).without_undecided):
+        yield f"known to hold {limited}", LineKind.UNDECIDED
     if standing.known_limits:
         first, *others = standing.known_limits
         yield f"known limit: broken {describe(first)}", LineKind.KNOWN_LIMIT
@@ -253,6 +291,8 @@ def _why_undecided(frontier: Frontier, standing: Standing) -> str:
         return "no violation so far; not all states searched yet" if frontier.checks else "checking"
     if frontier.ended_by is Ending.AUDIT:
         return f"not decided: {AUDIT_FAILED}"
+    if frontier.check.timing is not None and standing.property.kind not in DECIDED:
+        return "not decided: time bounds apply only to promises about states and steps"
     if frontier.stuck_call:
         return f"not decided: {frontier.stuck_call}"
     if not frontier.checks:
@@ -408,6 +448,9 @@ def deciding_commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]
         options += ["--climb"]
     elif is_goal:
         options += ["--max-work", _larger_budget(frontier)]  # it may need a fault
+    elif frontier.check.timing is not None and any(prop.kind not in DECIDED for prop in undecided):
+        options += ["--timeouts", "late"]
+        undecided = [prop for prop in undecided if prop.kind not in DECIDED]
     elif frontier.ended_by is Ending.AUDIT:
         options += ["--engine", "reference"]
     else:
@@ -459,8 +502,6 @@ def timing_break(frontier: Frontier) -> Break | None:
 
 def _is_timing_dependent(found: Break) -> bool:
     """Return whether a break needs only premature timeouts, so that longer timeouts may prevent it."""
-    from everyway.explorer.timed.search import DECIDED
-
     if set(found.combination.faults) != {"premature"}:
         return False
     return found.verdict.property.kind in DECIDED and Network.SET not in found.check.system.networks

@@ -55,6 +55,11 @@ class _Evaluator:
         self._recorder = space.model.recorder()
         self._refine()
 
+    @property
+    def reads(self) -> list[Read]:
+        """Everything that the property has read so far."""
+        return list(self._recorder.reads)
+
     def _refine(self) -> None:
         """Make the projection preserve all reads so far."""
         self._reads: list[Read] = list(self._recorder.reads)

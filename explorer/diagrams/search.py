@@ -14,6 +14,7 @@ from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.memory import release_freed_memory
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.growth import Growth
+from everyway.explorer.reads import Read
 from everyway.explorer.searching import BoundedSearch, Recalled, add_schedule_to_error
 from everyway.explorer.statistics import Statistics
 from everyway.explorer.time_limit import ProgressCallback
@@ -283,6 +284,10 @@ class DiagramSearch(BoundedSearch):
             self._decided.get(prop) or Verdict(prop, Outcome.UNKNOWN, why=self.limit_description)
             for prop in self.properties
         )
+
+    def reads_of(self, prop: Property) -> list[Read]:
+        """Return everything that a property has read so far."""
+        return [] if self._decider is None else self._decider.reads_of(prop)
 
     def distances(self, prop: Property, worlds: Sequence[Any]) -> list[int | None] | None:
         """Return the number of steps from each world to a violation of a property, or None if there is no path.

@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence, Set
 from typing import Any
 
+from everyway.explorer.reads import Read
 from everyway.explorer.recoverability import confirmed_violation
 from everyway.explorer.statistics import Statistics, judge_unreached
 from everyway.explorer.verdict import Outcome, Path, Verdict, Visit
@@ -115,6 +116,10 @@ class Decider:
         if (broken is None) != (prop.kind is PropertyKind.POSSIBLE):
             raise _disagreement(prop)
         return Verdict(prop, Outcome.HOLDS if broken is None else Outcome.VIOLATED, path, broken, is_shortest)
+
+    def reads_of(self, prop: Property) -> list[Read]:
+        """Return everything that a property has read so far."""
+        return self._evaluators[prop].reads if prop in self._evaluators else []
 
     def _not_found(self, prop: Property) -> Verdict:
         if not self._is_complete:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from typing import Any
 
 import numpy as np
@@ -21,8 +22,11 @@ from everyway.language.system import System
 from everyway.language.time.clocks import Clocks
 from everyway.language.time.timing import Rule, Timing
 from everyway.language.world import is_progress
+from everyway.support.errors import ModelError
 
 from ..growth import Growth, fastest_growing
+from ..reads import Parts, Read
+from ..recording import Recorder
 from ..searching import BoundedSearch, Recalled
 from ..statistics import judge_unreached
 from ..time_limit import ProgressCallback
@@ -322,6 +326,30 @@ class TimedSearch(BoundedSearch):
     def first_stay(self, location: Location) -> Any:
         """Return the invariant of an initial location."""
         return self.graph.stay(location)
+
+    @property
+    def actions(self) -> set[Any]:
+        """The distinct actions that were taken."""
+        return {action for _, action, _ in self._taken}
+
+    def reads_of(self, prop: Property) -> list[Read]:
+        """Evaluate a property again on all worlds or steps that were visited, and return what it reads."""
+        recorder = Recorder()
+
+        def judge(*arguments: Any) -> None:
+            # ``is_final`` need not be defined where a run goes on. What it has read until it fails still counts.
+            with suppress(ModelError):
+                if prop.is_premise_met(*arguments):
+                    prop.judge(*arguments)
+
+        if prop.kind is PropertyKind.EVERY_STEP:
+            for before, action, after in self._taken:
+                worlds = [Parts.of(before), Parts.of(after)]
+                recorder.ask(lambda old, new, step: judge(old, step, new), worlds, action)
+        else:
+            for world in self.worlds:
+                recorder.ask(judge, [Parts.of(world)])
+        return list(recorder.reads)
 
     def recall(self, worlds: Sequence[Any], atoms: Sequence[Property]) -> Recalled:
         """Return whether each of some worlds was visited."""

@@ -52,9 +52,14 @@ class Survival:
     """Whether fewer restarts can break the property."""
     max_down: int | None = None
     """How many nodes can crash, which bounds the crashes without restart in one run; None if that is unknown."""
+    is_exact: bool = False
+    """Whether the property reads the remaining budgets, so that a check counts only for its own numbers."""
 
     def holds(self, wanted: Counts) -> bool:
         """Return whether the property is known to hold under these budgets."""
+        if self.is_exact:
+            positive = {kind: count for kind, count in wanted.items() if count}
+            return ANY not in positive.values() and any(check.counts == positive for check in self.checked)
         return any(one.covers(wanted, restarts_repair=self.restarts_repair) for one in self.checked)
 
     def holds_with_any_restarts(self, wanted: Counts) -> bool:
@@ -70,6 +75,8 @@ class Survival:
 
     def most(self, kind: str) -> int:
         """Return how many faults of one kind it survives: ``ANY``, or 0 if none. Restarts come with as many crashes."""
+        if self.is_exact:
+            return next(count for count in itertools.count() if not self.holds(only(kind, count + 1)))
         numbers = (
             {ANY, *(one.counts.get(kind, 0) for one in self.checked)} if self.most_occurred(kind) else ()
         )

@@ -10,6 +10,7 @@ from __future__ import annotations
 import math
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from fractions import Fraction
 from functools import partial
 from typing import Any
 
@@ -42,7 +43,7 @@ from everyway.language.shared import Shared
 from everyway.language.transition_system import TransitionSystem
 
 from .coverage import Coverage, measure_coverage, with_budgets
-from .inference import delaying_faults, is_node_invariant
+from .inference import delaying_faults, is_node_invariant, parts_read
 from .novelty_schedule import Attempt
 from .work import WORK_AFTER_BUG, Effort, work_of
 
@@ -66,6 +67,8 @@ class Violation:
     """For a liveness property: the position in the path at which the loop starts."""
     is_shortest: bool = True
     is_shrunk: bool = False
+    times: tuple[Fraction, ...] | None = None
+    """Under time bounds: the time of each state of the path, in seconds."""
 
     @property
     def length(self) -> int:
@@ -77,7 +80,7 @@ def _load_coverage(stored: Coverage | Mapping[str, Any] | None) -> Coverage | No
     return Coverage(**stored) if isinstance(stored, Mapping) else stored
 
 
-def _load_harmless(stored: Mapping[str, Iterable[str]]) -> dict[str, frozenset[str]]:
+def _load_sets(stored: Mapping[str, Iterable[str]]) -> dict[str, frozenset[str]]:
     return {name: frozenset(kinds) for name, kinds in stored.items()}
 
 
@@ -113,7 +116,7 @@ class CheckResult:
     """Whether the search was a ``DeadMessageSearch``, which counts fewer states."""
     difference: str = ""
     """How the search differs from the reference semantics, if the audit found that it does."""
-    harmless: Mapping[str, frozenset[str]] = field(factory=dict, converter=_load_harmless, eq=False)
+    harmless: Mapping[str, frozenset[str]] = field(factory=dict, converter=_load_sets, eq=False)
     """For each promise that holds and has read only nodes: the faults that cannot break it; see ``inference.py``."""
     max_work: float = field(default=0.0, eq=False)
     """The work limit, if the search has hit it."""
@@ -123,6 +126,8 @@ class CheckResult:
     """Whether a complete search that removes dead messages has found none."""
     lacks_symmetry: bool = field(default=False, eq=False)
     """Whether the declared symmetry has turned out not to hold."""
+    parts_read: Mapping[str, frozenset[str]] = field(factory=dict, converter=_load_sets, eq=False)
+    """For each promise, the parts of a world that it has read, such as "node" and "left"."""
 
     def revised(self, audited: Audit) -> CheckResult:
         """Return the result with what an audit has refuted, and without any claim if that found a difference."""
@@ -211,6 +216,8 @@ class CachedChecker:
 
     def __init__(self, check: Check, *, tests_purity: bool = True) -> None:
         self.properties = check.properties
+        self.is_timed = check.timing is not None
+        """Whether the check has time bounds, which the tables cannot keep to; see ``timed_checks.py``."""
         self._system = _with_every_fault(check.system) if isinstance(check.system, System) else check.system
         self._worker: Any = None
         self._tests_purity = tests_purity
@@ -332,6 +339,7 @@ class CachedChecker:
             lacks_dead_messages=isinstance(search, _DeadMessageSearch)
             and search.is_complete
             and not search.has_removed_messages,
+            parts_read=parts_read(self._system, properties, reads_of),
         )
         return result.revised(audited)
 
@@ -394,7 +402,7 @@ def verdicts_of(
 def violations_in(verdicts: Iterable[Verdict]) -> dict[str, Violation]:
     """Return the violations among some verdicts, by the name of the promise."""
     return {
-        one.property.name: Violation(one.path, one.loop, one.is_shortest)
+        one.property.name: Violation(one.path, one.loop, one.is_shortest, times=one.times)
         for one in verdicts
         if one.outcome is Outcome.VIOLATED
     }

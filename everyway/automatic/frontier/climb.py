@@ -32,7 +32,12 @@ from .journal import Journal
 from .novelty_tasks import NoveltyTasks
 from .plan import Plan, Planned
 from .samples import FIRST_WIDTH, WIDTH_FACTOR
-from .shrunk_violations import add_with_numbers, lower_given_faults, shrink_violations
+from .shrunk_violations import (
+    add_with_default_parameters,
+    add_with_numbers,
+    lower_given_faults,
+    shrink_violations,
+)
 from .tasks import ABORT_AFTER_SECONDS, CheckTemplate, Task, TaskFailure, relaxed, run
 from .work import WORK_AFTER_BUG, SafetyLimits, WorkBudget
 
@@ -131,7 +136,9 @@ class Climb(Evidence):
         self._max_memory, self._on_progress = max_memory, on_progress
         self._safety = SafetyLimits.for_budget(work) if within == math.inf else SafetyLimits()
         self._workers: Workers[Task, CheckResult | TaskFailure] = Workers(run, executor, self._report)
-        self._novelty = NoveltyTasks(self, self.budget, self._workers, self._make_task, novelty_seed)
+        self._novelty = NoveltyTasks(
+            self, self.budget, self._workers, self._make_task, None if self.is_timed else novelty_seed
+        )
         self._started, self._ended, self._deadline = time.monotonic(), math.inf, math.inf
         self._is_finishing = False
         """Whether a bug has reduced the budget to ``WORK_AFTER_BUG``."""
@@ -285,6 +292,8 @@ class Climb(Evidence):
         task = self._make_task(config, planned.work, planned.skipped, planned.width)
         if task is None:
             return None
+        if self.is_timed:  # a sample is then the beginning of a complete check
+            return evolve(task, max_work=planned.work)
         if planned.width == DIAGRAM_WIDTH:
             return evolve(task, diagram_work=planned.work)
         if self.space.is_relaxed(config):
@@ -338,9 +347,10 @@ class Climb(Evidence):
             beams = (evolve(task, width=FIRST_WIDTH * WIDTH_FACTOR**power) for power in range(1, 7))
             results = (self.journal.recall(_key(config, beam)) for beam in beams)
             known = next((one for one in results if one is not None and one.is_complete), None)
-        # An old journal has no coverage. These checks are cheap, and show which faults can occur.
-        is_needed = known is not None and known.coverage is None and self.space.raises(config) <= 1
-        return None if is_needed else known
+        # An old journal lacks the coverage or the reads. These checks are cheap, and show which faults can occur and
+        # which results follow from others.
+        is_old = known is not None and (known.coverage is None or not known.parts_read)
+        return None if is_old and self.space.raises(config) <= 1 else known
 
     # Taking results.
 
@@ -372,9 +382,12 @@ class Climb(Evidence):
         work = self._charge(config, result, is_recalled=is_recalled)
         if self.add_result(config, result) and not is_unlimited(config):
             self.plan.samples.minimise(config, is_shrunk=False)
-        for name, violation in result.broken.items() if is_unlimited(config) else ():
-            if (finite := add_with_numbers(self, config, name, violation, self._deadline)) is not None:
-                self.plan.samples.minimise(finite)
+        for name, violation in result.broken.items():
+            if is_unlimited(config):
+                if (finite := add_with_numbers(self, config, name, violation, self._deadline)) is not None:
+                    self.plan.samples.minimise(finite)
+            elif self.is_timed and self.space.is_lowered(config):
+                add_with_default_parameters(self, config, name, violation)
         self.plan.record(planned, result, work)
 
     def _charge(self, config: Configuration, result: CheckResult, *, is_recalled: bool) -> float:

@@ -21,6 +21,7 @@ from everyway.explorer.verdict import Outcome
 from .cached_checker import MIN_AUDIT_WORK, CheckResult, violations_in
 from .configurations import Configuration
 from .coverage import measure_coverage
+from .inference import parts_read
 from .work import Effort
 
 MIN_STATES = 100_000
@@ -92,6 +93,7 @@ def check_with_diagrams(
         verdicts = search.run().verdicts()
     effort = Effort(diagram_work=search.work / WORK_PER_SECOND)
     broken, audited = violations_in(verdicts or ()), Audit(())
+    read = parts_read(check.system, properties, search.reads_of)
     if purity is not None:
         min_work = None if verdicts and search.is_complete and purity.has_user_code else MIN_AUDIT_WORK
         audited = audit(check.system, search, verdicts or (), purity, min_work=min_work)
@@ -100,7 +102,15 @@ def check_with_diagrams(
         stopped_by = search.time_limit.reason or StopReason.MAX_STATES
         stuck_call = search.time_limit.stuck_call
         return CheckResult(
-            0, False, True, stopped_by, broken, frozenset(), stuck_call=stuck_call, effort=effort
+            0,
+            False,
+            True,
+            stopped_by,
+            broken,
+            frozenset(),
+            stuck_call=stuck_call,
+            effort=effort,
+            parts_read=read,
         )
     held = frozenset(one.property.name for one in verdicts if one.outcome is Outcome.HOLDS)
     assert search.space is not None
@@ -108,5 +118,5 @@ def check_with_diagrams(
     actions = {event.action for _, events in search.space.groups() for event in events}
     coverage = measure_coverage(check.system, properties, search.statistics, actions, audited.findings)
     return CheckResult(
-        search.statistics.states, True, False, "", broken, held, coverage, effort=effort
+        search.statistics.states, True, False, "", broken, held, coverage, effort=effort, parts_read=read
     ).revised(audited)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from attrs import evolve
@@ -10,6 +10,7 @@ from attrs import evolve
 from everyway.explorer.check import Check
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.implicit import is_implicit
+from everyway.explorer.timed.search import DECIDED as DECIDED_BY_ZONES
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import EverywayError, Faults, Model, System
 
@@ -95,12 +96,17 @@ class Evidence:
         """For each kind of fault that occurs without any other: the most that one run is known to have."""
         self.restarts_repair: dict[str, bool] = {}
         """For each promise, whether more restarts may remove a violation."""
-        are_faults_known = all(axis.name in SOUND_FAULTS for axis in self.axes if axis.is_fault)
-        self._delaying = delaying_faults(system) if skips_harmless and are_faults_known else frozenset()
-        self._can_relax = are_faults_known and can_relax(system)
+        self.reading_budgets: set[str] = set()
+        """The promises that have read how many faults are left. No result of theirs follows from another."""
+        self.is_timed = self.check.timing is not None
+        """Whether the checks have time bounds. Only zones keep to these: no other search, sample or shrinking does."""
+        may_infer = not self.is_timed and all(
+            axis.name in SOUND_FAULTS for axis in self.axes if axis.is_fault
+        )
+        self._delaying = delaying_faults(system) if skips_harmless and may_infer else frozenset()
+        self._can_relax = may_infer and can_relax(system)
         self._node_invariants: set[str] = set()
         """The invariants that seem to read only the nodes."""
-        self._reading_budgets: set[str] = set()
         self._add_properties(self.check.properties)
 
     def check_at(self, config: Configuration) -> Check:
@@ -121,6 +127,7 @@ class Evidence:
             self._add_occurrences(config, result.coverage)
         if not {*result.broken, *result.held} <= self.properties.keys():
             self._add_properties(self.check_at(config).properties)
+        self._add_reads(result.parts_read)
         added = [self.add_violation(name, config, violation) for name, violation in result.broken.items()]
         for name in result.held:
             added.append(
@@ -136,6 +143,13 @@ class Evidence:
             self.complete[config] = result.coverage
         self.add_difference(result.difference)
         return any(added)
+
+    def _add_reads(self, parts_read: Mapping[str, frozenset[str]]) -> None:
+        for name, parts in parts_read.items():
+            if "left" in parts:
+                self.reading_budgets.add(name)
+            if "left" in parts or "messages" in parts:
+                self.restarts_repair[name] = True
 
     def _may_need_less(self, name: str, config: Configuration) -> bool:
         """Return whether a goal that is reached with some faults is not known to be reached with fewer."""
@@ -208,8 +222,8 @@ class Evidence:
                 self.properties[name], used = prop, names_used([prop])
                 self.violations[name], self.held[name], self.unreached[name] = {}, set(), set()
                 self.restarts_repair[name] = restarts_repair(prop, used)
-                self._node_invariants.update([name] * seems_node_invariant(prop, used))
-                self._reading_budgets.update([name] * ("faults_left" in used))
+                if seems_node_invariant(prop, used):
+                    self._node_invariants.add(name)
 
     # Bugs.
 
@@ -220,7 +234,7 @@ class Evidence:
 
     def is_bug(self, name: str, config: Configuration) -> bool:
         """Return whether the violation of a promise in a configuration needs no faults beyond the assumptions."""
-        if self.properties[name].kind is PropertyKind.POSSIBLE and name not in self._reading_budgets:
+        if self.properties[name].kind is PropertyKind.POSSIBLE and name not in self.reading_budgets:
             return True  # fewer faults do not reach the goal either
         return self.space.is_within_assumptions(name, self.needed(name, config)[0])
 
@@ -269,8 +283,8 @@ class Evidence:
     def open_promises(self, config: Configuration) -> set[str]:
         """Return the names of the promises that a configuration should be checked for."""
         space, names = self.space, set(self.properties)
-        if is_unlimited(config):
-            names -= self._reading_budgets
+        if self.is_timed:
+            names = {name for name in names if self.properties[name].kind in DECIDED_BY_ZONES}
         if space.is_relaxed(config):
             names &= self._node_invariants if self._can_relax else set()
         elif any(
@@ -283,10 +297,12 @@ class Evidence:
     def is_implied(self, name: str, config: Configuration) -> bool:
         """Return whether the results so far make it unnecessary to check a promise in a configuration."""
         kind, space = self.properties[name].kind, self.space
+        if name in self.reading_budgets and is_unlimited(config):
+            return True  # without a limit, it sees a budget that no number leaves
         if kind is PropertyKind.POSSIBLE:  # larger budgets only add reachable states
             if config == space.default:
                 return config in self.held[name] or config in self.unreached[name]
-            is_unreached = any(is_below(config, other) for other in self.unreached[name])
+            is_unreached = any(self.includes(name, other, config) for other in self.unreached[name])
             reached = self.held[name]  # once it is reached, only the fewest faults are still of interest
             is_smaller = any(is_below(config, other) for other in reached) and not is_unlimited(config)
             is_open = not reached or (is_smaller and self._may_need_less(name, config))
@@ -297,19 +313,25 @@ class Evidence:
         restarts = space.level("restarts", config) if repairs else 0
         is_searched = config in self.sizes and config not in self.cut
         return any(
-            is_below(violated, config)
+            self.includes(name, config, violated)
             and (violated != config or is_searched or violation.is_shortest)
             and restarts <= space.level("restarts", violated)
             and (space.is_lowered(config) or not space.is_lowered(violated))
             for violated, violation in self.violations[name].items()
         ) or any(
-            is_below(config, held)
+            self.includes(name, held, config)
             and (
                 not repairs or min(space.level("restarts", held), space.level("crashes", config)) <= restarts
             )
             and space.parameters_of(config) == space.parameters_of(held)
             for held in self.held[name]
         )
+
+    def includes(self, name: str, larger: Configuration, smaller: Configuration) -> bool:
+        """Return whether a promise sees in one configuration all runs that it sees in another."""
+        if name in self.reading_budgets and self.space.subject(larger)[1] != self.space.subject(smaller)[1]:
+            return False
+        return is_below(smaller, larger)
 
     def cannot_strike(self, kind: str, config: Configuration) -> bool:
         """Return whether a fault is known to affect no message in the states of a configuration."""
@@ -320,6 +342,8 @@ class Evidence:
 
     def adds_only_impossible_fault(self, config: Configuration, properties: Sequence[Property]) -> bool:
         """Return whether the promises hold in a configuration that lacks only a fault which cannot occur there."""
+        if any(prop.name in self.reading_budgets for prop in properties):
+            return False
         without = [
             (axis.name, moved(config, d, axis.usual - config[d]))
             for d, axis in enumerate(self.axes)

@@ -52,6 +52,7 @@ class Extent:
                 self._max_down(config)
                 if parameters == evidence.space.parameters_of(evidence.space.default)
                 else None,
+                is_exact=name in evidence.reading_budgets,
             )
         return self._survivals[name, parameters]
 
@@ -64,7 +65,8 @@ class Extent:
     def unreached(self, name: str) -> Counts:
         """Return for each kind of fault that occurs the most with which a goal is known to be unreachable."""
         configs = sorted(self._evidence.unreached[name] & self._checked.keys())
-        known = Survival(tuple(self._checked[one] for one in configs))
+        is_exact = name in self._evidence.reading_budgets
+        known = Survival(tuple(self._checked[one] for one in configs), is_exact=is_exact)
         return {axis.name: most for axis in self._evidence.axes if (most := known.most(axis.name))}
 
     @property
@@ -242,7 +244,7 @@ class Extent:
         repairs = evidence.restarts_repair[name]
         restarts = self._counts(config).get("restarts", 0)
         return any(
-            is_below(violated, config)
+            evidence.includes(name, config, violated)
             and not evidence.space.is_lowered(violated)
             and not (repairs and self._counts(violated).get("restarts", 0) < restarts)
             for violated in evidence.violations[name]

@@ -16,13 +16,13 @@ from everyway.explorer.implicit import is_implicit
 from everyway.explorer.vacuity import cannot_occur
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.property import Property, PropertyKind
-from everyway.language import System
-from everyway.language.faults import FAULTS
+from everyway.language import Faults, System
+from everyway.language.faults import FAULTS, Scope
 from everyway.language.finding import Finding
 from everyway.support.naming import counted, enumerated
 
 from .axes import ANY
-from .budgets import Counts, Survival, only
+from .budgets import Counts, Survival, is_within, only
 from .cached_checker import normalize_path
 from .climb import Climb, Ending
 from .configurations import Configuration, is_below
@@ -148,6 +148,25 @@ class Standing:
         """The breaks outside the protocol's assumptions, those with the fewest faults and steps first."""
         return tuple(one for one in self.breaks if not one.is_mistake)
 
+    def most_survived(self, kind: str) -> int:
+        """Return how many faults of one kind alone it survives: ``ANY``, or 0 if not even one is known."""
+        # A kind that occurs only together with others changes nothing alone.
+        return ANY if self.budgets.holds(only(kind, ANY)) else self.budgets.most(kind)
+
+    def violations_under(self, kind: str, count: int) -> list[tuple[int, bool]]:
+        """Return the violations with at most some faults of one kind: how many each needs, and whether it is a bug."""
+
+        def applies(found: Break) -> bool:
+            faults = found.combination.faults
+            # Where restarts repair, a run that lacked one says nothing about a budget that has it.
+            lacks_restart = faults.get("restarts", 0) < faults.get("crashes", 0)
+            is_repaired = self.budgets.restarts_repair and kind == "restarts" and lacks_restart
+            return not (found.combination.parameters or is_repaired) and is_within(faults, only(kind, count))
+
+        found = [(run.combination.fault_count, run.is_mistake) for run in self.breaks if applies(run)]
+        despite = self.broken_despite_restarts
+        return [*found, despite] if kind == "restarts" and despite and despite[0] <= count else found
+
 
 @frozen
 class Frontier:
@@ -182,7 +201,7 @@ class Frontier:
     is_out_of_memory: bool = False
     """Whether the memory limit ended a check."""
     is_strict: bool = False
-    """Whether a notice is a failure."""
+    """Whether a notice is a failure, and so is a kind of fault that is not decided."""
     stuck_call: str = ""
     """Says which function of the model did not return before the time limit; empty if all did."""
     ended_by: Ending | None = None
@@ -199,6 +218,36 @@ class Frontier:
         return tuple(kind for kind in on_request if self.kinds and kind not in self.kinds)
 
     @property
+    def scope(self) -> Scope:
+        """The default sizes, the exempt nodes, and the faults under which some promise that holds is not decided."""
+        undecided = {kind for standing in self.standings for kind in self.scope_of(standing).undecided}
+        return evolve(self.check.scope, undecided=tuple(kind for kind in self.kinds if kind in undecided))
+
+    def scope_of(self, standing: Standing) -> Scope:
+        """Return the scope of one promise. Faults that the protocol assumes away do not count as undecided."""
+        system, prop = self.check.system, standing.property
+        if standing.outcome is not Outcome.HOLDS or prop.kind is PropertyKind.POSSIBLE:
+            return self.check.scope
+        undecided = []
+        for kind in self.kinds:
+            is_decided = (
+                kind in self.impossible
+                or standing.most_survived(kind)
+                or standing.violations_under(kind, ANY)
+            )
+            single: Any = only(kind, 1)
+            if not is_decided and all(
+                limit.allows(prop.name, Faults(**single)) for limit in system.protocol.assumes
+            ):
+                undecided.append(kind)
+        return evolve(self.check.scope, undecided=tuple(undecided))
+
+    @property
+    def fails_on_scope(self) -> bool:
+        """Whether the search fails because it is strict, and a promise holds only without some faults."""
+        return self.is_strict and not self.is_interrupted and bool(self.scope.undecided)
+
+    @property
     def assumptions(self) -> tuple[str, ...]:
         """The assumptions on which the results depend."""
         return tuple(one.text for one in self.findings if one.is_assumption)
@@ -212,8 +261,8 @@ class Frontier:
 
     @property
     def outcome(self) -> Outcome:
-        """The worst of the promises' outcomes; violated also if it is strict and has notices."""
-        if self.fails_on_notices:
+        """The worst of the promises' outcomes; violated also if it is strict and has notices or undecided faults."""
+        if self.fails_on_notices or self.fails_on_scope:
             return Outcome.VIOLATED
         return Outcome.worst(standing.outcome for standing in self.standings)
 
@@ -297,6 +346,7 @@ def frontier_of(climb: Climb, required: Collection[str] = ()) -> Frontier:
         ended_by=climb.ended_by,
         work=climb.budget.used,
         is_reducible=climb.plan.reduces
+        and not climb.is_timed
         and bool(reducible_networks(climb.check.system, climb.check.properties)[0]),
     )
 
@@ -430,7 +480,14 @@ def _break(climb: Climb, prop: Property, config: Configuration) -> Break:
     broken = None if path is None or prop.kind is PropertyKind.TEMPORAL else _reason(asked, path)
     why = climb.remarks.get((prop.name, config), "")
     verdict = Verdict(
-        asked, Outcome.VIOLATED, path, broken, violation.is_shortest, loop=violation.loop, why=why
+        asked,
+        Outcome.VIOLATED,
+        path,
+        broken,
+        violation.is_shortest,
+        loop=violation.loop,
+        why=why,
+        times=violation.times,
     )
     return Break(combination(climb, needed), check, verdict, climb.is_bug(prop.name, config))
 

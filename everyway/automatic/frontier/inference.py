@@ -6,12 +6,13 @@ is extended only if the reads that the search has recorded confirm the guess.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Callable, Collection, Iterable
 
 from everyway.explorer.reads import Read
 from everyway.inspection.references import names_in
 from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property, PropertyKind
+from everyway.invariants.state_constraint import boundary_atom
 from everyway.language import Network, System
 from everyway.language.boundary import boundary_of
 from everyway.language.node import Process
@@ -52,6 +53,23 @@ def names_used(properties: Iterable[Property]) -> set[str]:
     atoms = properties_to_evaluate(list(properties))
     code = ModelCode([part for prop in atoms for part in (prop.predicate, prop.when) if part])
     return {name for function in code.functions for name in names_in(function.__code__)}
+
+
+def parts_read(
+    system: TransitionSystem, properties: Iterable[Property], reads_of: Callable[[Property], Iterable[Read]]
+) -> dict[str, frozenset[str]]:
+    """Return for each promise the parts of a world on which its verdict has depended.
+
+    These are what its predicates and its premise have read, and what the boundary of the search has.
+    """
+    boundary = boundary_atom(system)
+    common = [] if boundary is None else [boundary]
+    return {
+        prop.name: frozenset(
+            read.part for atom in (*properties_to_evaluate([prop]), *common) for read in reads_of(atom)
+        )
+        for prop in properties
+    }
 
 
 def restarts_repair(prop: Property, names: Collection[str]) -> bool:

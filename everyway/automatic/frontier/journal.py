@@ -40,10 +40,11 @@ from .cached_checker import CachedChecker, CheckResult
 from .configurations import is_unlimited
 from .diagram_checks import DIAGRAM_WIDTH
 
-FORMAT = "everyway-climb/4"
-READABLE = (FORMAT, "everyway-climb/3", "everyway-climb/2", "everyway-climb/1")
+FORMAT = "everyway-climb/5"
+READABLE = (FORMAT, "everyway-climb/4", "everyway-climb/3", "everyway-climb/2", "everyway-climb/1")
 """The formats that can be continued. Format 1 has only the sources of its provenance; 1 and 2 have no work counts.
-Formats 1 to 3 have neither unlimited faults nor checks with a work limit."""
+Formats 1 to 3 have neither unlimited faults nor checks with a work limit. Formats 1 to 4 have neither the reads of the
+promises nor results of the reduced search."""
 NAME = "climb.jsonl"
 """The journal file. Its first line describes the search; every other line has a result, or the inputs of a check."""
 NOT_REPRODUCIBLE = (StopReason.MAX_SECONDS, StopReason.MAX_MEMORY, StopReason.INTERRUPT)
@@ -246,7 +247,9 @@ class Journal:
             is_default = all(
                 axis.is_fault or level == axis.usual for axis, level in zip(self._axes, levels, strict=True)
             )
-            is_special = self._results[key].max_work or self._results[key].effort.is_symmetric
+            is_special = (
+                self._results[key].max_work or self._results[key].effort.is_symmetric or self.check.timing
+            )
             is_plain = width != DIAGRAM_WIDTH and not (is_special or is_unlimited(levels))
             if states > 0 and is_default and is_plain:
                 yield key

@@ -100,6 +100,9 @@ class Plan:
         if goals is None:
             assumed = assumed_targets(space, self._default)
             self._targets |= {one.config: one for one in assumed if one.config not in self._targets}
+        if goals is None and evidence.is_timed and space.smallest != space.default:
+            # Zones have no narrow beam that reaches deep bugs, so the smallest instance takes its place.
+            self._targets[space.smallest] = self._default.below = Target(space.smallest, Tier.DEFAULT)
         self.samples = Samples(evidence, max_raises)
         self.samples.add(space.default)
         self.samples.add(space.smallest)
@@ -200,7 +203,8 @@ class Plan:
             return Planned(config, DIAGRAM_WIDTH, work, role, target)
         limit = self._limit(target)
         # A limit just below the largest would leave no room for another try.
-        limit = max_limit if 2 * limit > max_limit else limit
+        # Zones cache nothing for another try either.
+        limit = max_limit if 2 * limit > max_limit or evidence.is_timed else limit
         smaller = (config,) if target.below is None else (config, target.below.config)
         symmetry = (
             self._uses_symmetry and max(evidence.sizes.get(one, 0) for one in smaller) >= MIN_SYMMETRY_STATES

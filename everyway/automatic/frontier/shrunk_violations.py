@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
-from itertools import accumulate, pairwise
 from typing import Any
 
 from attrs import evolve
 
 from everyway.automatic.novelty.search import Sample
-from everyway.explorer.check import Check
+from everyway.explorer.check import Check, find_property
 from everyway.explorer.control.deadline import try_until
 from everyway.explorer.shrinking.bounds import (
     Counterexample,
@@ -21,10 +20,12 @@ from everyway.explorer.shrinking.bounds import (
     transfer,
 )
 from everyway.explorer.shrinking.steps import shrink_path
-from everyway.explorer.shrinking.violations import ViolationTest
+from everyway.explorer.shrinking.violations import SAFETY, ViolationTest, explain_violation
 from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.property import PropertyKind
-from everyway.language.faults import FAULT_KINDS, FAULTS, Faults
+from everyway.language import EverywayError, System, World
+from everyway.language.faults import FAULTS, Faults
+from everyway.language.time.timed_system import TimedSystem
 
 from .axes import ANY
 from .cached_checker import Violation, normalize_path
@@ -58,26 +59,73 @@ def add_with_numbers(
 
     Return its configuration, if it was recorded.
     """
-    if violation.path is None:
+    if violation.path is None or name in evidence.reading_budgets:
         return None
-    worlds: list[Any] = [visit.state for visit in violation.path]
-    levels, left = {}, [list(world.left) for world in worlds]
+    actions = [visit.action for visit in violation.path[1:]]
+    levels: dict[str, int] = {}
     for axis, level in zip(evidence.axes, config, strict=True):
-        levels[axis.name] = level
-        if level == ANY:
-            spends = [FAULTS[axis.name].is_spent_by(visit.action) for visit in violation.path[1:]]
-            if axis.name == "restarts":  # a wipe may use one too
-                spends = [sum(after.up) > sum(before.up) for before, after in pairwise(worlds)]
-            # As without a limit, each node that is down can restart.
-            levels[axis.name] = max(axis.usual, levels["crashes"] if axis.name == "restarts" else sum(spends))
-            for row, used in zip(left, accumulate(spends, initial=0), strict=True):
-                row[FAULT_KINDS.index(axis.name)] = levels[axis.name] - used
-    path = tuple(
-        Visit(visit.action, evolve(world, left=tuple(row)))
-        for visit, world, row in zip(violation.path, worlds, left, strict=True)
-    )
-    found = _counterexample(evidence, name, tuple(levels.values()), path)
+        if level != ANY:
+            levels[axis.name] = level
+        elif axis.name == "restarts":  # as without a limit, each node that is down can restart
+            levels[axis.name] = max(axis.usual, levels["crashes"])
+        else:
+            levels[axis.name] = max(axis.usual, sum(map(FAULTS[axis.name].is_spent_by, actions)))
+    numbered = tuple(levels.values())
+    check = evidence.check_at(numbered)
+    path = _replay_under_numbers(check.system, normalize_path(check.system, violation.path))
+    if evidence.is_timed:
+        return numbered if evidence.add_violation(name, numbered, evolve(violation, path=path)) else None
+    found = Counterexample(check.system, find_property(name, check.properties), path)
     return _add_shrunk(evidence, found, deadline, violation.loop)
+
+
+def _replay_under_numbers(system: System, path: Path) -> Path:
+    """Return the run of a system that takes the steps of a run with other fault budgets.
+
+    Raises ``EverywayError`` if the system has no such run.
+    """
+
+    def matching(wanted: Visit, candidates: Iterable[tuple[Any, World]]) -> Visit:
+        original: Any = wanted.state
+        for action, world in candidates:
+            if action == wanted.action and evolve(original, left=world.left) == world:
+                return Visit(action, world)
+        raise EverywayError(
+            f"internal error: '{wanted.action}' cannot be replayed under {system.fault_bounds}."
+        )
+
+    replayed: list[Any] = [matching(path[0], ((None, world) for world in system.initial()))]
+    for visit in path[1:]:
+        replayed.append(matching(visit, system.steps(replayed[-1].state)))
+    return tuple(replayed)
+
+
+def add_with_default_parameters(
+    evidence: Evidence, config: Configuration, name: str, violation: Violation
+) -> None:
+    """Record a violation under time bounds and lowered parameters for the default ones, if they allow the same run."""
+    restored = evidence.space.restored(config)
+    check = evidence.check_at(restored)
+    prop = next((prop for prop in check.properties if prop.name == name and prop.kind in SAFETY), None)
+    if prop is None or check.timing is None or violation.path is None or violation.times is None:
+        return
+    timed = TimedSystem(check.system, check.timing)
+    ticks = [seconds / timed.bounds.tick for seconds in violation.times]
+    if any(tick.denominator != 1 for tick in ticks):
+        return
+    for start in check.system.initial():
+        path = [Visit(None, start)]
+        for wanted in violation.path[1:]:
+            steps = [Visit(*step) for step in check.system.steps(path[-1].state) if step[0] == wanted.action]
+            if not steps:
+                break
+            path.append(steps[0])
+        else:
+            run: Any = [(visit.action, visit.state) for visit in path]
+            if explain_violation(prop, path) is not None and not timed.rejects(run, list(map(int, ticks))):
+                same = evolve(violation, path=tuple(path), is_shortest=False, is_shrunk=True)
+                evidence.add_violation(name, restored, same)
+                return
 
 
 def shrink_violations(evidence: Evidence, deadline: float) -> None:
@@ -98,7 +146,7 @@ def lower_given_faults(evidence: Evidence, deadline: float) -> None:
 
     The run is replayed under the lower budgets, because a promise may read how many faults are left.
     """
-    if not any(axis.is_fault and axis.usual for axis in evidence.axes):
+    if evidence.is_timed or not any(axis.is_fault and axis.usual for axis in evidence.axes):
         return
     for name, violations in evidence.violations.items():
         for config, violation in violations.items():

@@ -31,6 +31,7 @@ from .cached_checker import CachedChecker, CheckResult
 from .diagram_checks import check_with_diagrams
 from .inference import RELAXED_FAULTS
 from .novelty_schedule import Attempt
+from .timed_checks import check_with_zones
 
 MAX_CACHED_CHECKERS = 12
 """How many combinations of parameters keep their transition tables in each process."""
@@ -119,7 +120,8 @@ class TaskFailure:
     """Whether it was raised during the search, rather than by an invalid combination of parameters."""
 
 
-_checkers: OrderedDict[tuple[CheckTemplate, Any], CachedChecker] = OrderedDict()
+_checkers: OrderedDict[tuple[CheckTemplate, Any, Faults | None], CachedChecker] = OrderedDict()
+"""The key is the whole system but the numbers of faults, because a worker may outlive a search."""
 
 
 def run(task: Task, on_progress: ProgressCallback | None = None) -> CheckResult | TaskFailure:
@@ -151,9 +153,11 @@ def _run(task: Task, on_progress: ProgressCallback) -> CheckResult | TaskFailure
     try:
         with forbid_exit(), recording_inputs(enabled=task.records_inputs) as inputs:
             checker = _checker(task)
-            if task.attempt is not None:
+            if checker.is_timed:
+                result = _run_zones(task, on_progress)
+            elif task.attempt is not None:
                 faults = task.faults or Faults()
-                result: CheckResult = checker.run_attempt(task.attempt, faults, task.limits, on_progress)
+                result = checker.run_attempt(task.attempt, faults, task.limits, on_progress)
             elif task.diagram_work:
                 result = _run_diagrams(task, on_progress)
             else:
@@ -193,8 +197,15 @@ def _run_diagrams(task: Task, on_progress: ProgressCallback) -> CheckResult:
     )
 
 
+def _run_zones(task: Task, on_progress: ProgressCallback) -> CheckResult:
+    check, tests_purity = task.template.check(task.model, task.faults), task.template.tests_purity
+    return check_with_zones(
+        check, task.skipped, task.max_work, task.limits, on_progress, tests_purity=tests_purity
+    )
+
+
 def _checker(task: Task) -> CachedChecker:
-    key = task.template, task.model
+    key = task.template, task.model, _without_counts(task.faults)
     checker = _checkers.pop(key, None) or CachedChecker(
         task.template.check(task.model, task.faults), tests_purity=task.template.tests_purity
     )
@@ -202,6 +213,13 @@ def _checker(task: Task) -> CachedChecker:
     if len(_checkers) > MAX_CACHED_CHECKERS:
         _checkers.popitem(last=False)
     return checker
+
+
+def _without_counts(faults: Faults | None) -> Faults | None:
+    """Return what checks must have in common to share tables: where faults may strike, and the limit on heals."""
+    if faults is None:
+        return None
+    return evolve(faults, **{kind: evolve(budget, count=0) for kind, budget in faults if kind != "heals"})
 
 
 def clear_cache() -> None:

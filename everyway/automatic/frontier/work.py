@@ -28,6 +28,7 @@ PER_NEW_MOVE = 2.4e-4
 """A move that is not in the tables yet needs a call of the model's handler."""
 PER_SYMMETRIC_MOVE = 8e-4
 """With symmetry reduction every move is new, and its call is repeated with permuted names."""
+PER_TIMED_TRANSITION = 1.2e-4
 PER_EVALUATION = 6e-5
 PER_PURITY_CASE = 1.5e-4
 REDUCTION_FACTOR = 2.5
@@ -61,6 +62,8 @@ class Effort:
     """The number of calls of predicates; 0 if the check has used the cached results of earlier ones."""
     purity_cases: int = 0
     """The number of pairs of a state and a promise in the sample on which the user's predicates were tested."""
+    timed_transitions: int = 0
+    """The number of steps between zones, in a check under time bounds."""
 
 
 def work_of(effort: Effort, known_moves: int = 0) -> float:
@@ -72,6 +75,7 @@ def work_of(effort: Effort, known_moves: int = 0) -> float:
         PER_LEVEL * effort.levels
         + (REDUCTION_FACTOR if effort.is_reduced else 1) * search
         + effort.diagram_work
+        + PER_TIMED_TRANSITION * effort.timed_transitions
         + PER_MOVE * effort.moves
         + (PER_SYMMETRIC_MOVE * effort.moves if effort.is_symmetric else calls)
         + PER_EVALUATION * effort.evaluations

@@ -23,6 +23,7 @@ from everyway.automatic.frontier.cached_checker import CachedChecker
 from everyway.automatic.frontier.climb import Climb, stop_after
 from everyway.automatic.frontier.frontier import Break, Combination, Frontier, frontier_of
 from everyway.automatic.frontier.tasks import CheckTemplate, clear_cache
+from everyway.automatic.frontier.timed_checks import check_with_zones
 from everyway.executors.cancellation import abort_condition, raise_if_cancelled, seconds_left
 from everyway.executors.pool import Job, Workers
 from everyway.explorer.check import Check
@@ -295,8 +296,11 @@ def _is_broken_anyway(task: _Task, found: Break) -> bool:
 @lru_cache(maxsize=64)
 def _broken_under(template: CheckTemplate, model: Model, faults: Faults | None) -> frozenset[str]:
     """Return the promises that the unchanged model breaks under some faults, within ``MAX_STATES`` states."""
-    checker = CachedChecker(template.check(model, faults), tests_purity=False)
-    result = checker.run(faults or Faults(), limits=Limits(max_states=MAX_STATES))
+    check, limits = template.check(model, faults), Limits(max_states=MAX_STATES)
+    if check.timing is None:
+        result = CachedChecker(check, tests_purity=False).run(faults or Faults(), limits=limits)
+    else:
+        result = check_with_zones(check, frozenset(), math.inf, limits, tests_purity=False)
     if result.stopped_by == StopReason.INTERRUPT:
         raise KeyboardInterrupt
     return frozenset(result.broken)
