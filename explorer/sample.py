@@ -10,14 +10,16 @@ import itertools
 import math
 import random
 from collections import deque
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import Any, Self
 
 from attrs import evolve
 
+from everyway.invariants.fair_runs import lasso_satisfies, unfairness
 from everyway.invariants.property import Property, PropertyKind
-from everyway.language.action import is_fault
+from everyway.language.action import is_fault, is_repair
+from everyway.language.fairness import fairness_classes
 from everyway.language.livelocks import LookaheadLimitError
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
@@ -27,7 +29,7 @@ from .control.stop_reason import StopReason
 from .reference import Exploration
 from .search import Step
 from .time_limit import TimeLimit
-from .verdict import Outcome, Verdict
+from .verdict import Outcome, Verdict, Visit
 
 MAX_FIRST_STATES = 300
 """Number of states that are expanded in breadth-first order."""
@@ -35,6 +37,8 @@ MAX_WALKS, MAX_WALK_STEPS, MAX_WALK_STATES = 20, 200, 400
 """Limits on the number of random walks, on the length of each, and on the new states that all of them expand."""
 MAX_PURITY_WALK_STEPS = 30
 """The length of a walk if no property is evaluated. The search may be incomplete then, and the states unbounded."""
+WALK_STEPS_PER_STATE = 4
+"""If the first states are all that is sampled, walks only serve temporal properties, and have this many steps."""
 FAULT_RATE = 0.15
 """How often a walk may choose a fault. With equal chances, most walks would spend their budget in the first steps."""
 WORK_PER_LOOKAHEAD = 3
@@ -66,6 +70,7 @@ class Sample(Exploration):
         """The work done so far."""
         self._max_work = math.inf
         self._steps_of: dict[Any, list[Step]] = {}
+        self._walks: list[list[Visit]] = []
         self._chosen: dict[Any, None] = {}
         """The states that were chosen for expansion, including those at the depth limit."""
 
@@ -81,7 +86,9 @@ class Sample(Exploration):
         first = self._states.add_initial(itertools.islice(starts, int(min(states, MAX_FIRST_STATES)) + 1))
         self._within(work / 2, lambda: self._expand_first(first, min(states, MAX_FIRST_STATES)))
         if states > MAX_FIRST_STATES and not all(self._states.is_expanded):
-            self._within(work, lambda: self._walk(first))
+            self._within(work, lambda: self._walk(first, math.inf))
+        elif first and any(prop.kind is PropertyKind.TEMPORAL for prop in self.properties):
+            self._within(work, lambda: self._walk(first, WALK_STEPS_PER_STATE * len(self.states)))
         self.stopped_by = StopReason.MAX_STATES  # so that it decides only what a partial search can
         return self
 
@@ -97,7 +104,7 @@ class Sample(Exploration):
         """Return a counterexample to a property, or a witness if it is a ``possible``; None if there is none."""
         verdict = self._verdict(self.properties.index(prop), prop)
         if verdict.outcome is not (Outcome.HOLDS if prop.kind is PropertyKind.POSSIBLE else Outcome.VIOLATED):
-            return None
+            return self._violating_walk(prop) if prop.kind is PropertyKind.TEMPORAL else None
         return evolve(verdict, is_shortest=False, why="")
 
     def _within(self, work: float, explore: Callable[[], None]) -> None:
@@ -110,20 +117,63 @@ class Sample(Exploration):
         while waiting and len(self._chosen) < count and self.work < self._max_work:
             waiting += self._choose(waiting.popleft())
 
-    def _walk(self, first: Sequence[int]) -> None:
-        rng, most = random.Random(0), len(self._chosen) + MAX_WALK_STATES
-        for _ in range(MAX_WALKS):
+    def _walk(self, first: Sequence[int], max_steps: float) -> None:
+        """Take random walks with this many steps in all, until the limits on work and new states are reached."""
+        rng, max_chosen = random.Random(0), len(self._chosen) + MAX_WALK_STATES
+        # A trap that only a repair leaves would be left by every walk before all its states are expanded.
+        has_such_traps = any(
+            prop.kind is PropertyKind.RECOVERABLE and not prop.repairs for prop in self.properties
+        )
+        for number in range(MAX_WALKS):
             state = self.states[rng.choice(first)]
+            walk = [Visit(None, state)]
+            self._walks.append(walk)
             for _ in range(MAX_WALK_STEPS if self.properties else MAX_PURITY_WALK_STEPS):
-                if len(self._chosen) >= most or self.work >= self._max_work:
+                if len(self._chosen) >= max_chosen or self.work >= self._max_work or max_steps <= 0:
                     return
                 self._choose(self._states.numbers[state])
                 steps = [step for step in self._steps_of.get(state, ()) if step[1] != state]
+                if has_such_traps and number % 2:
+                    steps = [step for step in steps if not is_repair(step[0])]
                 if rng.random() >= FAULT_RATE:
                     steps = [step for step in steps if not is_fault(step[0])] or steps
                 if not steps:
                     break
-                state = rng.choice(steps)[1]
+                action, state = rng.choice(steps)
+                walk.append(Visit(action, state))
+                max_steps -= 1
+
+    def _violating_walk(self, prop: Property) -> Verdict | None:
+        """Return a fair lasso among the walks that violates a temporal property, if there is one.
+
+        The reference explorer shares its search for fair cycles with the engines. This test needs none of that code.
+        """
+        from .liveness.decision import violated
+
+        class_of = fairness_classes(self.system)
+        for walk in self._walks:
+            for path, loop in self._lassos_in(walk):
+                run = [(visit.action, visit.state) for visit in path]
+                if not lasso_satisfies(prop.formula, run, loop) and not unfairness(
+                    self.system, run, loop, class_of
+                ):
+                    return violated(prop, path, loop, self.system, class_of)
+        return None
+
+    def _lassos_in(self, walk: Sequence[Visit]) -> Iterator[tuple[Sequence[Visit], int]]:
+        """Yield the parts of a walk that may be whole runs, each with the position where its loop begins."""
+        for position, visit in enumerate(walk):
+            steps = self._steps_of.get(visit.state)
+            if steps is not None and all(
+                after == visit.state or is_fault(action) or is_repair(action) for action, after in steps
+            ):
+                yield walk[: position + 1], position
+        # The longest loop without a fault is the one most likely to be fair.
+        last_fault = max((at for at, visit in enumerate(walk) if is_fault(visit.action)), default=0)
+        for position in range(last_fault, len(walk) - 1):
+            if walk[position].state == walk[-1].state:
+                yield walk, position
+                break
 
     def _choose(self, number: int) -> list[int]:
         """Expand a state, unless it is at the depth limit; return the numbers of its new successors."""

@@ -26,8 +26,7 @@ WRITE_THEIR_OWN_FILES = {
     # These write only to temporary files and folders that everyway has created.
     "everyway.cli.commands.mcp",
     "everyway.executors.cluster",
-    "everyway.live.actors.child",
-    "everyway.live.actors.files",
+    "everyway.live.actors",
     "everyway.live.connection_log",
     "everyway.live.races.frameworks.django_cache",
     "everyway.live.races.isolation",
@@ -59,7 +58,7 @@ def test_no_other_module_writes_an_output():
     calls = [
         (module, node)
         for module, path in FILES.items()
-        if module not in WRITE_THEIR_OWN_FILES and not module.startswith("everyway.docs")
+        if not module.startswith((*WRITE_THEIR_OWN_FILES, "everyway.docs"))
         for node in ast.walk(ast.parse(path.read_bytes()))
         if isinstance(node, ast.Call)
     ]
