@@ -1,0 +1,150 @@
+"""Each rule by which the automatic search skips a check is made unsound, and the audit or the oracle must notice."""
+
+import math
+from contextlib import ExitStack
+
+import pytest
+from attrs import frozen
+from injected_faults import fault
+from test_statements_against_single_checks import Locking, verify
+
+from everyway import (
+    Message,
+    Network,
+    Node,
+    Protocol,
+    Timeouts,
+    always,
+    choice,
+    climb,
+    durable,
+    on,
+)
+from everyway.automatic.frontier.climb import stop_after
+
+pytestmark = pytest.mark.slow
+
+
+class Letter(Message):
+    number: int
+
+
+@frozen
+class Writer(Node):
+    sent: int = durable(0)
+
+    @choice
+    def write(self):
+        if self.sent < 2:
+            return self.become(sent=self.sent + 1).send("reader", Letter(self.sent))
+
+
+@frozen
+class Reader(Node):
+    numbers: tuple[int, ...] = durable(())
+
+    @on(Letter)
+    def read(self, letter):
+        return self.become(numbers=(*self.numbers, letter.number)[:3])
+
+
+class Ordered(Protocol):
+    """A loss breaks its promise."""
+
+    network, timeouts = Network.FIFO, Timeouts.EARLY
+
+    def nodes(self):
+        return {"writer": Writer(), "reader": Reader()}
+
+    def promises(self):
+        return [always(lambda world: world["reader"].numbers[:1] != (1,), name="in order")]
+
+
+class Connected(Ordered):
+    """A partition breaks its promise, although it changes no node."""
+
+    def promises(self):
+        return [always(lambda world: world.can_reach("writer", "reader"), name="connected")]
+
+
+class Once(Ordered):
+    """A duplicate breaks its promise."""
+
+    network = Network.BAG
+
+    def promises(self):
+        return [always(lambda world: len(world["reader"].numbers) < 3, name="once")]
+
+
+@fault("automatic.frontier.inference", "_is_unordered")
+def every_network_reorders(original, system):
+    return True
+
+
+@fault("automatic.frontier.evidence", "delaying_faults")
+def duplicates_only_delay(original, system):
+    return original(system) | {"duplicates"}
+
+
+@fault("automatic.frontier.cached_checker", "delaying_faults")
+def duplicates_are_harmless(original, system):
+    return original(system) | {"duplicates"}
+
+
+@fault("automatic.frontier.evidence", "seems_node_invariant")
+def every_invariant_seems_to_read_nodes(original, prop, names):
+    return original(prop, ())
+
+
+@fault("automatic.frontier.cached_checker", "is_node_invariant")
+def recorded_reads_are_ignored(original, prop, reads):
+    return original(prop, ())
+
+
+@fault("automatic.frontier.evidence", "restarts_repair")
+def restarts_repair_nothing(original, prop, names):
+    return False
+
+
+@fault("automatic.frontier.evidence", "Evidence.cannot_strike")
+def no_message_fault_strikes(original, evidence, kind, config):
+    return kind in ("losses", "duplicates")
+
+
+@fault("automatic.frontier.budgets", "CheckedBudget.covers")
+def a_budget_covers_one_more(original, budget, wanted, **options):
+    return original(budget, {kind: max(count - 1, 0) for kind, count in wanted.items()}, **options)
+
+
+def search(model):
+    return climb(model, within=math.inf, workers=1, on_progress=stop_after(40, 10_000))
+
+
+@pytest.mark.parametrize(
+    ("faults", "model", "is_noticed_by_the_audit"),
+    [
+        ([every_network_reorders], Ordered(), True),
+        ([duplicates_only_delay, duplicates_are_harmless], Once(), True),
+        ([every_invariant_seems_to_read_nodes, recorded_reads_are_ignored], Connected(), False),
+        ([restarts_repair_nothing], Locking(), False),
+        ([no_message_fault_strikes], Once(), False),
+        ([a_budget_covers_one_more], Once(), False),
+    ],
+    ids=lambda value: value[0].wrapper.__name__ if isinstance(value, list) else "",
+)
+def test_an_unsound_inference_is_noticed(faults, model, is_noticed_by_the_audit):
+    with ExitStack() as stack:
+        for injected in faults:
+            stack.enter_context(injected.injected())
+        frontier = search(model)
+        assert (frontier.ended_by == "audit") == is_noticed_by_the_audit
+        if not is_noticed_by_the_audit:
+            with pytest.raises(AssertionError):
+                verify(model, frontier)
+
+
+@pytest.mark.parametrize("model", [Ordered(), Connected(), Once()], ids=lambda model: type(model).__name__)
+def test_the_oracle_accepts_the_sound_inferences(model):
+    frontier = search(model)
+    assert frontier.ended_by != "audit"
+    verify(model, frontier)
