@@ -300,6 +300,8 @@ def noticed_by(injected, subject, promise, options):
             report = check(subject, promise, **options)
         except EverywayError as error:
             return CONFIRMATION if str(error).startswith("internal error") else error
+        except AssertionError:  # no fair loop can be built in the component that was found
+            return CONFIRMATION
         if report.stopped_by == "audit":
             return AUDIT
         faulty = result_of(report.search)
