@@ -1,15 +1,19 @@
-"""The links on which an actor talks to the scheduler itself: how it ended, and ``live.record``."""
+"""The links on which an actor talks to the scheduler itself: how it ended, ``live.record``, and file locks."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import os
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from .actors import messages
 from .actors.messages import Ending, Exit
+from .differences import Difference
+from .file_locks import FILE_LOCKS, LockRequest
 from .link import Client, Context, Job, Link, LinkStep
 from .search.footprint import Access, Mode
 
+RECORD_LABEL = "records a value"
 _RECORDS = Access("records", "", Mode.EXCLUSIVE)
 
 
@@ -53,15 +57,41 @@ class ControlLink(_MessageLink):
 
 
 class RecordLink(_MessageLink):
-    """Receives a value of ``live.record``, as its text and its packed form, and appends it to ``records``."""
+    """Receives a value of ``live.record``, as its text and its packed form, and appends it to ``records``.
+
+    Requests for file locks arrive on the same address.
+    """
+
+    _uses_locks = False
 
     def __init__(self, execution: Context, actor: Client, number: int, records: list[bytes]) -> None:
         super().__init__(execution, actor, number)
         self._records = records
 
-    def _handle(self, message: tuple[str, bytes]) -> Job:
+    def _handle(self, message: tuple[str, bytes] | LockRequest) -> Job:
+        if isinstance(message, LockRequest):
+            yield from self._await_lock(message)
+            return
         text, value = message
-        yield LinkStep("records a value", "record", lambda: f"records {text}", value)
+        yield LinkStep(RECORD_LABEL, "record", lambda: f"records {text}", value)
         self.execution.touch([_RECORDS])
         self._records.append(value)
         self.reply(b".")
+
+    def _await_lock(self, request: LockRequest) -> Job:
+        self._uses_locks = True
+        self.execution.differences.note(Difference.FILE_LOCK)
+        label = "locks a file" if request.waits else "tries to lock a file"
+        yield LinkStep(
+            label,
+            "lock",
+            lambda: f"flock({os.path.basename(request.path)})",
+            enabled_as=lambda: label if not (request.waits and self.is_open) or request.is_free() else "",
+        )
+        is_free = request.is_free()
+        self.execution.note(answer=lambda: "locked" if is_free else "already locked")
+        self.reply(b"+" if is_free else b"-")  # the actor's reaction must be a function of its answers
+
+    def subscriptions(self) -> Iterable[Access]:
+        """See ``Link``."""
+        return [FILE_LOCKS] if self._uses_locks else []

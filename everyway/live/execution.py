@@ -6,7 +6,7 @@ import hashlib
 import re
 import zlib
 from collections import Counter, deque
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any
 
@@ -20,9 +20,10 @@ from .actors import messages
 from .actors.cache import CachedProcess
 from .actors.messages import CallService, Ending, Exit, RunCheck
 from .actors.process import CONTROL, Opened, Stimulus
-from .audits.timestamps import TICK_NANOSECONDS
+from .actors.shared_ids import SharedId, SharedIdWatch
 from .connection_log import Inherited
 from .control_links import ControlLink, RecordLink
+from .differences import Difference, Differences
 from .errors import UnsupportedError
 from .events import LiveEvent, ScheduleFailure
 from .http.apps import Request, Response
@@ -42,6 +43,7 @@ OVERSLEEP = MILLISECOND
 """A timer fires this long after its deadline, so that a key with the same time to live has expired."""
 SEQUENCE_GAP = 1009
 """How far each variation of a schedule moves the sequences."""
+_ENDS_TRANSACTION = re.compile(r"(?i)(COMMIT|ROLLBACK|END|DISCARD)\b")
 
 
 class Execution:
@@ -53,6 +55,8 @@ class Execution:
         inherited: the test's open connections by their inodes.
         fork: returns the process for an actor's current life.
         give_up: the time limit, as a value of ``time.monotonic()``.
+        differences: receives those that occur.
+        shared_ids: the generated values that all actors inherit.
     """
 
     variation = Variation()
@@ -66,7 +70,10 @@ class Execution:
         inherited: Mapping[int, Inherited],
         fork: Callable[[Actor], CachedProcess],
         give_up: float,
+        differences: Differences,
+        shared_ids: Sequence[SharedId],
     ) -> None:
+        self.differences, self._shared_ids = differences, SharedIdWatch(shared_ids, differences)
         self.scenario, self.stores, self.give_up = scenario, stores, give_up
         self._inherited, self._fork = inherited, fork
         self.actors = {name: Actor(name) for name in scenario.actors}
@@ -85,6 +92,7 @@ class Execution:
         self.failure: ScheduleFailure | None = None
         self.check_has_requested = False
         """Whether the check or a fake has sent a request to a server."""
+        self._statements_of_fake = 0
         self.read_by_check: int | None = None
         """Once the check runs, a checksum of the answers that it has received."""
         self.is_broken = False
@@ -140,6 +148,7 @@ class Execution:
         """Return a fake's response. What the fake does in the servers is part of the current step."""
         event, self.event = self.event, None
         self.service_calls[service, request.method, request.path] += 1
+        self._statements_of_fake = 0
         control = self._ask_checker(CallService(service, request))
         while not control.responses:
             if self.failure is not None:
@@ -150,6 +159,13 @@ class Execution:
                 raise UnsupportedError(
                     f"the fake {service} sleeps, waits or has died. A fake must answer at once."
                 )
+        if self._statements_of_fake > 1 and self.scenario.has_peers:
+            self.differences.note(
+                Difference.APPLICATION_AS_FAKE,
+                f"the fake {service} sends several requests to the servers for {request.method} {request.path}. A call "
+                f"of a service is one step, so no race among these is tried. If it is the application under test, "
+                f"call it inside the actors, as with a test client",
+            )
         self.event = event
         response: Response = control.responses.pop()
         return response
@@ -159,6 +175,7 @@ class Execution:
     def vary(self, variation: Variation) -> None:
         """Apply a variation. Call this before the start."""
         self.variation = variation
+        self.now = self.calm_since = self.stores.page.now = self.now + variation.delay
         for actor in self.actors.values():
             actor.life = variation.seed  # it seeds the actor and its sessions
         if variation.shift and self.stores.start.postgres:
@@ -201,8 +218,8 @@ class Execution:
         return [link for link in self.links if isinstance(link, RedisLink) and link.subscriptions()]
 
     def tick(self) -> None:
-        """Move the clock so little that nothing expires."""
-        self.now = self.stores.page.now = self.now + TICK_NANOSECONDS
+        """Move the clock by the duration of a step."""
+        self.now = self.stores.page.now = self.now + self.variation.tick
 
     def settle(self) -> None:
         """Deliver all that is on its way to the actors, and hand their reactions to the links."""
@@ -220,6 +237,8 @@ class Execution:
             ):  # the end comes last
                 link = actor.connections[number]
                 link.call_site = process.call_site(number)
+                if not isinstance(link, (ControlLink, RecordLink)) and actor is not self._checker:
+                    self._shared_ids.note_request(actor.name, life, sent)
                 link.receive(sent)
             for number in reaction.closed:
                 actor.connections[number].close(drop_requests=False)
@@ -307,6 +326,8 @@ class Execution:
         """Take the next step of the fakes or the check, and return whether there was one."""
         for link, label in self._checker.enabled_steps():
             self.check_has_requested = True
+            if link.step and link.step.is_request and not _ENDS_TRANSACTION.match(label):
+                self._statements_of_fake += 1
             if requests is not None and link.step is not None:
                 self.event = LiveEvent(Option(CHECK, Move.STEP, label), 0, label, server=link.server)
                 self.note(request=link.step.describe)

@@ -18,7 +18,9 @@ from everyway.support.naming import counted, truncate
 
 from .audits.divergence import explain_divergence
 from .audits.reduction import is_unpredicted, run_random_schedules
-from .audits.timestamps import schema_uses_time
+from .audits.timestamps import note_tied_timestamps, schema_uses_time
+from .audits.variations import run_variations
+from .differences import MAY_CAUSE_FAILURE, MAY_HIDE_BUG, Difference
 from .errors import DivergedError, EndlessError, OutOfTimeError
 from .explanation.diagnosis import diagnose
 from .report import LiveReport, Progress
@@ -28,15 +30,13 @@ from .search.dpor import Search, Ticket
 from .search.schedule import Branch, FollowLoosely, FollowSaved, Option
 from .search.shrink import shrink
 from .tally import Tally
-from .variation import Merging, Variation
+from .variation import Variation, split_variations
 
 SOLO_SECONDS = 2.0
 """How long the search stays in this process. Copies of the servers are not worth starting for less."""
 PROGRESS_SECONDS = 0.1
 MAX_DIVERGENCES = 50
 """After a divergence the verdict cannot be "holds", but the search for a bug continues up to this many."""
-TICKING_SCHEDULES = 50
-"""These and a tenth of the search's number are run again with a ticking clock, if it has that many."""
 SHRINK_SECONDS, REPLAY_SECONDS = 3.0, 60.0
 REPLAY_ATTEMPTS = 3
 MAX_SCHEDULE_CHARACTERS = 400
@@ -82,7 +82,7 @@ class Exploration:
             with interruptible() as stop_on_signal:
                 poll = partial(cast(Any, stop_on_signal(lambda *_: self._report_progress())), None, 0)
                 while self._find_failure(poll):
-                    self._search = Search()
+                    self._search = Search(reduce=self._scenario.reduce)
                 if not (self._failed or self._diverged or self._search.pending):
                     self._challenge_pass(poll)
         except KeyboardInterrupt:
@@ -98,14 +98,16 @@ class Exploration:
         finally:
             _runner = None
         if self._failed is not None:
-            return self._report_failure(self._failed, self._shrink(self._failed))
+            with self._runner.varied(self._failed.variation):
+                return self._report_failure(self._failed, self._shrink(self._failed))
         return self._report(stopped_by, why) if stopped_by else self._report_without_failure()
 
     def replay(self, lines: Sequence[str]) -> LiveReport:
         """Run one saved schedule; if the code no longer allows it, search all schedules."""
-        for merging in Merging:
+        variations, lines = split_variations(lines)
+        for variation in variations:
             # The search will report these errors.
-            with suppress(OutOfTimeError, EndlessError), self._runner.varied(Variation(merging)):
+            with suppress(OutOfTimeError, EndlessError), self._runner.varied(variation):
                 result = self._runner.run(FollowSaved(lines), self._give_up, is_fresh=True)
                 if result.failure is not None:
                     self._tally.add(result)
@@ -116,7 +118,7 @@ class Exploration:
         return evolve(self.explore(), replaces_replay=True)
 
     def _find_failure(self, poll: Callable[[], None]) -> bool:
-        """Run the search. Returns True if it must start again, because fewer steps commute than it has assumed."""
+        """Run the search. Returns True if it must start again, because an assumption has turned out wrong."""
         workers: Workers[_Task, ScheduleResult] = Workers(_run_task, None, poll)
         running: deque[tuple[Ticket, Job[_Task, ScheduleResult]]] = deque()
         capacity, tally = 1, self._tally
@@ -134,6 +136,9 @@ class Exploration:
                     break
                 ticket, job = running.popleft()
                 result = workers.result(job)
+                if capacity > 1 and Difference.FILE_LOCK in self._runner.differences:
+                    self._diverged.clear()  # the workers' actors have met at the same files
+                    return True
                 tally.add(result)
                 if self._is_decisive(result):
                     break
@@ -170,22 +175,16 @@ class Exploration:
                         self._unpredicted = result
                         return
                     poll()
-            if tally.uses_time:
-                self._search_with_ticks(poll)
-
-    def _search_with_ticks(self, poll: Callable[[], None]) -> None:
-        search, schedules = Search(ticks=True), self._tally.schedules
-        for _ in range(min(schedules, TICKING_SCHEDULES + schedules // 10)):
-            if (ticket := search.next()) is None:
-                return
-            result = self._runner.run_branch(ticket.branch, self._give_up)
-            if result.failure is not None:
-                self._failed = result
-                return
-            search.report(ticket, [] if result.divergence else result.steps, result.last_options)
-            poll()
+            for result in run_variations(runner, tally, self._give_up):
+                tally.varied += 1
+                if result.failure is not None:
+                    self._failed = result
+                    return
+                poll()
 
     def _is_worth_workers(self) -> bool:
+        if Difference.FILE_LOCK in self._runner.differences:
+            return False
         is_late = time.monotonic() - self._began >= SOLO_SECONDS
         return is_late and self._runner.workers > 1 and self._search.pending > 1
 
@@ -218,10 +217,12 @@ class Exploration:
         for steps in [shrunk] + [failed.choices] * (REPLAY_ATTEMPTS - 1):
             with suppress(EndlessError, OutOfTimeError):
                 give_up = time.monotonic() + REPLAY_SECONDS
+                self._runner.differences.forget(MAY_CAUSE_FAILURE)
                 replayed = self._runner.run(FollowLoosely(steps), give_up, is_fresh=True, is_recording=True)
                 if failed.failure.is_like(replayed.failure):
-                    conflicts = diagnose(self._runner, replayed)
-                    return evolve(self._report("decided", counterexample=replayed), conflicts=conflicts)
+                    note_tied_timestamps(self._runner, replayed, give_up)
+                    report = self._report("decided", counterexample=replayed)
+                    return evolve(report, conflicts=diagnose(self._runner, replayed))
         message = failed.failure.message.partition("\n")[0]
         return self._report("not_reproduced", f"a schedule failed ({message}), but not when it was replayed")
 
@@ -259,6 +260,11 @@ class Exploration:
             steps=tuple(counterexample.events) if counterexample else (),
             check_requests=tuple(counterexample.check_requests) if counterexample else (),
             audited=tally.audited,
+            varied=tally.varied,
+            variation=counterexample.variation if counterexample else Variation(),
+            differences=self._runner.differences.describe(
+                MAY_CAUSE_FAILURE if counterexample else MAY_HIDE_BUG
+            ),
             moves=frozenset(tally.moves),
             has_timers=tally.has_timers,
             has_effects=tally.has_effects,

@@ -9,6 +9,7 @@ from typing import Protocol
 
 from attrs import field, frozen
 
+from .differences import Differences
 from .events import CallSite, LiveEvent
 from .search.footprint import Access
 from .stores import Stores
@@ -62,6 +63,7 @@ class Context(Protocol):
     """What a link may use of the ``Execution``, which documents the members."""
 
     stores: Stores
+    differences: Differences
     links: list[Link]
     now: int
     step_number: int

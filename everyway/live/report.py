@@ -25,6 +25,7 @@ from .run import unpack
 from .scenario import Scenario
 from .search.schedule import Move
 from .shim import SECOND
+from .variation import Merging, Variation
 
 if TYPE_CHECKING:
     from everyway.counterexamples.trace import Trace
@@ -32,7 +33,8 @@ if TYPE_CHECKING:
     from .pictures.log import RequestLog
 
 SCHEMA = "everyway-live/1"
-SCHEDULE_HEADER = "# everyway-schedule/1"
+SCHEDULE_HEADERS = ("# everyway-schedule/1", "# everyway-schedule/2")
+"""The second version adds variations and lost requests. It is written only if a schedule has those."""
 MAX_MESSAGE_LINES = 3
 """How many further lines of a failed assertion stand above the conflict. The others follow the schedule."""
 MAX_TRACEBACK_LINE_CHARACTERS = 200
@@ -75,6 +77,8 @@ class LiveReport:
     _check_requests: tuple[LiveEvent, ...] = ()
     audited: int = 0
     """How many random schedules were run after the search, without the reduction and the cache."""
+    varied: int = 0
+    """How many further schedules were run with other random numbers, a ticking clock or unmerged steps."""
     masked: tuple[str, ...] | None = None
     """After ``verify_serializable``, the columns and results whose values were not compared."""
     conflicts: tuple[Conflict, ...] = ()
@@ -82,6 +86,8 @@ class LiveReport:
     _uses_time: bool = False
     _independent: tuple[str, ...] = ()
     _replaces_replay: bool = False
+    _variation: Variation = field(factory=Variation)
+    _differences: tuple[str, ...] = ()
 
     @property
     def outcome(self) -> Outcome:
@@ -109,11 +115,16 @@ class LiveReport:
     @property
     def schedule(self) -> list[str]:
         """The counterexample in the form that ``Live.replay`` takes."""
-        return [str(step.option) for step in self.steps]
+        return self._variation.as_lines() + [str(step.option) for step in self.steps]
 
     @property
     def notices(self) -> list[str]:
-        """Why a pass may say little: faults that could never strike, and actors that cannot race."""
+        """Why a pass may say little, or a counterexample may not occur in production.
+
+        These are faults that could never strike, actors that cannot race, and differences from real processes.
+        """
+        if self.failure is not None:
+            return list(self._differences)
         notices = []
         if unused := self.scenario.describe_faults(set(Move) - self._moves):
             notices.append(f"{unused} never occurred")
@@ -126,7 +137,7 @@ class LiveReport:
             notices.append(
                 f"{subject}, so their order cannot matter. Check that the requests are not turned away early"
             )
-        return notices if self.outcome is Outcome.HOLDS else []
+        return [*notices, *self._differences] if self.outcome is Outcome.HOLDS else []
 
     @property
     def not_explored(self) -> list[str]:
@@ -197,7 +208,13 @@ class LiveReport:
             lines.append(f"After the last fault or return, {stopped} (run_for=).")
         if self.masked:
             lines += wrap(self._masks)
-        if self.audited:
+        for difference in self._differences:
+            lines += wrap(f"Note: {difference}.")
+        if self._variation.seed:
+            lines.append("The actors had other random numbers than usual.")
+        if self._variation.merging is Merging.ALWAYS:
+            lines.append("Lua scripts ran at once, as on a server that has them already.")
+        if self.audited or self.varied:
             return [*lines, f"Found in a further schedule, after {self.schedules:,} had passed."]
         return [*lines, f"Found in schedule {self.schedules:,}."]
 
@@ -213,6 +230,7 @@ class LiveReport:
             "faults": self.scenario.describe_faults() or None,
             "schedules": self.schedules,
             "audited": self.audited,
+            "varied": self.varied,
             "seconds": round(self.seconds, 3),
             "is_complete": not self.stopped_by,
             "stopped_by": self.stopped_by or None,
@@ -242,7 +260,10 @@ class LiveReport:
         elif trace is None:
             raise UsageError(f"there is no counterexample to save as {path.name}.")
         elif path.suffix == ".schedule":
-            text = "\n".join([SCHEDULE_HEADER, *self.schedule])
+            is_new = self._variation != Variation() or any(
+                step.option.move is Move.DROP for step in self.steps
+            )
+            text = "\n".join([SCHEDULE_HEADERS[1] if is_new else SCHEDULE_HEADERS[0], *self.schedule])
         elif path.suffix == ".html":
             from .pictures.page import requests_page
 
@@ -283,6 +304,6 @@ def read_schedule(path: Path) -> list[str]:
         raise UsageError(f"cannot read the schedule {path}: {error.strerror}.") from None
     except MalformedFileError as error:
         raise UsageError(f"{path} is not a saved schedule: {error}.") from None
-    if header != SCHEDULE_HEADER:
-        raise UsageError(f"{path} is not a saved schedule: its first line must be '{SCHEDULE_HEADER}'.")
+    if header not in SCHEDULE_HEADERS:
+        raise UsageError(f"{path} is not a saved schedule: its first line must be '{SCHEDULE_HEADERS[0]}'.")
     return [line for line in lines if line and not line.startswith("#")]

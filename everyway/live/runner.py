@@ -17,8 +17,10 @@ from .actor import Actor
 from .actors.cache import CachedProcess, ReactionCache
 from .actors.files import FileLedger
 from .actors.process import Launcher
+from .actors.shared_ids import find_shared_ids
 from .actors.zygote import Zygote
 from .connection_log import Inherited
+from .differences import Differences
 from .environment.session import Session
 from .errors import DivergedError, LongWaitError, NeedsCopyError, UnsupportedError
 from .execution import Execution
@@ -50,6 +52,7 @@ class Runner:
     def __init__(self, session: Session, scenario: Scenario, workers: int) -> None:
         self._session, self.scenario, self.workers = session, scenario, workers
         self._cache = ReactionCache(is_enabled=scenario.cache)
+        self.differences = Differences()
         self._pid = os.getpid()
 
     def __enter__(self) -> Runner:
@@ -60,17 +63,27 @@ class Runner:
             stack.callback(_remove_folder, folder)
             self.stores, self._inherited = self._take_over_servers(stack)
             stack.callback(self.stores.close)
+            self._shared_ids = (
+                [] if self.scenario.is_recorded else find_shared_ids(self.scenario, self.stores.start)
+            )
             actors = folder / "actors"
             actors.mkdir(mode=0o700)
             self._files = FileLedger(actors, self.scenario.ignore_files, session.folder)
-            zygote = Zygote(actors / "zygote", self.scenario, self._inherited, self.workers)
+            zygote = Zygote(actors / "zygote", self.scenario, self._inherited, self.workers, self.differences)
             stack.callback(zygote.stop)
             self._threads, session.page.sender_tid = zygote.missing_threads, 0
             uptime = (int(time.monotonic()) // UPTIME_SECONDS + 2) * UPTIME_SECONDS
             addresses = [route.address for route in session.page.routes[: session.page.route_count]]
             boot, redirects = self.stores.start.now - uptime * SECOND, bool(session.page.redirects)
             self._launcher = Launcher(
-                zygote.address, actors, session.folder, addresses, boot, redirects, self.scenario.is_recorded
+                zygote.address,
+                actors,
+                session.folder,
+                addresses,
+                boot,
+                self.differences,
+                redirects,
+                self.scenario.is_recorded,
             )
             self._folder, self._cleanup = folder, stack.pop_all()
         return self
@@ -164,7 +177,9 @@ class Runner:
         probes_waits: bool,
     ) -> ScheduleResult:
         """Run a schedule and reset the servers."""
-        execution = Execution(self.scenario, self.stores, self._inherited, fork, give_up)
+        execution = Execution(
+            self.scenario, self.stores, self._inherited, fork, give_up, self.differences, self._shared_ids
+        )
         self.execution, execution.judge = execution, self.judge
         try:
             execution.vary(self.variation)

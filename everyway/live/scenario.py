@@ -49,7 +49,8 @@ class LiveOptions(TypedDict, total=False):
     forever: Collection[str]
     """The actors that never return, such as worker loops."""
     run_for: Duration
-    """How much virtual time those get after the last fault and after the other actors have ended; by default 2 s."""
+    """How much virtual time those get after the last fault and after the other actors have ended; by default 2 s.
+    The tasks and daemon threads that an actor leaves get as much."""
     raises: type[BaseException] | tuple[type[BaseException], ...]
     """The exceptions with which an actor may end."""
     within: Duration
@@ -153,6 +154,11 @@ class Scenario:
             _parse_names(options.get("ignore_memory", ()), "ignore_memory"),
             _parse_names(options.get("ignore_threads", ()), "ignore_threads"),
         )
+
+    @property
+    def has_peers(self) -> bool:
+        """Whether several processes run the application: several actors, or one and its restart."""
+        return len(self.actors) > 1 or bool(self.budgets[Move.RESTART])
 
     def may_strike(self, move: Move, actor: str) -> bool:
         """Return whether a kind of fault applies to an actor at all."""

@@ -12,7 +12,6 @@ from everyway.language import UsageError
 from everyway.support.naming import counted, enumerated
 
 from .actors.messages import Exit
-from .audits.timestamps import mentions_time
 from .errors import EndlessError, LongWaitError, OutOfTimeError, UnsupportedError
 from .events import CallSite, LiveEvent, ScheduleFailure, UnsentRequest
 from .execution import OVERSLEEP, Execution
@@ -23,7 +22,8 @@ from .run import pack
 from .search.footprint import EVERYTHING, Access, Footprint, Mode
 from .search.schedule import CLOCK, FAULTS, TICK, Move, Option, Options, Policy, Taken
 from .shim import SECOND
-from .variation import Merging
+from .time_in_requests import mentions_time
+from .variation import TICKS, Merging, Variation
 
 IDLE_WAITS_PER_STEP = 10
 """Times ``max_steps``, how often actors may wake without sending anything before each time counts as a step."""
@@ -50,6 +50,7 @@ class ScheduleResult:
     work: int = 0
     """The steps, plus a number of steps for each process."""
     ticks: bool = False
+    variation: Variation = field(factory=Variation)
     events: list[LiveEvent] = field(factory=list)
     check_requests: list[LiveEvent] = field(factory=list)
     mentions_time: bool = False
@@ -99,9 +100,9 @@ class Scheduler:
     def run(self, policy: Policy) -> ScheduleResult:
         """Run the schedule that a policy chooses."""
         execution, result = self._execution, self._result
-        result.ticks = policy.ticks
+        result.ticks, result.variation = policy.ticks, execution.variation
         if policy.ticks and self._is_recording:
-            result.events.append(LiveEvent(TICK, 0, "a microsecond"))
+            result.events.append(LiveEvent(TICK, 0, TICKS[execution.variation.tick]))
         for actor in execution.actors.values():
             if policy.ticks:  # an actor may read the clock before its first request
                 execution.tick()
@@ -317,7 +318,8 @@ class Scheduler:
     def _judge(self) -> None:
         execution = self._execution
         silent = [name for name, actor in execution.actors.items() if not actor.has_requested]
-        if silent and not self._spent and not self._scenario.is_recorded:
+        is_usual = not self._spent and execution.variation == Variation() and not self._result.ticks
+        if silent and is_usual and not self._scenario.is_recorded:
             raise UsageError(
                 f"{enumerated(silent)} made no request to PostgreSQL, Redis or a service, so there is nothing to "
                 f"schedule. Check that the code uses DATABASE_URL, PGHOST or REDIS_URL, and is not mocked."

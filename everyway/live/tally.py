@@ -6,7 +6,7 @@ from collections import defaultdict
 
 from .scheduler import ScheduleResult
 from .search.footprint import Access, conflict
-from .search.schedule import CLOCK, Move
+from .search.schedule import CLOCK, Move, Option
 
 MAX_RETURNED_VALUES = 1000
 _BOOKKEEPING = ("budget", "scripts")
@@ -17,7 +17,8 @@ class Tally:
     """Sums, unions and disjunctions of the fields of ``ScheduleResult``."""
 
     def __init__(self) -> None:
-        self.schedules = self.longest = self.work = self.audited = 0
+        self.schedules = self.longest = self.work = self.audited = self.varied = 0
+        self.longest_steps: list[Option] = []
         self.moves: set[Move] = set()
         self.returned: dict[bytes, None] = {}
         self.outcomes: set[int | None] = set()
@@ -28,7 +29,8 @@ class Tally:
     def add(self, result: ScheduleResult) -> None:
         """Count a schedule."""
         self.schedules += 1
-        self.longest = max(self.longest, len(result.steps))
+        if len(result.steps) > self.longest:
+            self.longest, self.longest_steps = len(result.steps), result.choices
         self.work += result.work
         self.outcomes.add(result.outcome)
         for step in result.steps:

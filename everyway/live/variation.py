@@ -2,9 +2,23 @@
 
 from __future__ import annotations
 
+import re
+from collections.abc import Sequence
 from enum import StrEnum
 
 from attrs import frozen
+
+from everyway.language import UsageError
+
+from .search.schedule import CLOCK
+from .shim import MILLISECOND, SECOND
+
+MICROSECOND = MILLISECOND // 1000
+TICKS = {MICROSECOND: "a microsecond", MILLISECOND: "a millisecond"}
+"""The resolutions of timestamps in Python and PostgreSQL, and in Redis and most ids, with their names."""
+PREFIX = f"{CLOCK} [variation]: "
+"""Begins the first line of a saved schedule that has a variation."""
+_SAVED = re.compile(r"seed (\d{1,3}), tick (1|1000) microseconds, merging (if alone|always|never)")
 
 
 class Merging(StrEnum):
@@ -25,5 +39,29 @@ class Variation:
     merging: Merging = Merging.IF_ALONE
     seed: int = 0
     """Selects the random numbers of the actors and of their sessions."""
+    tick: int = MICROSECOND
+    """How many nanoseconds each step takes in a schedule that begins with ``TICK``."""
     shift: int = 0
-    """Selects other values of PostgreSQL's sequences. A check may rely on these, so only ``serial/`` changes them."""
+    """Selects a later start and other values of sequences. A check may rely on these, so only ``serial/`` sets it."""
+
+    @property
+    def delay(self) -> int:
+        """How many nanoseconds later a schedule starts. That changes a timestamp of any resolution up to a second."""
+        return self.shift * (SECOND + MILLISECOND + MICROSECOND)
+
+    def as_lines(self) -> list[str]:
+        """Return what precedes the steps in a saved schedule."""
+        if self == Variation():
+            return []
+        return [
+            f"{PREFIX}seed {self.seed}, tick {self.tick // MICROSECOND} microseconds, merging {self.merging}"
+        ]
+
+
+def split_variations(lines: Sequence[str]) -> tuple[list[Variation], Sequence[str]]:
+    """Return the variations under which a schedule may have been saved, and its steps."""
+    if not lines or not lines[0].startswith(PREFIX):
+        return [Variation(merging) for merging in Merging], lines
+    if (found := _SAVED.fullmatch(lines[0].removeprefix(PREFIX))) is None:
+        raise UsageError(f"the schedule begins with an unknown variation: '{lines[0]}'. Save it again.")
+    return [Variation(Merging(found[3]), int(found[1]), int(found[2]) * MICROSECOND)], lines[1:]

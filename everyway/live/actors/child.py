@@ -16,17 +16,22 @@ from functools import partial
 from typing import Any, NoReturn
 
 from .. import routes
+from ..differences import Difference, Differences
+from ..file_locks import LockAnnouncer
 from ..postgres.libraries import find_open_pools, restart_pool
 from ..scenario import CHECK, Scenario
 from ..shim import Callback, Page, Role, attach, load_shim, map_page
 from . import checker, messages, source_lines
+from .background import BackgroundWork, take_inherited_exit_handlers
 from .endings import describe_error, run_to_end, watch_coroutines
 from .files import FileObserver
 from .messages import Ending, Exit, Launch
+from .nondeterminism import NondeterminismWatch
 from .private_files import OpenFiles
 from .probes import OUTPUT_NAME
 from .shared_memory import SharedMemoryGuard
 from .threads import MissingThread
+from .user_globals import find_user_globals
 
 _EFFECTS = frozenset(
     {"subprocess.Popen", "os.posix_spawn", "os.system", "os.exec", "sqlite3.connect"}
@@ -51,11 +56,13 @@ class Child:
         adopted: the test's open connections, each as descriptor, route and inode.
         foreign: the descriptors of the test's other sockets.
         threads: the test's other threads.
+        differences: receives the ways in which the actor differs from a real process.
     """
 
     _control: socket.socket
     _launch: Launch
     _page: Page
+    _pid: int
     _files: FileObserver
 
     def __init__(
@@ -64,8 +71,16 @@ class Child:
         adopted: Sequence[tuple[int, int, int]],
         foreign: Sequence[int],
         threads: Sequence[MissingThread],
+        differences: Differences,
     ) -> None:
         self._scenario, self._adopted, self._threads = scenario, adopted, threads
+        self._differences = differences
+        self._nondeterminism = None
+        if not scenario.is_recorded:
+            namespaces = find_user_globals(scenario)
+            self._nondeterminism = NondeterminismWatch(differences, namespaces, has_peers=scenario.has_peers)
+        self._inherited_exit_handlers = take_inherited_exit_handlers()
+        self._locks = LockAnnouncer(scenario.ignore_files)
         readers = [(CHECK, scenario.check), *((one.name, one.function) for one in threads)]
         self._guard = SharedMemoryGuard(
             readers, scenario.ignore_memory, watches_sqlite=not scenario.is_recorded
@@ -119,7 +134,7 @@ class Child:
         else:
             self._sources = os.open(launch.sources, os.O_WRONLY | os.O_APPEND)
             source_lines.start_tracing()
-        if is_actor and (launch.sources or self._guard.is_needed):
+        if is_actor and (launch.sources or self._guard.is_needed or self._nondeterminism):
             shim.everyway_watch_sends(self._on_send)
         self._files = FileObserver(
             launch.page.parent, launch.name if is_actor else "the check", is_actor=is_actor
@@ -129,20 +144,20 @@ class Child:
 
     def _watch_background_errors(self) -> None:
         """Fail on an exception that ends a thread, or a task that nobody awaits. Python would only print it."""
-        pid, log = os.getpid(), asyncio.BaseEventLoop.default_exception_handler
-        declared = self._scenario.raises if is_actor else ()
-
-        def fail(error: BaseException | None) -> None:
-            if error is not None and not isinstance(error, (SystemExit, declared)) and os.getpid() == pid:
-                self._end(describe_error(error))
+        self._pid, log = os.getpid(), asyncio.BaseEventLoop.default_exception_handler
 
         def handle(loop: asyncio.BaseEventLoop, context: dict[str, Any]) -> None:
             if isinstance(context.get("future"), asyncio.Task):
-                fail(context.get("exception"))
+                self._fail(context.get("exception"))
             log(loop, context)
 
-        threading.excepthook = lambda arguments: fail(arguments.exc_value)
+        threading.excepthook = lambda arguments: self._fail(arguments.exc_value)
         asyncio.BaseEventLoop.default_exception_handler = handle  # type: ignore[method-assign, assignment]
+
+    def _fail(self, error: BaseException | None) -> None:
+        declared = self._scenario.raises if is_actor else ()
+        if error is not None and not isinstance(error, (SystemExit, declared)) and os.getpid() == self._pid:
+            self._end(describe_error(error))
 
     def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
         if event == "open":
@@ -155,6 +170,11 @@ class Child:
                 self._page.has_effects = True
         elif event in _EFFECTS:
             self._page.has_effects = True
+        elif event in ("fcntl.flock", "fcntl.lockf") and is_actor and not self._scenario.is_recorded:
+            self._page.has_effects = True  # a cached reaction would hold no lock
+            self._locks.await_turn(self._page.routes[routes.RECORDS].address, *arguments)
+        elif event == "socket.gethostname" and self._nondeterminism:
+            self._nondeterminism.note_host_name(sys._getframe(1))
         elif event in _CONCURRENCY:
             # On one core and without preemption on wake-up, threads and forks nearly always run in the same order.
             with suppress(OSError):
@@ -165,6 +185,8 @@ class Child:
         if self._sources >= 0:
             site = source_lines.current_call_site().encode()
             os.write(self._sources, f"{os.fstat(descriptor).st_ino} {site}\n".encode())
+        if self._nondeterminism:
+            self._nondeterminism.note_request()
         if misuse := self._shared_memory_misuse():
             self._end(misuse)
 
@@ -218,16 +240,31 @@ class Child:
         forgotten: list[Ending] = []  # reported at the end, since an exception may be the cause
         watch_coroutines(self._end if self._launch.name in self._scenario.forever else forgotten.append)
         self._guard.watch_new_results()
-        ending = run_to_end(
-            code if callable(code) else lambda: self._run_command(code), self._scenario.raises
-        )
+        function = code if callable(code) else partial(self._run_command, code)
+        background = None
+        if self._nondeterminism:
+            self._nondeterminism.actor = self._launch.name
+            background = BackgroundWork(self._launch.name, self._scenario.run_for, self._differences)
+            function = background.wrap(function, self._scenario.raises)
+        ending = run_to_end(function, self._scenario.raises)
         if os.getpid() != pid:  # a fork of the actor's has returned
             os._exit(ending.exit is Exit.FAILED)
-        if ending.exit is not Exit.FAILED:
+        if ending.exit is not Exit.FAILED and background:
+            background.finish(self._fail)
+            self._name_inherited_exit_handlers()
+        elif ending.exit is not Exit.FAILED:
             threading._shutdown()  # type: ignore[attr-defined]  # waits for its threads, as the interpreter would
         if forgotten and ending.exit is Exit.RETURNED:
             ending = forgotten[0]
         return self._shared_memory_misuse() or ending
+
+    def _name_inherited_exit_handlers(self) -> None:
+        if handlers := self._inherited_exit_handlers:
+            self._differences.note(
+                Difference.EXIT_HANDLER,
+                f"the exit handler {handlers[0]} was registered before verify(), so it belongs to the test's process "
+                f"and no actor runs it. If it uses the servers, register it inside the actor",
+            )
 
     def _run_command(self, command: Sequence[str | os.PathLike[str]]) -> str:
         done = subprocess.run(command, capture_output=True, text=True, errors="replace", check=False)

@@ -56,11 +56,12 @@ class Family:
         """Whether the actor's own process still exists."""
         return procfs.state(self.pid) not in (b"", b"Z", b"X")
 
-    def kill(self) -> None:
-        """Kill all processes. If the actor has descendants, which may write files, wait for them to end."""
+    def kill(self, *, holds_locks: bool) -> None:
+        """Kill all processes. Wait for the descendants, which may write files, and for one that may hold locks."""
         self._update()
         for pid in self._members:
             with suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
-        while any(procfs.state(pid) not in (b"", b"Z", b"X") for pid in self._members - {self.pid}):
+        awaited = self._members if holds_locks else self._members - {self.pid}
+        while any(procfs.state(pid) not in (b"", b"Z", b"X") for pid in awaited):
             select.select([], [], [], 0.0002)

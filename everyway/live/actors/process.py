@@ -17,6 +17,7 @@ from typing import NamedTuple
 from attrs import frozen
 
 from .. import routes
+from ..differences import Difference, Differences
 from ..errors import OutOfTimeError, UnsupportedError
 from ..events import CallSite
 from ..refusals import explain_refusal
@@ -71,6 +72,7 @@ class Launcher:
     routes: list[bytes]
     boot: int
     """The virtual time at which the monotonic clock was 0."""
+    differences: Differences
     redirects: bool = False
     """Whether the servers stand in for any PostgreSQL and Redis."""
     is_recorded: bool = False
@@ -82,6 +84,7 @@ class ActorProcess:
 
     def __init__(self, launcher: Launcher, name: str, seed: int, *, finds_sources: bool) -> None:
         self._name, self._tolerates_refusals = name, launcher.is_recorded
+        self._differences = launcher.differences
         strangers = None if launcher.is_recorded else list_processes()
         control = connect(launcher.zygote)
         pid = int.from_bytes(control.recv(8))
@@ -131,6 +134,10 @@ class ActorProcess:
             ctypes.CDLL(None).syscall(TGKILL[platform.machine()], timer[2], timer[3], signal.SIGRTMIN + 5)
         if self._tolerates_refusals and self.page.refusal == Refusal.FOLDER:
             raise UnsupportedError("it renames a folder, of which there is no private copy")
+        if self.page.has_read_time:
+            self._differences.note(Difference.READS_TIME)
+        if self.page.has_drawn:
+            self._differences.note(Difference.DRAWS_NUMBERS)
         if not self._tolerates_refusals:
             if refusal := explain_refusal(self.page, self._name):
                 raise UnsupportedError(refusal)
@@ -228,7 +235,7 @@ class ActorProcess:
 
     def kill(self) -> None:
         """Kill the process and its descendants, and remove their files."""
-        self._family.kill()
+        self._family.kill(holds_locks=Difference.FILE_LOCK in self._differences)
         for connection in (self._listener, *self._foreign, *self._sockets.values()):
             connection.close()
         for path in self._files:

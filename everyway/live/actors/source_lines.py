@@ -68,6 +68,22 @@ def innermost_user_line(frames: Iterable[tuple[FrameType, int]]) -> str:
     return next((_place(*one) for one in frames if is_user_code(one[0].f_code.co_filename)), "")
 
 
+def user_line(frame: FrameType) -> str:
+    """Return a frame's place as ``shop/orders.py:12`` if it runs the user's code, and otherwise ""."""
+    return innermost_user_line([(frame, frame.f_lineno)])
+
+
+def user_frames() -> list[FrameType]:
+    """Return the frames of the user's code in this thread or task, the innermost first."""
+    frames = itertools.takewhile(_is_inside_task, _walk_stack())
+    return [frame for frame, _ in frames if is_user_code(frame.f_code.co_filename)]
+
+
+def is_driver_or_runtime(frame: FrameType) -> bool:
+    """Return whether a frame belongs to Python, to everyway, or to a client of the servers."""
+    return not _is_application(frame) or _is_client(frame)
+
+
 def current_call_site() -> CallSite:
     """Return the code that is running in this thread or task."""
     frames = [one for one in itertools.takewhile(_is_inside_task, _walk_stack()) if _is_application(one[0])]

@@ -14,6 +14,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from ..connection_log import Inherited, open_sockets
+from ..differences import Differences
 from ..scenario import Scenario
 from ..shim import load_shim
 from .child import Child
@@ -26,7 +27,12 @@ class Zygote:
     """Forks a child for each connection to ``address``; ``acceptors`` processes do so in parallel."""
 
     def __init__(
-        self, address: Path, scenario: Scenario, inherited: Mapping[int, Inherited], acceptors: int
+        self,
+        address: Path,
+        scenario: Scenario,
+        inherited: Mapping[int, Inherited],
+        acceptors: int,
+        differences: Differences,
     ) -> None:
         self.address, self.missing_threads = address, find_missing_threads(scenario.ignore_threads)
         with socket.socket(socket.AF_UNIX) as listener, warnings.catch_warnings():
@@ -42,7 +48,7 @@ class Zygote:
                     for loop in loops:
                         loop.resume_on_demand()
                     reset_executors()
-                    _serve(listener, scenario, inherited, self.missing_threads, acceptors)
+                    _serve(listener, scenario, inherited, self.missing_threads, acceptors, differences)
                 except BaseException:
                     traceback.print_exc()
                 finally:
@@ -61,6 +67,7 @@ def _serve(
     inherited: Mapping[int, Inherited],
     threads: list[MissingThread],
     acceptors: int,
+    differences: Differences,
 ) -> None:
     os.setsid()  # Ctrl-C is for the scheduler
     signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -78,7 +85,7 @@ def _serve(
         elif descriptor > 2 and descriptor != listener.fileno():
             os.dup2(null, descriptor)  # it would bypass the proxy
             foreign.append(descriptor)
-    child = Child(scenario, adopted, foreign, threads)
+    child = Child(scenario, adopted, foreign, threads, differences)
     shim = load_shim()
     shim.everyway_patch()
     shim.everyway_forbid_direct_connections()

@@ -12,8 +12,10 @@ import signal
 import zlib
 from collections.abc import Generator, Iterable, Sequence
 
+from ..differences import Difference, describe_choice
 from ..errors import UnsupportedError
 from ..link import Client, Context, Job, Link, LinkStep
+from ..scenario import CHECK
 from ..search.footprint import Access
 from ..shim import MILLISECOND
 from . import sql, waiting
@@ -206,6 +208,9 @@ class PostgresLink(Link):
         else:
             self.execution.note(request=portal.describe)
         self._prepared_in_step = -1 if is_executed else self.execution.step_number
+        if self.actor.name != CHECK and sql.makes_random_choice(text):
+            place = f"in its {sql.summarize(text)}"
+            self.execution.differences.note(Difference.RANDOM_CHOICE, describe_choice(self.actor.name, place))
         category = sql.classify(text)
         if category is Category.UNKNOWN or (
             category is not Category.END and self._locks.may_run_unknown_code(text)

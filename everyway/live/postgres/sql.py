@@ -35,6 +35,9 @@ _PATTERNS = {
     Category.OPAQUE: r"(COMMIT|END|ROLLBACK|ABORT|SET|LOCK|LISTEN|UNLISTEN|DISCARD|DECLARE|FETCH|MOVE)\b",
 }
 _SELECT_INTO = re.compile(r"(?i)(?<!INSERT )(?<!MERGE )\bINTO\b")
+_RANDOM_CHOICE = re.compile(
+    r"(?i)\brandom(_normal)? ?\((?!\) ?:: ?text)|\bTABLESAMPLE\b|ORDER BY gen_random_uuid"
+)
 _NEEDS_BLOCK = re.compile(r"(?i)(SAVEPOINT|RELEASE|ROLLBACK( \w+)? TO|\w+( \w+)? AND CHAIN)\b")
 
 
@@ -71,6 +74,12 @@ def selects_into(sql: str) -> bool:
 def needs_block(sql: str) -> bool:
     """Return whether a statement is an error unless BEGIN has opened the transaction."""
     return bool(_NEEDS_BLOCK.match(mask(sql)))
+
+
+@lru_cache(maxsize=1024)
+def makes_random_choice(sql: str) -> bool:
+    """Return whether a statement draws a random number, other than as the text of a token."""
+    return bool(_RANDOM_CHOICE.search(mask(sql)))
 
 
 def label(sql: str) -> str:

@@ -8,6 +8,7 @@ from contextlib import ExitStack
 from functools import cached_property
 from typing import Any
 
+from ..differences import Difference
 from ..errors import UnsupportedError
 from ..events import RedisCall
 from ..link import Client, Context, Job, Link, LinkStep
@@ -134,7 +135,9 @@ class RedisLink(Link):
         is_merged = execution.may_merge_requests(self) and store.scripts.continues_step(
             actor, execution.step_number, name, command, execution.footprint
         )
-        if not is_merged:
+        if is_merged:
+            execution.differences.note(Difference.MERGED_SCRIPT)
+        else:
             yield self._step(commands)
         store.is_changed = True
         names = list(map(_name, commands))
@@ -154,6 +157,8 @@ class RedisLink(Link):
                 footprint |= store.scripts.footprint(actor, one, full, has_failed=has_failed)
         if reply.raw.startswith(b"-NOSCRIPT"):
             store.scripts.note_miss(actor, execution.step_number, command)
+            if any(link.actor is self.actor and link.is_open and link.step for link in execution.links):
+                execution.differences.note(Difference.UNMERGED_SCRIPT)
         if name == "WATCH":
             self._watched |= footprint
         elif name == "EXEC":

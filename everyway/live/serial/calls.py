@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import asyncio
 import inspect
 import mmap
 import re
 import sys
 import threading
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from functools import cache, wraps
 from types import CodeType, FrameType
 from typing import Any
@@ -52,20 +51,26 @@ class CallCounter:
         """Stop looking for hand-written fakes, which slows every call down, unless one has been called."""
         self._shared[1] = not self._shared[0]
 
-    def wrap(self, function: Callable[[], Any]) -> Callable[[], CountedResult]:
+    def wrap(self, function: Callable[[], Any]) -> Callable[[], CountedResult | Awaitable[CountedResult]]:
         """Return an actor that runs a function or an async function."""
 
-        def run() -> CountedResult:
+        def run() -> CountedResult | Awaitable[CountedResult]:
             calls: Counter[str] = Counter()
             _count_mocks(calls)
             _count_connections(calls)
             if not self._shared[1]:
                 self._count_fakes(calls)
             mails = _count_mails(calls)
+
+            def finish(value: Any) -> CountedResult:
+                calls[MAIL] += mails()
+                return CountedResult(value, +calls)
+
+            async def finish_later(coroutine: Awaitable[Any]) -> CountedResult:
+                return finish(await coroutine)
+
             value = function()
-            value = asyncio.run(value) if inspect.iscoroutine(value) else value
-            calls[MAIL] += mails()
-            return CountedResult(value, +calls)
+            return finish_later(value) if inspect.iscoroutine(value) else finish(value)
 
         return run
 

@@ -1,0 +1,194 @@
+"""Notes where the user's code depends on something that is fixed in actors, but differs between real processes.
+
+A fork cannot get another hash seed, because its dictionaries were built with the old one. So these uses are named.
+"""
+
+from __future__ import annotations
+
+import builtins
+import datetime
+import dis
+import enum
+import functools
+import gc
+import itertools
+import random
+import secrets
+import sys
+import traceback
+from collections.abc import Callable, Collection, Iterable
+from types import BuiltinMethodType, CodeType, FrameType, FunctionType, MethodType
+from typing import Any
+
+from ..differences import Difference, Differences, describe_choice
+from .source_lines import user_frames, user_line
+
+MANY_OUTCOMES = 100_000
+"""A draw among this many values makes an id, not a choice."""
+MIN_ALPHABET = 10
+_DRAWS = (
+    "random",
+    "uniform",
+    "randint",
+    "randrange",
+    "choice",
+    "choices",
+    "sample",
+    "shuffle",
+    "getrandbits",
+)
+_DISTRIBUTIONS = ("triangular", "gauss", "normalvariate", "expovariate")
+_ITERATORS = {type(iter(set[str]())): set, type(iter(list[str]())): list, type(iter(())): list}
+_ADVICE = "All actors have the test's hash seed, while real processes each have their own (PYTHONHASHSEED)"
+
+
+class NondeterminismWatch:
+    """Replaces ``hash`` and the functions of ``random`` by ones that report. Create it in the fork server.
+
+    Args:
+        differences: receives the reports.
+        namespaces: the global variables of the user's modules.
+        has_peers: whether there are several actors or restarts, which could disagree about a hash.
+    """
+
+    actor = ""
+    """Nothing is reported until this is set."""
+
+    def __init__(
+        self, differences: Differences, namespaces: Iterable[dict[str, Any]], *, has_peers: bool
+    ) -> None:
+        self._differences, self._has_peers = differences, has_peers
+        self._is_seeded = False
+        self._inspected: set[tuple[CodeType, int]] = set()
+        self._watch_generators(namespaces)
+        if has_peers:
+            self._watch_hash()
+
+    # Random numbers.
+
+    def _watch_generators(self, namespaces: Iterable[dict[str, Any]]) -> None:
+        wrappers: dict[Any, Callable[..., Any]] = {}
+        for module, names in (
+            (random, (*_DRAWS, *_DISTRIBUTIONS, "seed")),
+            (secrets, ("choice", "randbelow")),
+        ):
+            for name in names:
+                if _is_original(original := getattr(module, name)):  # and not the test's mock
+                    wrappers[original] = self._wrap_draw(name, original)
+                    setattr(module, name, wrappers[original])
+        for namespace in namespaces:
+            for variable, value in list(namespace.items()):
+                if _is_original(value) and value in wrappers:  # from random import choice
+                    namespace[variable] = wrappers[value]
+                elif type(value) in (random.Random, random.SystemRandom) and "random" not in vars(value):
+                    for name in (*_DRAWS, *_DISTRIBUTIONS):
+                        setattr(value, name, self._wrap_draw(name, getattr(value, name)))
+
+    def _wrap_draw(self, name: str, function: Callable[..., Any]) -> Callable[..., Any]:
+        def draw(*arguments: Any, **options: Any) -> Any:
+            result = function(*arguments, **options)
+            if self.actor and name == "seed":
+                self._is_seeded = any(argument is not None for argument in arguments)
+            elif self.actor and not self._is_seeded:
+                self._differences.note(Difference.DRAWS_NUMBERS)
+                if (line := user_line(sys._getframe(1))) and not _makes_id(name, arguments):
+                    self._differences.note(
+                        Difference.RANDOM_CHOICE, describe_choice(self.actor, f"at {line}")
+                    )
+            return result
+
+        # Like the bound method that it replaces, this does not become a method when a class stores it.
+        return functools.update_wrapper(functools.partial(draw), function)
+
+    # The hash seed.
+
+    def _watch_hash(self) -> None:
+        real_hash = builtins.hash
+
+        def reporting_hash(value: Any, /) -> int:
+            caller = sys._getframe(1)
+            if (
+                self.actor
+                and (line := user_line(caller))
+                and _depends_on_seed(value)
+                and not _hashes_key(caller)
+            ):
+                text = f"{self.actor} uses hash() of a string at {line}. {_ADVICE}. Use zlib.crc32 or hashlib"
+                self._differences.note(Difference.HASH, text)
+            return real_hash(value)
+
+        builtins.hash = functools.update_wrapper(functools.partial(reporting_hash), real_hash)
+
+    def note_request(self) -> None:
+        """Report a request that is sent from a loop over a set of strings, or over a list that was made from one."""
+        if not self._has_peers or Difference.SET_ORDER in self._differences:
+            return
+        loops = [frame for frame in user_frames() if _has_loop(frame.f_code)]
+        if all((frame.f_code, frame.f_lasti) in self._inspected for frame in loops):
+            return
+        self._inspected.update((frame.f_code, frame.f_lasti) for frame in loops)
+        # A running frame hides its iterators, but the collector lists them. It leaves out all from before the fork.
+        kinds = {
+            _ITERATORS[type(iterator)]
+            for iterator in gc.get_objects()
+            if type(iterator) in _ITERATORS and any(map(_has_seeded_order, gc.get_referents(iterator)))
+        }
+        if set not in kinds:
+            loops = [frame for frame in loops if list in kinds and _lists_a_set(frame.f_code)]
+        if loops:
+            self._differences.note(
+                Difference.SET_ORDER,
+                f"{self.actor} sends requests in the order of a set of strings, at {user_line(loops[0])}. {_ADVICE}, "
+                f"so their orders would differ. Loop over sorted(...)",
+            )
+
+    # The host.
+
+    def note_host_name(self, caller: FrameType) -> None:
+        """Report that a frame has asked for the name of the host."""
+        if self.actor and self._has_peers and (line := user_line(caller)):
+            text = f"{self.actor} reads the host's name at {line}, which is the same for all actors"
+            self._differences.note(Difference.HOST_NAME, text)
+
+
+def _is_original(value: Any) -> bool:
+    return type(value) in (MethodType, BuiltinMethodType, FunctionType)
+
+
+def _makes_id(name: str, arguments: tuple[Any, ...]) -> bool:
+    if name in ("choice", "choices", "sample") and arguments:
+        return isinstance(arguments[0], str) and len(arguments[0]) >= MIN_ALPHABET
+    if name == "getrandbits" and arguments:
+        return bool(2 ** arguments[0] >= MANY_OUTCOMES)
+    return name in ("randint", "randrange", "randbelow") and max(arguments, default=0) >= MANY_OUTCOMES
+
+
+def _depends_on_seed(value: Any) -> bool:
+    if isinstance(value, (tuple, frozenset)):
+        return any(map(_depends_on_seed, value))
+    return isinstance(value, (str, bytes, datetime.date)) or type(value).__hash__ is enum.Enum.__hash__
+
+
+def _hashes_key(frame: FrameType) -> bool:
+    return any(caller.f_code.co_name == "__hash__" for caller, _ in traceback.walk_stack(frame))
+
+
+def _has_seeded_order(items: Collection[Any]) -> bool:
+    return len(items) > 1 and any(map(_depends_on_seed, items))
+
+
+@functools.cache
+def _has_loop(code: CodeType) -> bool:
+    return any(instruction.opname == "FOR_ITER" for instruction in dis.get_instructions(code))
+
+
+def _lists_a_set(code: CodeType) -> bool:
+    """Return whether a function has ``list(set(...))`` or the like, and sorts nothing."""
+    if {"sort", "sorted"} & set(code.co_names):
+        return False
+    return any(
+        outer.opname == "LOAD_GLOBAL"
+        and outer.argval in ("list", "tuple")
+        and (inner.opname == "BUILD_SET" or inner.argval in ("set", "frozenset"))
+        for outer, inner in itertools.pairwise(dis.get_instructions(code))
+    )
