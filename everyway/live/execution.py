@@ -30,6 +30,7 @@ from .http.apps import Request, Response
 from .http.link import HttpLink
 from .link import Link
 from .postgres.link import PostgresLink
+from .postgres.row_order import LockingStatement
 from .redis.expiry import Expiry, expire, list_expiries
 from .redis.link import RedisLink
 from .scenario import CHECK, Scenario
@@ -88,6 +89,9 @@ class Execution:
         self.records: list[bytes] = []
         self.service_calls: Counter[tuple[str, str, str]] = Counter()
         """The number of requests to fakes by service, method and path."""
+        self.bulk_statements: set[LockingStatement] = set()
+        """Those that have locked several rows."""
+        self.waiting_statements: set[LockingStatement] = set()
         self.crashed: list[str] = []
         self.failure: ScheduleFailure | None = None
         self.check_has_requested = False
@@ -195,7 +199,7 @@ class Execution:
 
     def set_clock(self, now: int) -> None:
         """Move the clock of the servers. Each actor sees the new time with its next stimulus."""
-        expiries = self._announced_expiries()
+        expiries = sorted({*self._announced_expiries(), *self.stores.list_field_expiries(self.now)})
         self.now = self.stores.page.now = max(now, self.now)
         if expiries:
             self.stores.redis.is_changed = True
@@ -212,7 +216,8 @@ class Execution:
     def _announced_expiries(self) -> list[Expiry]:
         if not self.stores.start.redis.announces_expiry:
             return []
-        return list_expiries(self.stores.redis.server.admin, self.now)
+        keys = list_expiries(self.stores.redis.server.admin, self.now)
+        return sorted([*keys, *self.stores.list_field_expiries(self.now)])
 
     def _subscribers(self) -> list[RedisLink]:
         return [link for link in self.links if isinstance(link, RedisLink) and link.subscriptions()]
@@ -359,7 +364,7 @@ def _next_deadline(actors: Iterable[Actor]) -> int | None:
     deadlines = [
         deadline
         for actor in actors
-        for deadline in (actor.deadline, *(link.step.deadline for link in actor.links if link.step))
+        for deadline in (actor.deadline, *(link.next_deadline() for link in actor.links))
         if deadline is not None
     ]
     return min(deadlines, default=None)

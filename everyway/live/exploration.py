@@ -164,6 +164,8 @@ class Exploration:
     def _challenge_pass(self, poll: Callable[[], None]) -> None:
         """After a complete search, run schedules that it has left out, as long as the time limit allows."""
         tally, runner = self._tally, self._runner
+        if risk := tally.describe_deadlock_risk():
+            runner.differences.note(Difference.ROW_ORDER, risk)
         tally.uses_time = tally.uses_time or (tally.uses_postgres and schema_uses_time(runner.stores))
         with suppress(OutOfTimeError):
             if tally.used_cache or (self._scenario.reduce and tally.has_choices):

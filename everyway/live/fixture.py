@@ -162,8 +162,8 @@ class Live:
     ) -> LiveReport:
         """Assert that every schedule ends as if the actors had run one after the other, in some order.
 
-        It compares the rows, what the actors return, and how often they send mail or call a fake or mock. Generated
-        ids, timestamps and random values are masked; ``LiveReport.masked`` lists their columns.
+        It compares the rows, the keys, what the actors return, and how often they send mail or call a fake or mock.
+        What changes with the clock, sequences or random numbers is masked; ``LiveReport.masked`` lists its columns.
 
         Args:
             actors: as for ``verify``, like ``hunt`` and the options. There are no faults and no ``forever``.

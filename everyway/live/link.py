@@ -11,6 +11,7 @@ from attrs import field, frozen
 
 from .differences import Differences
 from .events import CallSite, LiveEvent
+from .postgres.row_order import LockingStatement
 from .search.footprint import Access
 from .stores import Stores
 
@@ -71,6 +72,8 @@ class Context(Protocol):
     event: LiveEvent | None
     give_up: float
     is_broken: bool
+    bulk_statements: set[LockingStatement]
+    waiting_statements: set[LockingStatement]
 
     def touch(self, accesses: Iterable[Access]) -> None:
         """Add to the footprint of the current step."""
@@ -123,6 +126,10 @@ class Link:
     def subscriptions(self) -> Iterable[Access]:
         """Return what could make the server send something unasked."""
         return ()
+
+    def next_deadline(self) -> int | None:
+        """Return the next time at which the pending step may become possible without any other step."""
+        return self.step.deadline if self.step else None
 
     def note_arrival(self) -> None:
         """Note that time passes while nothing else can happen, so the pending request has reached the server."""

@@ -17,6 +17,7 @@ from .events import CallSite, LiveEvent, ScheduleFailure, UnsentRequest
 from .execution import OVERSLEEP, Execution
 from .link import Link
 from .postgres.link import PostgresLink
+from .postgres.row_order import LockingStatement
 from .redis.store import ALL_KEYS
 from .run import pack
 from .search.footprint import EVERYTHING, Access, Footprint, Mode
@@ -66,6 +67,9 @@ class ScheduleResult:
     """Whether an actor had several requests pending at once."""
     used_cache: bool = False
     """Whether an actor's requests were reused, in this schedule or an earlier one."""
+    bulk_statements: set[LockingStatement] = field(factory=set)
+    """Those that have locked several rows."""
+    waiting_statements: set[LockingStatement] = field(factory=set)
     divergence: str = ""
 
     @property
@@ -116,6 +120,8 @@ class Scheduler:
         if execution.failure is None and not result.last_options:
             self._judge()
         result.failure = execution.failure
+        result.bulk_statements = execution.bulk_statements
+        result.waiting_statements = execution.waiting_statements
         return result
 
     def _check_limits(self) -> None:
@@ -317,6 +323,7 @@ class Scheduler:
 
     def _judge(self) -> None:
         execution = self._execution
+        self._refuse_waits_in_system()
         silent = [name for name, actor in execution.actors.items() if not actor.has_requested]
         is_usual = not self._spent and execution.variation == Variation() and not self._result.ticks
         if silent and is_usual and not self._scenario.is_recorded:
@@ -341,9 +348,10 @@ class Scheduler:
                 )
         self._result.outcome = execution.outcome()
 
-    def _fail_as_stuck(self, names: list[str]) -> None:
+    def _refuse_waits_in_system(self) -> None:
+        """Refuse an actor that seems to wait, but has gone on although nothing was delivered to it."""
         execution, options = self._execution, self._options()
-        for name in names:
+        for name in self._unfinished():
             execution.wake(execution.actors[name])
             if execution.actors[name].process is None or self._options() != options:
                 raise UnsupportedError(
@@ -351,7 +359,10 @@ class Scheduler:
                     f"multiprocessing or a pipe. Such waits cannot be scheduled. Use a lock in PostgreSQL or Redis, "
                     f"or fcntl.flock()."
                 )
-        execution.failure = ScheduleFailure("stuck", "; ".join(map(self._describe_wait, names)), tuple(names))
+
+    def _fail_as_stuck(self, names: list[str]) -> None:
+        message = "; ".join(map(self._describe_wait, names))
+        self._execution.failure = ScheduleFailure("stuck", message, tuple(names))
 
     def _describe_wait(self, name: str) -> str:
         for link in self._execution.actors[name].links:

@@ -13,6 +13,7 @@ from .errors import UnsupportedError
 from .postgres.server import PostgresServer
 from .postgres.starting_data import Database, read_databases
 from .postgres.store import PostgresStore
+from .redis.expiry import Expiry, list_field_expiries
 from .redis.server import RedisServer
 from .redis.store import RedisSnapshot, RedisStore
 from .shim import MILLISECOND, copy_addresses, map_page
@@ -100,6 +101,12 @@ class Stores:
     def has_changed_redis(self) -> bool:
         """Whether the running schedule may have written to Redis."""
         return self._redis is not None and self._redis.is_changed
+
+    def list_field_expiries(self, now: int) -> list[Expiry]:
+        """Return the fields of Redis's hashes that will expire."""
+        if (self._redis is None and not self.start.redis.commands) or not self.redis.has_command(b"hpttl"):
+            return []
+        return list_field_expiries(self.redis.server.admin, now)
 
     def reset(self) -> None:
         """Restore the clock and the starting data."""

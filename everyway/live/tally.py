@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections import defaultdict
 
+from .postgres.row_order import LockingStatement, describe_deadlock_risk
 from .scheduler import ScheduleResult
 from .search.footprint import Access, conflict
 from .search.schedule import CLOCK, Move, Option
 
 MAX_RETURNED_VALUES = 1000
+MAX_STATEMENTS = 10_000
 _BOOKKEEPING = ("budget", "scripts")
 """The domains of footprints that are not the application's data."""
 
@@ -24,6 +26,8 @@ class Tally:
         self.outcomes: set[int | None] = set()
         self.has_timers = self.has_effects = self.has_concurrency = self.used_cache = False
         self.uses_time = self.uses_postgres = self.has_choices = False
+        self._bulk_statements: set[LockingStatement] = set()
+        self._waiting_statements: set[LockingStatement] = set()
         self._accesses: defaultdict[str, set[Access]] = defaultdict(set)
 
     def add(self, result: ScheduleResult) -> None:
@@ -38,6 +42,9 @@ class Tally:
             self.has_choices |= len(step.options) > 1
             if step.choice.actor != CLOCK:
                 self._accesses[step.choice.actor] |= step.footprint
+        if len(self._bulk_statements) + len(self._waiting_statements) < MAX_STATEMENTS:
+            self._bulk_statements |= result.bulk_statements
+            self._waiting_statements |= result.waiting_statements
         self.has_timers |= result.has_timers
         self.has_effects |= result.has_effects
         self.has_concurrency |= result.has_concurrency
@@ -46,6 +53,10 @@ class Tally:
         self.uses_postgres |= result.uses_postgres
         if result.returned is not None and len(self.returned) < MAX_RETURNED_VALUES:
             self.returned[result.returned] = None
+
+    def describe_deadlock_risk(self) -> str:
+        """Return a warning if two statements may deadlock in each other's rows, and otherwise ""."""
+        return describe_deadlock_risk(self._bulk_statements & self._waiting_statements)
 
     def independent_actors(self) -> tuple[str, ...]:
         """Return those of several actors whose steps commute with all steps of the others."""

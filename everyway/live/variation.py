@@ -11,7 +11,7 @@ from attrs import frozen
 from everyway.language import UsageError
 
 from .search.schedule import CLOCK
-from .shim import MILLISECOND, SECOND
+from .shim import MILLISECOND
 
 MICROSECOND = MILLISECOND // 1000
 TICKS = {MICROSECOND: "a microsecond", MILLISECOND: "a millisecond"}
@@ -42,12 +42,9 @@ class Variation:
     tick: int = MICROSECOND
     """How many nanoseconds each step takes in a schedule that begins with ``TICK``."""
     shift: int = 0
-    """Selects a later start and other values of sequences. A check may rely on these, so only ``serial/`` sets it."""
-
-    @property
-    def delay(self) -> int:
-        """How many nanoseconds later a schedule starts. That changes a timestamp of any resolution up to a second."""
-        return self.shift * (SECOND + MILLISECOND + MICROSECOND)
+    """Selects other values of PostgreSQL's sequences. A check may rely on these, so only ``serial/`` changes them."""
+    delay: int = 0
+    """How many nanoseconds later the schedule starts; also for ``serial/`` only."""
 
     def as_lines(self) -> list[str]:
         """Return what precedes the steps in a saved schedule."""

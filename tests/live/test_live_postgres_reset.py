@@ -110,3 +110,10 @@ def test_the_first_schedule_gets_the_same_plans_as_the_others(live):
 
     actors = {"a": first_job, "b": lambda: sql("TABLE job")}
     assert len(outcomes(live, actors, lambda run: run.results["a"])) == 1
+
+
+def test_rows_that_violate_a_not_valid_constraint_are_restored(live):
+    sql("CREATE TABLE t AS SELECT 0 AS v; ALTER TABLE t ADD CHECK (v > 0) NOT VALID")
+    actors = {"a": lambda: sql("UPDATE t SET v = v + 1"), "b": lambda: sql("UPDATE t SET v = v * 2")}
+    found = outcomes(live, actors, lambda: sql("TABLE t")[0][0], raises=psycopg.errors.CheckViolation)
+    assert (found, sql("TABLE t")) == ([1, 2], [(0,)])

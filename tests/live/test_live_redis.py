@@ -233,3 +233,36 @@ def test_a_tests_functions_and_settings_are_undone(live):
         cache.function_load("#!lua name=library\nredis.register_function('one', function() return 1 end)")
         cache.config_set("maxmemory-policy", "allkeys-lru")
     assert (cache.config_get("*"), cache.function_list()) == before
+
+
+def connect_to_redis_8():
+    client = connect_redis()
+    if not client.command_list(pattern="msetex") or "valkey_version" in client.info():
+        pytest.skip("needs Redis 8.4")
+    return client
+
+
+def test_expired_fields_of_a_hash_are_gone(live):
+    client = connect_to_redis_8()
+
+    def count_fields():
+        client.hset("sessions", mapping={"ann": 1, "bob": 1})
+        client.hexpire("sessions", 1, "ann")
+        time.sleep(2)
+        return client.hlen("sessions")
+
+    assert outcomes(live, {"a": count_fields}, lambda run: run.results["a"]) == [1]
+
+
+def test_a_blocked_reader_claims_an_entry_once_it_is_idle(live):
+    client = connect_to_redis_8()
+    client.xadd("jobs", {"n": 1})
+    client.xgroup_create("jobs", "workers", "0")
+    client.xreadgroup("workers", "crashed", {"jobs": ">"})
+
+    def wait():
+        began = time.time()
+        client.execute_command("XREADGROUP GROUP workers w BLOCK 4000 CLAIM 1000 STREAMS jobs >")
+        return round(time.time() - began)
+
+    assert outcomes(live, {"a": wait}, lambda run: run.results["a"]) == [1]

@@ -1,6 +1,7 @@
 """The reduced search against the unreduced one, on the real servers. This tests the footprints."""
 
 import random
+import time
 
 import pytest
 from live_support import connect_redis, outcomes, psycopg, redis, sql
@@ -180,3 +181,21 @@ def test_deferred_foreign_keys_conflict_only_through_their_own_tables(live):
             CREATE TABLE child_{name} (parent int REFERENCES parent_{name} DEFERRABLE INITIALLY DEFERRED)""")
     actors = {name: lambda name=name: sql(f"INSERT INTO child_{name} VALUES (1)") for name in "ab"}
     assert live.verify(actors, on=1).schedules == 1
+
+
+def test_a_stable_function_reads_the_snapshot_from_before_its_statement_waited(live):
+    sql("""
+        CREATE TABLE item AS SELECT 0 AS v; CREATE TABLE price AS SELECT 0 AS v;
+        CREATE FUNCTION current_price() RETURNS int STABLE LANGUAGE plpgsql AS 'BEGIN RETURN (TABLE price); END'""")
+
+    def hold():
+        with psycopg.connect() as db:
+            db.execute("UPDATE item SET v = 1")
+            time.sleep(0.2)
+
+    actors = {
+        "holder": hold,
+        "buyer": lambda: time.sleep(0.1) or sql("UPDATE item SET v = 2 RETURNING current_price()"),
+        "seller": lambda: time.sleep(0.1) or sql("UPDATE price SET v = 1"),
+    }
+    assert outcomes(live, actors, lambda run: run.results["buyer"][0][0]) == [0, 1]

@@ -1,5 +1,6 @@
 """``Live.verify_serializable``: the oracle that needs no check."""
 
+import json
 import time
 import urllib.request
 import uuid
@@ -67,3 +68,56 @@ def test_faults_and_a_serial_failure_are_errors(live):
         )
     with pytest.raises(UsageError, match="even in the serial order a, then b, a fails"):
         live.verify_serializable({"a": lambda: 1 / 0, "b": deposit})
+
+
+@pytest.mark.parametrize(
+    ("paid_until", "difference"),
+    [
+        ("2045-06-01", "2045-07-01 00:00:00+00 instead of 2045-07-31 00:00:00+00"),
+        ("2030-01-01", "* +720 h instead of * +1440 h"),
+    ],
+)
+def test_a_lost_update_of_a_timestamp_is_found(live, paid_until, difference):
+    sql(
+        f"CREATE TABLE plan (id int PRIMARY KEY, until timestamptz); INSERT INTO plan VALUES (1, '{paid_until}')"
+    )
+
+    def renew():
+        [[until]] = sql("SELECT greatest(until, now()) FROM plan")
+        sql("UPDATE plan SET until = %s + interval '30 days'", until)
+
+    assert anomaly(live, renew) == f"in plan (id = 1), until is {difference}"
+
+
+def test_only_the_generated_parts_of_a_document_are_masked(live):
+    sql("CREATE TABLE cart (id int PRIMARY KEY, items jsonb); INSERT INTO cart VALUES (1, '[]')")
+
+    def item():
+        return json.dumps([{"id": str(uuid.uuid4()), "at": int(time.time()), "count": 1}])
+
+    def add():
+        [[items]] = sql("SELECT items::text FROM cart")
+        sql("UPDATE cart SET items = %s::jsonb || %s::jsonb", items, item())
+
+    def add_atomically():
+        sql("UPDATE cart SET items = items || %s::jsonb", item())
+
+    assert (
+        anomaly(live, add)
+        == "in cart (id = 1), items is [{at: *, count: 1, id: *}] instead of [{at: *, count: 1, id: *}, {a…"
+    )
+    assert live.verify_serializable(dict.fromkeys("ab", add_atomically), on=1).masked == ("cart.items",)
+
+
+@pytest.mark.parametrize(
+    "update",
+    [
+        lambda keys: keys.hset("key", "tea", int(keys.hget("key", "tea") or 0) + 1),
+        lambda keys: keys.set("key", (keys.get("key") or b"") + f"{uuid.uuid4()};".encode()),
+        lambda keys: keys.zadd("key", {"ann": (keys.zscore("key", "ann") or 0) + 1}),
+    ],
+    ids=["hash", "string", "sorted set"],
+)
+def test_a_lost_update_in_redis_is_found(live, update):
+    keys = connect_redis()
+    assert anomaly(live, lambda: update(keys) and None).startswith("in a row of Redis (key = key), value is")

@@ -166,7 +166,7 @@ def _makes_id(name: str, arguments: tuple[Any, ...]) -> bool:
 def _depends_on_seed(value: Any) -> bool:
     if isinstance(value, (tuple, frozenset)):
         return any(map(_depends_on_seed, value))
-    return isinstance(value, (str, bytes, datetime.date)) or type(value).__hash__ is enum.Enum.__hash__
+    return isinstance(value, (str, bytes, datetime.date, enum.Enum)) and not isinstance(value, int)
 
 
 def _hashes_key(frame: FrameType) -> bool:

@@ -41,7 +41,7 @@ def find_visible_tick(runner: Runner, steps: Sequence[Option], give_up: float) -
     visible = None
     if Difference.READS_TIME in runner.differences:
         for tick in sorted(_possible_ticks(runner), reverse=True):
-            if not _changes_values(steps, _run_with_ticks(runner, steps, tick, give_up)):
+            if not changes_values(steps, _run_with_ticks(runner, steps, tick, give_up)):
                 break
             visible = tick
     return visible
@@ -55,7 +55,7 @@ def note_tied_timestamps(runner: Runner, failed: ScheduleResult, give_up: float)
         with suppress(EndlessError, OutOfTimeError, UsageError):
             result = _run_with_ticks(runner, failed.choices, tick, give_up)
             # Longer ticks also make timers fire earlier, which has nothing to do with ties.
-            if result.failure is None and (tick == MICROSECOND or _changes_values(failed.choices, result)):
+            if result.failure is None and (tick == MICROSECOND or changes_values(failed.choices, result)):
                 runner.differences.note(
                     Difference.TIED_TIMESTAMPS,
                     f"this schedule passes if each step takes {TICKS[tick]}. It fails because the clock stands "
@@ -76,9 +76,9 @@ def _run_with_ticks(runner: Runner, steps: Sequence[Option], tick: int, give_up:
         return runner.run(FollowLoosely([TICK, *steps]), give_up, is_fresh=True)
 
 
-def _changes_values(steps: Sequence[Option], ticking: ScheduleResult) -> bool:
-    """Return whether a request has other values, before the first step that is another one altogether."""
-    for before, after in zip(steps, (step.choice for step in ticking.steps), strict=False):
+def changes_values(steps: Sequence[Option], again: ScheduleResult) -> bool:
+    """Return whether a second run of a schedule sends other values while it takes the same steps."""
+    for before, after in zip(steps, (step.choice for step in again.steps), strict=False):
         if str(before) != str(after):
             return False
         if before.digest != after.digest and before.label != RECORD_LABEL:

@@ -14,11 +14,11 @@ from everyway.live.errors import EndlessError
 from everyway.live.runner import Runner
 from everyway.live.scheduler import ScheduleResult
 from everyway.live.search.dpor import Search
-from everyway.live.search.schedule import FollowRandomly
+from everyway.live.search.schedule import FollowLoosely, FollowRandomly, Policy
 from everyway.live.tally import Tally
 from everyway.live.variation import MICROSECOND, Merging, Variation
 
-from .timestamps import find_visible_tick
+from .timestamps import changes_values, find_visible_tick
 
 LARGE_SAMPLE, SMALL_SAMPLE = 50, 10
 """Numbers of schedules. A sample also gets a tenth of the search's number."""
@@ -55,11 +55,17 @@ def _vary_seeds(runner: Runner, tally: Tally, give_up: float) -> Iterator[Schedu
             for seed in range(1, MAX_SEEDS)
         )
         yield from itertools.islice(itertools.chain.from_iterable(searches), LARGE_SAMPLE + share)
-    elif Difference.DRAWS_NUMBERS in runner.differences:
-        for seed in range(1, min(SEEDS_FOR_IDS + share // 10, MAX_SEEDS) + 1):
-            with runner.varied(Variation(seed=seed)):
-                result = runner.run(FollowRandomly(seed - 1, tally.longest), give_up, is_fresh=True)
-            yield result
+    elif Difference.DRAWS_NUMBERS in runner.differences and (share or not tally.has_effects):
+        result = _run_with_seed(runner, 1, FollowLoosely(tally.longest_steps), give_up)
+        yield result
+        if changes_values(tally.longest_steps, result):  # drivers also draw numbers that they never send
+            for seed in range(2, min(2 + SEEDS_FOR_IDS + share // 10, MAX_SEEDS)):
+                yield _run_with_seed(runner, seed, FollowRandomly(seed, tally.longest), give_up)
+
+
+def _run_with_seed(runner: Runner, seed: int, policy: Policy, give_up: float) -> ScheduleResult:
+    with runner.varied(Variation(seed=seed)):
+        return runner.run(policy, give_up, is_fresh=True)
 
 
 def _search(

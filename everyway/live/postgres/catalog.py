@@ -58,6 +58,9 @@ WHERE tgdeferrable"""
 _SCHEMA_VIEWS = """
 SELECT oid FROM pg_class WHERE relnamespace = to_regnamespace('information_schema')
 OR relnamespace = 'pg_catalog'::regnamespace AND relname IN ('pg_tables', 'pg_indexes', 'pg_views', 'pg_roles')"""
+_STABLE_FUNCTIONS = f"""
+SELECT FROM pg_proc p JOIN pg_language l ON l.oid = prolang
+WHERE p.oid >= {FIRST_USER_OID} AND provolatile <> 'v' AND lanname NOT IN ('c', 'internal')"""
 _CATALOGS = """
 SELECT relname FROM pg_class WHERE relnamespace = 'pg_catalog'::regnamespace AND relkind = 'r'
 AND has_table_privilege(oid, 'SELECT')"""
@@ -102,6 +105,8 @@ class Catalog:
     """The source of the functions that may change settings of their session."""
     has_lasting_state: bool
     """Whether some function or default ``leaves_lasting_state``."""
+    has_stable_functions: bool
+    """Whether some function may read tables with the snapshot of the statement that calls it."""
     digest: dict[str, str]
 
     @classmethod
@@ -134,6 +139,7 @@ class Catalog:
             bool(session.query("SELECT FROM pg_db_role_setting WHERE setconfig::text ~ '_timeout'")),
             "\n".join(filter(may_change_settings, sources)),
             any(map(leaves_lasting_state, sources)),
+            bool(session.query(_STABLE_FUNCTIONS)),
             digest,
         )
 

@@ -22,8 +22,9 @@ from . import sql, waiting
 from .catalog import leaves_lasting_state
 from .history import UNREADABLE
 from .locks import ALL_TABLES, LISTEN, NOTIFY, READ_ADVISORY, READ_ALL_TABLES, LockTracker
+from .row_order import LockingStatement
 from .sql import Category
-from .statements import Portal, Statements
+from .statements import Portal, Statements, count_rows
 from .wire import (
     FLUSH,
     SYNC,
@@ -70,6 +71,8 @@ class PostgresLink(Link):
         self._is_connected = self._is_busy = self._is_listening = self._is_cancelled = False
         self._in_block = False
         """Whether BEGIN has opened a transaction."""
+        self._has_waited = False
+        """Whether the current statement has waited for a lock."""
         self._awaits_sync = False
         self._skips_until_sync = False
         self._has_snapshot = False
@@ -350,11 +353,22 @@ class PostgresLink(Link):
             Category.END,
         ):  # after an error too: the session's advisory locks remain
             self.execution.touch(self._locks.after_statement())
+            self._note_row_locks(portal, answers)
+        self._has_waited = False
         if category not in _NO_STEP:
             self.execution.note(answer=lambda: portal.describe_answer(answers))
             if self.execution.event:
                 self.execution.event.result = portal.result(answers)
         self._is_listening |= message(b"C", b"LISTEN\0") in answers
+
+    def _note_row_locks(self, portal: Portal, answers: list[bytes]) -> None:
+        tables, is_bulk = self._locks.tables_with_row_locks, count_rows(answers) > 1
+        if tables and (is_bulk or self._has_waited) and sql.locks_rows(portal.statement.sql):
+            statement = LockingStatement(self.actor.name, portal.describe(), tables)
+            if is_bulk:
+                self.execution.bulk_statements.add(statement)
+            if self._has_waited:
+                self.execution.waiting_statements.add(statement)
 
     def _note_error(self, answers: list[bytes]) -> None:
         if error := error_text(answers):
@@ -410,7 +424,8 @@ class PostgresLink(Link):
         execution.stores.page.now = execution.now
         if store.awaits_snapshot(pid):
             self._locks.held.add(ALL_TABLES)
-        execution.touch(self._locks.after_statement())
+        execution.touch(self._locks.before_wait())
+        self._has_waited = True
         execution.note(answer=lambda: "waits for a lock")
         starts = {"lock": execution.now, "statement": began}
         ends = [start + self._timeouts[name] for name, start in starts.items() if self._timeouts.get(name)]

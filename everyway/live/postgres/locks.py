@@ -82,6 +82,20 @@ class LockTracker:
             ignores_transactions = kind == "S" and mode is not Mode.READ
             self.held.add(Access("postgres", name, Mode.EXCLUSIVE if ignores_transactions else mode))
 
+    def before_wait(self) -> set[Access]:
+        """Return the footprint of a statement up to its wait for a lock.
+
+        It has its snapshot already. A stable function will read with that, but locks its tables only when it runs.
+        """
+        catalog = self._store.catalogs.get(self._database)
+        may_read_more = catalog is None or catalog.has_stable_functions
+        return self.after_statement() | ({READ_ALL_TABLES} if may_read_more else set())
+
+    @property
+    def tables_with_row_locks(self) -> frozenset[str]:
+        """The tables in which the transaction has written or locked rows."""
+        return frozenset(access.name for access in self.held if access.mode is Mode.WRITE)
+
     def after_error(self) -> set[Access]:
         """Return the footprint of a statement that failed. An error drops the locks before they can be read."""
         self._store.unknown_writes.add(self._database)

@@ -14,9 +14,13 @@ RELATIONS = f"""
 SELECT c.oid, c.oid::regclass, c.relkind FROM pg_class c
 WHERE c.oid >= {FIRST_USER_OID} AND c.relpersistence <> 't' ORDER BY 1"""
 _SIZES = f"""
-SELECT c.oid, c.oid::regclass, c.relkind, c.relkind = 'r' AND pg_relation_size(c.oid) > 0 FROM pg_class c
+SELECT c.oid, c.oid::regclass, c.relkind, c.relkind = 'r' AND pg_relation_size(c.oid) > 0,
+  CASE WHEN c.oid IN (SELECT conrelid FROM pg_constraint WHERE contype = 'c' AND NOT convalidated)
+  THEN c.relchecks ELSE 0 END
+FROM pg_class c
 WHERE c.oid >= {FIRST_USER_OID} AND c.relpersistence <> 't' AND {{}} ORDER BY 1"""
 _IS_NOT_IN_EXTENSION = "c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 1259 AND deptype = 'e')"
+_SET_CHECKS = "UPDATE pg_class SET relchecks = {} WHERE oid = {}"
 _SEQUENCE = "SELECT {}, last_value, is_called FROM {}"
 _SEARCH_PATH = """
 SELECT concat_ws(', ', 'pg_catalog', string_agg(quote_ident(nspname), ', ' ORDER BY nspname <> 'public', oid))
@@ -32,6 +36,8 @@ class Relation:
     """``pg_class.relkind``."""
     content: bytes = b""
     """A table's rows as CopyData messages, or the arguments of ``setval`` for a sequence."""
+    suspended_checks: int = 0
+    """The number of a table's CHECK constraints if one is NOT VALID, so that its rows may violate it."""
 
 
 @frozen
@@ -46,12 +52,15 @@ class PostgresSnapshot:
     def take(cls, admin: Backend, *, with_extensions: bool = True) -> PostgresSnapshot:
         """Read the snapshot of the database that a session is connected to, perhaps without extensions' tables."""
         rows = admin.query(_SIZES.format("true" if with_extensions else _IS_NOT_IN_EXTENSION))
-        contents = read_rows(admin, [name for _, name, _, has_pages in rows if has_pages == "t"])
-        if queries := [_SEQUENCE.format(oid, name) for oid, name, kind, _ in rows if kind == "S"]:
-            names = {oid: name for oid, name, _, _ in rows}
+        contents = read_rows(admin, [name for _, name, _, has_pages, _ in rows if has_pages == "t"])
+        if queries := [_SEQUENCE.format(oid, name) for oid, name, kind, *_ in rows if kind == "S"]:
+            names = {oid: name for oid, name, *_ in rows}
             for oid, value, is_called in admin.query("; ".join(queries)):
                 contents[names[oid]] = f"{oid}, {value}, '{is_called}'".encode()
-        relations = {int(oid): Relation(name, kind, contents.get(name, b"")) for oid, name, kind, _ in rows}
+        relations = {
+            int(oid): Relation(name, kind, contents.get(name, b""), int(checks))
+            for oid, name, kind, _, checks in rows
+        }
         return cls(relations, admin.query(_SEARCH_PATH)[0][0])
 
     def restore(self, admin: Backend, oids: Collection[int]) -> None:
@@ -66,10 +75,16 @@ class PostgresSnapshot:
                 "; ".join(f"DELETE FROM ONLY {one.name}" for one in tables),
                 f"VACUUM (INDEX_CLEANUP ON) {', '.join(one.name for one in tables)}",
             )
-        for one in tables:
-            if one.content:
-                copy = simple_query(f"SET LOCAL search_path = {self.search_path}; COPY {one.name} FROM STDIN")
-                _raise_on_error(admin.exchange(copy + one.content + message(b"c")), one.name)
+        for oid in sorted(oids):
+            table = self.relations[oid]
+            if table.kind == "r" and table.content:
+                statements = [f"SET LOCAL search_path = {self.search_path}", f"COPY {table.name} FROM STDIN"]
+                if table.suspended_checks:
+                    # They are one transaction. Dropping a constraint and adding it again would change the schema.
+                    statements.insert(1, _SET_CHECKS.format(0, oid))
+                    statements.append(_SET_CHECKS.format(table.suspended_checks, oid))
+                copy = simple_query("; ".join(statements))
+                _raise_on_error(admin.exchange(copy + table.content + message(b"c")), table.name)
 
 
 def read_rows(admin: Backend, tables: Sequence[str]) -> dict[str, bytes]:

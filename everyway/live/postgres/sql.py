@@ -38,6 +38,7 @@ _SELECT_INTO = re.compile(r"(?i)(?<!INSERT )(?<!MERGE )\bINTO\b")
 _RANDOM_CHOICE = re.compile(
     r"(?i)\brandom(_normal)? ?\((?!\) ?:: ?text)|\bTABLESAMPLE\b|ORDER BY gen_random_uuid"
 )
+_LOCKS_ROWS = re.compile(r"(?i)\b(INSERT|UPDATE|DELETE|MERGE|FOR (KEY )?SHARE)\b")
 _NEEDS_BLOCK = re.compile(r"(?i)(SAVEPOINT|RELEASE|ROLLBACK( \w+)? TO|\w+( \w+)? AND CHAIN)\b")
 
 
@@ -80,6 +81,11 @@ def needs_block(sql: str) -> bool:
 def makes_random_choice(sql: str) -> bool:
     """Return whether a statement draws a random number, other than as the text of a token."""
     return bool(_RANDOM_CHOICE.search(mask(sql)))
+
+
+def locks_rows(sql: str) -> bool:
+    """Return whether the text of a statement shows that it writes or locks rows."""
+    return bool(_LOCKS_ROWS.search(mask(sql)))
 
 
 def label(sql: str) -> str:

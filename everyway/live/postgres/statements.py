@@ -52,12 +52,11 @@ class Portal:
         if error_text(answers):
             return None
         rows = [read_values(one, 5)[0] for one in answers if one[:1] == b"D"]
-        counts = [one[5:-1].rpartition(b" ")[2] for one in answers if one[:1] == b"C"]
         types = self.statement.column_types
         return QueryResult(
             tuple(self.statement.column_names),
             tuple(tuple(_format_row(row, types, self.result_formats)) for row in rows[:MAX_ROWS_RECORDED]),
-            int(counts[0]) if counts and counts[0].isdigit() else len(rows),
+            count_rows(answers),
         )
 
     def describe_answer(self, answers: Sequence[bytes]) -> str:
@@ -123,6 +122,12 @@ class Statements:
                     Statement(f"FETCH {name.decode(errors='replace')}")
                 )
         return latest
+
+
+def count_rows(answers: Sequence[bytes]) -> int:
+    """Return how many rows a statement has returned or changed."""
+    counts = [answer[5:-1].rpartition(b" ")[2] for answer in answers if answer[:1] == b"C"]
+    return int(counts[0]) if counts and counts[0].isdigit() else sum(answer[:1] == b"D" for answer in answers)
 
 
 def _read_numbers(data: bytes, start: int, code: str) -> tuple[tuple[int, ...], int]:

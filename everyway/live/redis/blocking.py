@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable
 from typing import Any
 
@@ -66,8 +67,24 @@ class Blocking:
         if name == b"xread":
             return call("XREAD", "COUNT", 1, "STREAMS", *self.command[-2 * len(self.keys) :]) is not None
         if name == b"xreadgroup":
+            if self.time_until_claim(call) == 0:
+                return True
             return any(start != b">" or self._has_undelivered(key, call) for key, start in self._streams())
         return bool(call("EXISTS", *self.keys))
+
+    def time_until_claim(self, call: Call) -> int | None:
+        """For XREADGROUP with CLAIM, return the nanoseconds until a pending entry has been idle for long enough."""
+        options = [word.lower() for word in self.command[4 : -2 * len(self.keys)]]
+        if self.command[0].lower() != b"xreadgroup" or b"claim" not in options:
+            return None
+        if not (minimum := options[options.index(b"claim") + 1]).isdigit():
+            return 0  # the server answers with an error
+        idle = [
+            entry[2]
+            for key in self.keys
+            for entry in _entries(call("XPENDING", key, self.command[2], "-", "+", sys.maxsize))
+        ]
+        return max(0, int(minimum) - max(idle)) * MILLISECOND if idle else None
 
     def _streams(self) -> list[tuple[bytes, bytes]]:
         return list(zip(self.keys, self.command[-len(self.keys) :], strict=True))

@@ -1,4 +1,4 @@
-"""Expires keys on the virtual clock. The server's own cycle is off, because it runs in real time."""
+"""Expires keys and fields on the virtual clock. The server's own cycle is off, because it runs in real time."""
 
 from __future__ import annotations
 
@@ -15,14 +15,29 @@ for _, key in ipairs(redis.call('KEYS', '*')) do
   if left >= 0 then table.insert(found, {left, key}) end
 end
 return found"""
+_LIST_VOLATILE_FIELDS = """
+local found = {}
+for _, key in ipairs(redis.call('KEYS', '*')) do
+  if redis.call('TYPE', key).ok == 'hash' then
+    for _, field in ipairs(redis.call('HKEYS', key)) do
+      local left = redis.call('HPTTL', key, 'FIELDS', 1, field)[1]
+      if left >= 0 then table.insert(found, {left, key, field}) end
+    end
+  end
+end
+return found"""
+_WITH_VOLATILE_FIELDS = re.compile(rb"^db(\d+):.*(?:subexpiry|keys_with_volatile_items)=[1-9]", re.M)
+"""The lines of ``INFO keyspace``, in Redis and in Valkey."""
 
 
 class Expiry(NamedTuple):
-    """A key with a time to live."""
+    """A key, or a field of a hash, with a time to live."""
 
     deadline: int
     database: bytes
     key: bytes
+    field: tuple[bytes, ...] = ()
+    """Empty for a whole key."""
 
 
 def _databases(admin: Connection) -> list[bytes]:
@@ -39,10 +54,23 @@ def list_expiries(admin: Connection, now: int) -> list[Expiry]:
     return sorted(found)
 
 
+def list_field_expiries(admin: Connection, now: int) -> list[Expiry]:
+    """Return the fields that will expire. Afterwards the server would no longer list them, but still count them."""
+    found = []
+    for database in _WITH_VOLATILE_FIELDS.findall(admin.call("INFO", "keyspace")):
+        admin.call("SELECT", database)
+        for left, key, field in admin.call("EVAL", _LIST_VOLATILE_FIELDS, 0):
+            found.append(Expiry((now // MILLISECOND + left) * MILLISECOND, database, key, (field,)))
+    return found
+
+
 def expire(admin: Connection, expiries: list[Expiry], now: int) -> None:
     """Make the server delete and announce those of some keys whose time has passed, in their order."""
-    due = [one for one in expiries if one.deadline < now]
-    admin.pipeline([command for one in due for command in (("SELECT", one.database), ("EXISTS", one.key))])
+    commands: list[tuple[str | bytes, ...]] = []
+    for deadline, database, key, field in expiries:
+        if deadline < now:
+            commands += [("SELECT", database), ("HEXISTS" if field else "EXISTS", key, *field)]
+    admin.pipeline(commands)
 
 
 def remove_expired_keys(admin: Connection) -> None:

@@ -75,7 +75,7 @@ class RedisLink(Link):
         self._is_subscribed = False
         self._messages: list[Frame] = []
         """Published messages that the actor has not received yet."""
-        self._is_blocked = False
+        self._blocking: Blocking | None = None
 
     @cached_property
     def _connection(self) -> Connection:
@@ -236,9 +236,9 @@ class RedisLink(Link):
             yield LinkStep("starts to wait for a stream", "XREAD")
             execution.touch(waits_for)
             blocking = blocking.with_current_ids(call)
-        self._is_blocked = True
+        self._blocking = blocking
         yield self._step([blocking.command], enabled_as=label, deadline=deadline, waits_for=waits_for)
-        self._is_blocked, self.blocked_since = False, None
+        self._blocking = self.blocked_since = None
         if self.is_open:
             self._call((b"MULTI",))
             self._call(blocking.command)
@@ -247,9 +247,18 @@ class RedisLink(Link):
             self._record([(blocking.command, reply.value)])
             self._finish(reply, self._footprint(blocking.command))
 
+    def next_deadline(self) -> int | None:
+        """See ``Link``."""
+        deadline = super().next_deadline()
+        if self._blocking is None or self.step is None or not self.is_open:
+            return deadline
+        if not (wait := self._blocking.time_until_claim(lambda *command: self._call(command).value)):
+            return deadline
+        return min(self.execution.now + wait, deadline or self.execution.now + wait)
+
     def note_arrival(self) -> None:
         """See ``Link``."""
-        if self._is_blocked and self.blocked_since is None:
+        if self._blocking and self.blocked_since is None:
             self.blocked_since = self.execution.now
 
     # Publish and subscribe.

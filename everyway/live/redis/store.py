@@ -93,6 +93,10 @@ class RedisStore:
         self.footprint = lru_cache(maxsize=1024)(self._footprint)
         snapshot.restore(server)
 
+    def has_command(self, name: bytes) -> bool:
+        """Return whether the server knows a command, given in lower case."""
+        return name in self._commands
+
     def _footprint(self, command: Command) -> frozenset[Access]:
         """Return what a command accesses, from the server's own table of commands."""
         name = command[0].lower()

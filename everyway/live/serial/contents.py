@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator
-from typing import Literal, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 from ..explanation.operations import REDIS
 from ..postgres.snapshot import FIRST_USER_OID, read_rows
@@ -19,6 +20,14 @@ _COLUMNS = f"""
 SELECT attrelid, attname, coalesce(attnum = ANY (indkey), false)
 FROM pg_attribute LEFT JOIN pg_index ON indrelid = attrelid AND indisprimary
 WHERE attrelid >= {FIRST_USER_OID} AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY 1, attnum"""
+_READ_COMMANDS: dict[bytes, tuple[str | int, ...]] = {
+    b"string": ("GET",),
+    b"hash": ("HGETALL",),
+    b"list": ("LRANGE", 0, -1),
+    b"set": ("SMEMBERS",),
+    b"zset": ("ZRANGE", 0, -1, "WITHSCORES"),
+    b"stream": ("XRANGE", "-", "+"),
+}
 _Row = tuple[str, ...]
 
 
@@ -41,12 +50,14 @@ def plain_name(table: str) -> str:
 
 
 class ContentReader:
-    """Compares committed rows with the starting data. Redis is one table of its counters and the lengths of its lists.
+    """Compares committed rows with the starting data. Redis is one table of keys and values.
 
-    Other values in Redis are mostly caches, whose content may depend on the schedule.
+    Unless it ``reads_all_keys``, these are only the counters and the lengths of lists. Other values are mostly caches,
+    whose content may depend on the schedule.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, *, reads_all_keys: bool = False) -> None:
+        self._read_key = _read_value if reads_all_keys else _read_count
         self._columns: dict[str, dict[int, dict[str, bool]]] = {}
         """By database and table, whether each column is part of the primary key."""
         self._redis_start: list[_Row] | None = None
@@ -54,13 +65,13 @@ class ContentReader:
     def note_start(self, stores: Stores) -> None:
         """Call this before a schedule, while the servers hold the starting data."""
         if self._redis_start is None:
-            self._redis_start = _read_redis(stores.redis.server.admin) if stores.start.redis.commands else []
+            self._redis_start = self._read_redis(stores) if stores.start.redis.commands else []
 
     def read(self, stores: Stores) -> tuple[RowChange, ...]:
         """Return the changes of the running schedule."""
         changes = [one for name in stores.start.postgres or () for one in self._read_database(stores, name)]
         if stores.has_changed_redis:
-            rows = _read_redis(stores.redis.server.admin)
+            rows = self._read_redis(stores)
             changes += _compare(REDIS, {"key": True, "value": False}, self._redis_start or [], rows)
         return tuple(changes)
 
@@ -72,6 +83,17 @@ class ContentReader:
                 table = plain_name(one.name)
                 names.update([table], (f"{table}.{name}" for name in columns.get(oid, ())))
         return names
+
+    def _read_redis(self, stores: Stores) -> list[_Row]:
+        admin = stores.redis.server.admin
+        rows: list[_Row] = []
+        for database in re.findall(rb"^db(\d+):", admin.call("INFO", "keyspace"), re.M):
+            admin.call("SELECT", database)
+            suffix = f" (database {int(database)})" if int(database) else ""
+            for key in admin.call("KEYS", "*"):
+                if (value := self._read_key(admin, key)) is not None:
+                    rows.append((_decode(key) + suffix, value))
+        return rows
 
     def _read_database(self, stores: Stores, database: str) -> Iterator[RowChange]:
         store = stores.postgres
@@ -114,15 +136,35 @@ def _compare(table: str, columns: dict[str, bool], old: list[_Row], new: list[_R
     yield from (RowChange(table, "delete", key, ()) for key, rows in remaining.items() for _ in rows)
 
 
-def _read_redis(admin: Connection) -> list[_Row]:
-    rows: list[_Row] = []
-    for database in re.findall(rb"^db(\d+):", admin.call("INFO", "keyspace"), re.M):
-        admin.call("SELECT", database)
-        for key in admin.call("KEYS", "*"):
-            name = key.decode(errors="replace") + (f" (database {int(database)})" if int(database) else "")
-            text, length = admin.pipeline([("GET", key), ("LLEN", key)])
-            if length.raw[:1] == b":":
-                rows.append((name, f"a list of {length.value}"))
-            elif text.raw[:1] == b"$" and re.fullmatch(rb"-?\d+", text.value or b""):
-                rows.append((name, text.value.decode()))
-    return rows
+def _read_count(admin: Connection, key: bytes) -> str | None:
+    text, length = admin.pipeline([("GET", key), ("LLEN", key)])
+    if length.raw[:1] == b":":
+        return f"a list of {length.value}"
+    return (
+        _decode(text.value) if text.raw[:1] == b"$" and re.fullmatch(rb"-?\d+", text.value or b"") else None
+    )
+
+
+def _read_value(admin: Connection, key: bytes) -> str:
+    """Return a string as it is, and a collection as JSON. The entries of a stream lose their ids."""
+    kind = admin.call("TYPE", key)
+    name, *arguments = _READ_COMMANDS.get(kind, ("DUMP",))
+    reply = admin.call(name, key, *arguments)
+    if isinstance(reply, bytes):
+        return _decode(reply)
+    content: Any
+    if kind in (b"hash", b"zset"):
+        content = _pairs(reply)
+    elif kind == b"stream":
+        content = [_pairs(fields) for _, fields in reply]
+    else:
+        content = list(map(_decode, sorted(reply)))
+    return json.dumps(content, sort_keys=True)
+
+
+def _pairs(words: list[bytes]) -> dict[str, str]:
+    return dict(zip(map(_decode, words[::2]), map(_decode, words[1::2]), strict=True))
+
+
+def _decode(data: bytes) -> str:
+    return data.decode(errors="backslashreplace")

@@ -16,9 +16,13 @@ from ..run import Unpicklable, unpack
 from ..runner import Runner
 from ..scheduler import ScheduleResult
 from ..search.schedule import CLOCK, Move, Option, Options, Policy, Taken, default_choice
-from ..variation import Variation
+from ..shim import MILLISECOND, SECOND
+from ..variation import MICROSECOND, Variation
 from .calls import CountedResult
 from .contents import ContentReader, RowChange
+
+DELAY_NANOSECONDS = SECOND + MILLISECOND + MICROSECOND
+"""A start this much later changes a timestamp of any resolution up to a second."""
 
 
 @frozen
@@ -30,6 +34,8 @@ class Observation:
     calls: dict[str, Counter[str]]
     """By actor, the calls of ``calls.py``; under "", the requests of all actors to fakes of services."""
     changes: tuple[RowChange, ...]
+    seconds: float = 0
+    """How much virtual time has passed."""
 
     @property
     def total_calls(self) -> Counter[str]:
@@ -71,10 +77,14 @@ class _InTurn:
 
 
 class Observer:
-    """Adds the outcome to the schedules of a runner whose actors a ``CallCounter`` has wrapped."""
+    """Adds the outcome to the schedules of a runner whose actors a ``CallCounter`` has wrapped.
 
-    def __init__(self, runner: Runner) -> None:
-        self._runner, self._reader = runner, ContentReader()
+    If it ``is_exact``, it reads all values in Redis, and each variation starts later, as ``ExactOracle`` needs.
+    """
+
+    def __init__(self, runner: Runner, *, is_exact: bool = False) -> None:
+        self._runner, self._reader = runner, ContentReader(reads_all_keys=is_exact)
+        self._delay = DELAY_NANOSECONDS if is_exact else 0
         self._reader.note_start(runner.stores)
         self.schedules = 0
 
@@ -94,7 +104,8 @@ class Observer:
                 elif isinstance(value, CountedResult):
                     value, calls[name] = value.value, value.calls
                 results[name] = value
-        return Observation(results, calls, self._reader.read(execution.stores))
+        seconds = (execution.now - execution.stores.start.now) / SECOND
+        return Observation(results, calls, self._reader.read(execution.stores), seconds)
 
     def run(
         self, policy: Policy, give_up: float, variation: int = 0, *, is_recording: bool = False
@@ -109,7 +120,7 @@ class Observer:
         self.schedules += 1
         runner.judge = keep
         try:
-            with runner.varied(Variation(seed=variation, shift=variation)):
+            with runner.varied(Variation(seed=variation, shift=variation, delay=variation * self._delay)):
                 result = runner.run(policy, give_up, is_fresh=True, is_recording=is_recording)
         finally:
             runner.judge = None

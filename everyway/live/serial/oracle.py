@@ -2,6 +2,8 @@
 
 A timestamp is recognised by its form. Any other value is generated if it changes when the same schedule runs with other
 random numbers and other values of the sequences. That also finds the columns that refer to a generated key.
+
+Masking whole columns suits ``--races``, which must not blame correct code. ``exact_oracle.py`` masks less.
 """
 
 from __future__ import annotations
@@ -14,13 +16,14 @@ from typing import Any
 from everyway.support.naming import counted, enumerated, shown, truncate
 
 from ..shim import SECOND
+from ..text import common_length
 from .calls import MAIL
 from .contents import NULL, RowChange
 from .observer import Observation
 
 MASK = "*"
 MAX_SHOWN_CELLS, MAX_VALUE_CHARACTERS = 3, 30
-_TIMESTAMP = r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d[\d:.+Z-]*"
+TIMESTAMP = r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d[\d:.+Z-]*"
 Tables = dict[str, Counter[RowChange]]
 """Masked changes by table."""
 
@@ -34,37 +37,43 @@ class Oracle:
     """
 
     def __init__(self, now: int, ignored: Collection[str] = ()) -> None:
-        self._time = re.compile(rf"{_TIMESTAMP}|\b{str(now // SECOND)[:5]}\d{{5}}(\d{{3}}|\.\d+)?\b")
+        self._time = re.compile(rf"{TIMESTAMP}|\b{str(now // SECOND)[:5]}\d{{5}}(\d{{3}}|\.\d+)?\b")
         self._generated = set(ignored)
-        self._times: set[str] = set()
+        self._partly_masked: set[str] = set()
 
     @property
     def masked(self) -> tuple[str, ...]:
         """The columns, tables and results in which something was masked so far."""
-        return tuple(sorted(self._generated | self._times))
+        return tuple(sorted(self._generated | self._partly_masked))
 
     def learn(self, first: Observation, second: Observation) -> None:
         """Mask what differs between two variations of one schedule."""
         shapes = [Counter((one.table, one.verb) for one in run.changes) for run in (first, second)]
         self._generated.update(table for (table, _), _ in shapes[0].items() ^ shapes[1].items())
-        values = [Counter(self._values(one)) for one in (first, second)]
-        self._generated.update(place for (place, _), _ in values[0].items() ^ values[1].items())
+        self._learn_values(first, second)
         self._generated.update(
             _differences(self.tables(first), self.tables(second))
         )  # a random choice of rows
+
+    def _learn_values(self, first: Observation, second: Observation) -> None:
+        values = [Counter(self._values(outcome)) for outcome in (first, second)]
+        self._generated.update(place for (place, _), _ in values[0].items() ^ values[1].items())
 
     def _values(self, outcome: Observation) -> Iterator[tuple[str, str]]:
         for change in outcome.changes:
             for name, value in change.cells if change.table not in self._generated else ():
                 yield f"{change.table}.{name}", self._time.sub(MASK, value)
-        for place, value in _parts_of_results(outcome):
+        for place, value in parts_of_results(outcome):
             yield place, self._time.sub(MASK, value)
+
+    def _mask_cell(self, change: RowChange, name: str, value: str) -> str:
+        return self._mask(f"{change.table}.{name}", value)
 
     def _mask(self, place: str, value: str) -> str:
         if place in self._generated and value != NULL:
             return MASK
         if (masked := self._time.sub(MASK, value)) != value:
-            self._times.add(place)
+            self._partly_masked.add(place)
         return masked
 
     def tables(self, outcome: Observation) -> Tables:
@@ -72,13 +81,13 @@ class Oracle:
         found: Tables = defaultdict(Counter)
         for change in outcome.changes:
             if change.table not in self._generated:
-                cells = tuple((name, self._mask(f"{change.table}.{name}", one)) for name, one in change.cells)
+                cells = tuple((name, self._mask_cell(change, name, one)) for name, one in change.cells)
                 found[change.table][change._replace(cells=cells)] += 1
         return dict(found)
 
     def results(self, outcome: Observation) -> list[tuple[str, str]]:
         """Return the parts of what the actors returned, with ``MASK`` for each generated value."""
-        return [(place, self._mask(place, value)) for place, value in _parts_of_results(outcome)]
+        return [(place, self._mask(place, value)) for place, value in parts_of_results(outcome)]
 
     def differing_tables(self, outcome: Observation, serial: Sequence[Observation]) -> list[str]:
         """Return the tables in which an outcome differs from the serial order that is closest to it."""
@@ -164,7 +173,7 @@ def _describe_row(extra: Sequence[RowChange], missing: Sequence[RowChange]) -> s
         for side in (extra, missing)
     )
     names = [name for name in found | expected if found.get(name) != expected.get(name)]
-    parts = [f"{name} is {_show(found.get(name))} instead of {_show(expected.get(name))}" for name in names]
+    parts = [f"{name} is {_contrast(found.get(name), expected.get(name))}" for name in names]
     known = (
         f"{name} = {one}"
         for name, one in change.cells
@@ -187,12 +196,20 @@ def _growth(changes: Counter[RowChange]) -> int:
     return sum({"insert": count, "delete": -count}.get(one.verb, 0) for one, count in changes.items())
 
 
+def _contrast(found: str | None, expected: str | None) -> str:
+    """Return "x instead of y". Long values that begin alike are shown from shortly before their difference."""
+    if found and expected and _show(found) == _show(expected):
+        start = max(0, common_length(found, expected) - MAX_VALUE_CHARACTERS // 2)
+        found, expected = f"…{found[start:]}", f"…{expected[start:]}"
+    return f"{_show(found)} instead of {_show(expected)}"
+
+
 def _show(value: str | None) -> str:
     special = {None: "unchanged", NULL: "NULL", MASK: "a new value", "t": "true", "f": "false", "": "empty"}
     return special.get(value) or truncate(str(value), MAX_VALUE_CHARACTERS)
 
 
-def _parts_of_results(outcome: Observation) -> Iterator[tuple[str, str]]:
+def parts_of_results(outcome: Observation) -> Iterator[tuple[str, str]]:
     """Yield each value inside the results with its place, so that a generated id masks no status beside it."""
 
     def parts(place: str, value: Any) -> Iterator[tuple[str, str]]:

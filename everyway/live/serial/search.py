@@ -20,8 +20,8 @@ from ..report import LiveReport, Progress
 from ..runner import Runner
 from ..scenario import Scenario
 from .calls import CallCounter
+from .exact_oracle import ExactOracle
 from .observer import Observation, Observer
-from .oracle import Oracle
 
 MAX_ACTORS = 4
 """Every permutation is run twice."""
@@ -45,8 +45,8 @@ def search_for_anomaly(
     counter = CallCounter()
     actors = {name: counter.wrap(code) if callable(code) else code for name, code in scenario.actors.items()}
     with Runner(session, evolve(scenario, actors=actors), scenario.on or cores()) as runner:
-        observer = Observer(runner)
-        oracle = Oracle(runner.stores.start.now, ignored)
+        observer = Observer(runner, is_exact=True)
+        oracle = ExactOracle(runner.stores.start.now, ignored)
         give_up, serial = time.monotonic() + scenario.within, []
         for order in itertools.permutations(actors):
             serial.append(_run_in_turn(observer, order, give_up, 0))

@@ -1,0 +1,321 @@
+"""An actor behaves like a real process, or the report says how it does not."""
+
+import asyncio
+import atexit
+import fcntl
+import multiprocessing
+import random
+import signal
+import subprocess
+import threading
+import time
+import urllib.request
+import uuid
+from multiprocessing.pool import ThreadPool
+
+import pytest
+from live_support import ACCOUNTS, balance, connect_redis, outcomes, psycopg, redis, sql
+
+from everyway.live import UnsupportedError
+from everyway.testing import CounterexampleFound
+
+pytestmark = pytest.mark.slow
+
+INSTANCE = uuid.uuid4().hex
+TENANT = "6f9619ff8b86d011b42d00c04fc964ff"
+
+
+def both(actor):
+    return {"a": actor, "b": actor}
+
+
+def counter():
+    return int(connect_redis().get("n") or 0)
+
+
+def increment():
+    connect_redis().set("n", counter() + 1)
+
+
+def assert_notices(report, outcome, *beginnings):
+    assert report.outcome.value == outcome, str(report)
+    assert [notice[: len(start)] for notice, start in zip(report.notices, beginnings, strict=True)] == [
+        *beginnings
+    ]
+
+
+# What an actor leaves.
+
+
+async def leave_task():
+    async def later():
+        await asyncio.sleep(0.5)
+        increment()
+
+    leave_task.task = asyncio.create_task(later())
+
+
+LEFT_WORK = {
+    "task": leave_task,
+    "daemon thread": lambda: threading.Thread(target=increment, daemon=True).start(),
+    "exit handler": lambda: atexit.register(increment) and None,
+    "process": lambda: multiprocessing.get_context("fork").Process(target=increment).start(),
+}
+
+
+@pytest.mark.parametrize("work", LEFT_WORK)
+def test_the_work_that_an_actor_leaves_is_run(live, work):
+    connect_redis().ping()
+    assert outcomes(live, both(LEFT_WORK[work]), counter) == [1, 2]
+    assert live.reports[-1].notices == []
+
+
+def test_work_that_does_not_end_is_named(live):
+    def thread():
+        increment()
+        threading.Thread(target=time.sleep, args=(60,), daemon=True).start()
+
+    def program():
+        increment()
+        subprocess.Popen(["sleep", "60"])
+
+    assert_notices(live.explore({"a": thread}, counter), "holds", "the daemon thread from tests/live/")
+    assert_notices(live.explore({"a": program}, counter), "holds", "a child process was still running")
+
+
+def test_an_error_in_an_exit_handler_is_a_failure(live):
+    report = live.explore({"a": lambda: increment() or (atexit.register(int, "x") and None)})
+    assert report.failure.exception == "ValueError"
+
+
+def test_the_tests_exit_handlers_are_named_and_not_run(live):
+    atexit.register(increment)
+    try:
+        report = live.explore({"a": increment}, lambda: counter() == 1)
+    finally:
+        atexit.unregister(increment)
+    assert_notices(report, "holds", "the exit handler increment")
+
+
+# Timers and waits.
+
+
+def test_alarms_follow_the_virtual_clock(live):
+    def count_alarms():
+        began, rings = time.monotonic(), []
+        signal.signal(signal.SIGALRM, lambda *_: rings.append(round(time.monotonic() - began)))
+        signal.alarm(500)
+        time.sleep(100)
+        left = signal.alarm(0)
+        signal.setitimer(signal.ITIMER_REAL, 10, 300)
+        time.sleep(700)
+        increment()
+        return left, rings, subprocess.run(["timeout", "5", "sleep", "60"], check=False).returncode
+
+    assert outcomes(live, {"a": count_alarms}, lambda run: run.results["a"]) == [(400, [110, 410, 710], 124)]
+
+
+def test_polling_without_a_timeout_takes_no_time(live):
+    def use_pool():
+        with ThreadPool(1) as pool:
+            pool.apply(increment)
+
+    def poll():
+        reader, _writer = multiprocessing.Pipe()
+        return reader.poll() or increment()
+
+    assert outcomes(live, {"a": use_pool, "b": poll}, counter) == [1, 2]
+
+
+def test_an_actor_that_waits_for_ever_in_psycopg_is_stuck(live, monkeypatch):
+    monkeypatch.setattr("everyway.live.scheduler.IDLE_WAITS_BEFORE_PROBE", 20)
+
+    def listen(timeout):
+        with psycopg.connect(autocommit=True) as db:
+            db.execute("LISTEN jobs")
+            return list(db.notifies(timeout=timeout))
+
+    assert live.explore({"a": lambda: listen(None)}).failure.kind == "stuck"
+    assert_notices(live.explore({"a": lambda: listen(5)}), "holds")
+
+
+@pytest.mark.parametrize("lock", [fcntl.flock, fcntl.lockf])
+def test_file_locks_are_steps(live, tmp_path, lock):
+    def locked(mode):
+        with (tmp_path / "lock").open("a+") as file:
+            try:
+                lock(file, mode)
+            except BlockingIOError:
+                return connect_redis().incr("turned away")
+            return increment()
+
+    (tmp_path / "lock").touch()
+    assert outcomes(live, both(lambda: locked(fcntl.LOCK_EX)), counter) == [2]
+    assert outcomes(live, both(lambda: locked(fcntl.LOCK_SH)), counter) == [1, 2]
+    assert outcomes(live, both(lambda: locked(fcntl.LOCK_EX | fcntl.LOCK_NB)), counter) == [1, 2]
+
+
+def test_other_locks_of_the_system_are_refused(live):
+    lock = multiprocessing.get_context("fork").Lock()
+
+    def locked():
+        with lock:
+            increment()
+
+    with pytest.raises(UnsupportedError, match="b waits for another actor through the operating system"):
+        live.explore(both(locked), on=1)
+
+
+# What forks have in common.
+
+
+def test_uses_of_the_hash_seed_are_named(live):
+    keys = connect_redis()
+
+    def loop(names):
+        for name in names:
+            keys.incr(name)
+
+    def deduplicate():
+        for name in list(set("xyx")):
+            keys.incr(name)
+
+    def explore(actor):
+        return live.explore(both(actor), on=1)
+
+    assert_notices(explore(lambda: keys.incr(hash("x"))), "holds", "a uses hash() of a string")
+    assert_notices(explore(lambda: loop({"x", "y"})), "holds", "a sends requests in the order of a set")
+    assert_notices(explore(deduplicate), "holds", "a sends requests in the order of a set")
+    assert_notices(explore(lambda: loop(sorted({"x", "y"}))), "holds")
+    assert_notices(explore(lambda: loop({hash(1), 2})), "holds")
+
+
+def test_an_id_that_was_made_on_import_is_named(live):
+    keys = connect_redis()
+
+    def lead(name):
+        keys.set("leader", name, nx=True)
+        return keys.get("leader") == name.encode() and keys.incr("n")
+
+    report = live.explore(both(lambda: lead(INSTANCE)), lambda: counter() == 1)
+    assert_notices(report, "violated", "a and b send the same INSTANCE of tests/live/")
+    assert "Note: a and b send the same INSTANCE" in str(report)
+    assert_notices(live.explore(both(lambda: lead(TENANT)), lambda: counter() == 1), "violated")
+
+
+def test_a_race_behind_a_random_choice_is_found_and_replayed(live, tmp_path):
+    def draw():
+        return connect_redis().sadd("numbers", random.randrange(6))
+
+    def check(run):
+        assert sum(run.results.values()) == 2
+
+    report = live.explore(both(draw), check, on=1)
+    assert report.schedule[0].startswith("clock [variation]: seed")
+    with pytest.raises(CounterexampleFound, match=r"other random numbers(?s:.*)Found in schedule 1\."):
+        live.replay(report.save(tmp_path / "draw.schedule"), both(draw), check)
+
+
+def test_a_random_choice_is_named_and_a_random_id_is_not(live):
+    def explore(value):
+        return live.explore({"a": lambda: connect_redis().set("n", value())}, on=1)
+
+    assert_notices(explore(lambda: random.choice([1, 2])), "holds", "a makes a random choice at tests/live/")
+    assert_notices(explore(lambda: f"{random.getrandbits(64)} {uuid.uuid4()}"), "holds")
+
+
+# Timestamps.
+
+
+def test_a_failure_that_needs_tied_timestamps_says_so(live):
+    def hit():
+        keys = connect_redis()
+        keys.get("limit")
+        keys.sadd("hits", time.time())
+
+    report = live.explore(both(hit), lambda: connect_redis().scard("hits") == 2)
+    assert_notices(report, "violated", "this schedule passes if each step takes a microsecond")
+
+
+@pytest.mark.parametrize("unit", [1000, 1_000_000])
+def test_the_time_is_noticed_in_any_encoding(live, unit):
+    def publish():
+        keys = connect_redis()
+        keys.get("settings")
+        keys.rpush("events", f"{time.time_ns() // unit:x}")
+
+    def check():
+        events = connect_redis().lrange("events", 0, -1)
+        assert events == sorted(events)
+
+    assert "clock [tick]" in live.explore(both(publish), check, on=1).schedule
+
+
+# Steps that hide races.
+
+
+def test_an_application_behind_a_service_is_named(live):
+    def view(request):
+        return increment() if request.path == "/racy" else connect_redis().incr("n")
+
+    url = live.service("bank", lambda request: str(view(request)))
+    connect_redis().ping()
+
+    def explore(path):
+        return live.explore(both(lambda: urllib.request.urlopen(url + path).read()), counter, on=1)
+
+    assert_notices(explore("/racy"), "holds", "the fake bank sends several requests")
+    assert_notices(explore("/atomic"), "holds")
+
+
+UPSERT = "INSERT INTO account VALUES ({}, 7), ({}, 7) ON CONFLICT (id) DO UPDATE SET cents = 7"
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "is_named"),
+    [
+        (UPSERT.format(1, 2), UPSERT.format(2, 1), True),
+        (UPSERT.format(1, 2), UPSERT.format(1, 2), False),
+        (UPSERT.format(1, 2), UPSERT.format(4, 3), False),
+        (
+            "SELECT FROM account ORDER BY id FOR UPDATE",
+            "SELECT FROM account ORDER BY id DESC FOR UPDATE",
+            True,
+        ),
+        (
+            "SELECT FROM account ORDER BY id FOR UPDATE",
+            "SELECT 1 FROM account a ORDER BY a.id FOR UPDATE",
+            False,
+        ),
+    ],
+)
+def test_statements_that_lock_rows_in_different_orders_are_named(live, first, second, is_named):
+    sql(ACCOUNTS)
+    report = live.explore({"a": lambda: sql(first), "b": lambda: sql(second)}, on=1)
+    assert_notices(report, "holds", *["a and b each lock several rows"] if is_named else [])
+
+
+# Lost requests.
+
+
+def test_a_request_can_fail_before_it_is_executed(live, tmp_path):
+    def deposit():
+        try:
+            sql("UPDATE account SET cents = 1")
+            connect_redis(retry=None).set("n", 1)
+        except (psycopg.OperationalError, redis.ConnectionError):
+            pass
+
+    sql(ACCOUNTS)
+    assert outcomes(live, {"a": deposit}, lambda: (balance(), counter()), losses=1) == [
+        (0, 0),
+        (1, 0),
+        (1, 1),
+    ]
+    report = live.explore({"a": deposit}, lambda: balance() == 1, losses=1)
+    assert report.schedule == ["a [drop]: UPDATE account SET cents = ?"]
+    assert "the connection breaks before it is executed" in str(report)
+    path = report.save(tmp_path / "drop.schedule")
+    assert path.read_text().startswith("# everyway-schedule/2\n")
+    with pytest.raises(CounterexampleFound, match=r"Found in schedule 1\."):
+        live.replay(path, {"a": deposit}, lambda: balance() == 1)
