@@ -46,6 +46,8 @@ class Judge:
     def __init__(self, tables: Tables, symmetry: Symmetry, prop: Property) -> None:
         self._tables, self._symmetry, self.property = tables, symmetry, prop
         self.obstacle = ""
+        self._unpreserved = ""
+        """The obstacle if the promise has ever read a part that the reductions do not preserve."""
         self.evaluations = 0
         self.premises = 0
         """How often the premise was true."""
@@ -92,6 +94,8 @@ class Judge:
 
     def judge(self, memory: int, memory_after: int, acting: int, local_after: int, *locals_: int) -> int:
         """Evaluate the promise on a ``Case`` of the kernel."""
+        if self._unpreserved:
+            return FOUND
         self.evaluations += 1
         worlds, action = [self._world(locals_, memory)], None
         if self._is_about_steps:
@@ -108,8 +112,9 @@ class Judge:
 
         if len(self._recorder.reads) > known:
             # The locals are only examples of their views, so the result is meaningless.
-            self.obstacle = next(filter(None, map(_obstacle, self._recorder.reads)), "")
             self._update_views()
+            self._unpreserved = next(filter(None, map(_obstacle, self._recorder.reads)), "")
+            self.obstacle = self._unpreserved
             return FOUND if self.obstacle else READS_MORE
         self.premises += is_premise_met
         self.obstacle = problem

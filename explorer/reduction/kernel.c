@@ -41,6 +41,7 @@ enum Command {
   ADVANCE,          /* the limit on states -> whether the search is complete */
   VALIDATE,         /* nothing -> whether all guesses were right */
   JUDGE_PROMISE,    /* a promise -> the labels of a run to what it found, backwards; nothing if it found nothing */
+  FORGET_PROMISE,   /* a promise -> nothing; its cases will be judged again */
   IS_COVERED,       /* a state -> whether the search covers it */
   LIST_USED_MOVES,  /* nothing -> the numbers of the moves that were possible */
   LIST_REMOVED,     /* nothing -> the pairs of a dead message and the local in which it was removed */
@@ -125,6 +126,9 @@ static void execute(Search *search, enum Command command, Span arguments) {
     break;
   case JUDGE_PROMISE:
     judge_new_boxes(attempt, &search->promises.items[arguments.items[0]]);
+    break;
+  case FORGET_PROMISE:
+    reset_views(attempt, &search->promises.items[arguments.items[0]]);
     break;
   case IS_COVERED:
     state = parse_state(attempt, arguments.items);

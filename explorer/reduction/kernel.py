@@ -35,6 +35,7 @@ class Command(_CEnum):
     ADVANCE = auto()
     VALIDATE = auto()
     JUDGE_PROMISE = auto()
+    FORGET_PROMISE = auto()
     IS_COVERED = auto()
     LIST_USED_MOVES = auto()
     LIST_REMOVED = auto()

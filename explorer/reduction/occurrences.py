@@ -23,8 +23,9 @@ def count_occurrences(statistics: Statistics, tables: Tables, kernel: Kernel) ->
 
     removed = kernel.execute(Command.LIST_REMOVED)
     for message, local in sorted(zip(removed[::2], removed[1::2], strict=True)):
-        for outcome in tables.deliveries(local, message) if tables.is_up(local) else ():
-            statistics.count(outcome.action)
+        if tables.is_up(local):
+            for action in tables.idle_deliveries(local, message) or ():
+                statistics.count(action)
 
     for envelope in filter(in_flight.__contains__, tables.envelopes.values):
         loss, duplicate, _ = tables.network_moves(envelope)

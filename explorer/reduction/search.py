@@ -38,7 +38,7 @@ BYTES_PER_MIB = 1 << 20
 ENTRIES_PER_POLL = 256
 """The check of symmetry tests the limits after this many table entries."""
 KERNEL_OPERATIONS_PER_WORK = 15
-WORK_PER_MOVE, WORK_PER_QUERY, WORK_PER_VALUE, WORK_PER_EVALUATION = 100, 20, 60, 40
+WORK_PER_MOVE, WORK_PER_QUERY, WORK_PER_VALUE, WORK_PER_EVALUATION = 80, 40, 80, 50
 """One unit of work takes about a microsecond. These are the costs of what Python does."""
 
 T = TypeVar("T")
@@ -106,7 +106,7 @@ class ReducedSearch(BoundedSearch):
         """The work so far. It is the same on every machine, and roughly the time in microseconds."""
         if (tables := self._tables) is None:
             return 0
-        queries = len(tables.known_moves) + len(tables.known_ignores) + len(tables.events.observed)
+        queries = len(tables.known_moves) + tables.speculative_calls + len(tables.events.observed)
         values = len(tables.locals.values) + len(tables.envelopes.values) + len(tables.events.memories.values)
         in_tables = WORK_PER_MOVE * len(tables.all_moves) + WORK_PER_QUERY * queries + WORK_PER_VALUE * values
         return in_tables + self._discarded_work + self._kernel_work
@@ -166,9 +166,12 @@ class ReducedSearch(BoundedSearch):
             [is_valid] = self._execute(Command.VALIDATE)
             if is_valid:
                 self._judge_new_states(tables, symmetry)
-                if self._has_nothing_to_decide():
-                    self.stopped_by = StopReason.DECIDED
-                    return
+            else:
+                self._look_for_real_runs(tables, symmetry)
+            if self._has_nothing_to_decide():
+                self.stopped_by = StopReason.DECIDED
+                return
+            if is_valid:
                 with self.time_limit:
                     symmetry.check_tables(self._poll_now_and_then)
             with self.time_limit:
@@ -216,21 +219,46 @@ class ReducedSearch(BoundedSearch):
                 if judge.property not in self.found and judge.property.judge_start(world) is not None:
                     self.found[judge.property] = (Visit(None, world),)
 
-    def _judge_new_states(self, tables: Tables, symmetry: Symmetry) -> None:
-        for number, judge in enumerate(self._judges):
-            prop = judge.property
-            if prop in self.found or prop in self.obstacles:
-                continue
-            if not (labels := self._execute(Command.JUDGE_PROMISE, number)):
-                continue
+    def _open_judges(self) -> list[tuple[int, Judge]]:
+        return [
+            (number, judge)
+            for number, judge in enumerate(self._judges)
+            if judge.property not in self.found and judge.property not in self.obstacles
+        ]
+
+    def _judge(self, tables: Tables, symmetry: Symmetry, number: int) -> bool:
+        """Evaluate a promise on the new states. Return False if it has found something that gives no real run."""
+        judge = self._judges[number]
+        if not (labels := self._execute(Command.JUDGE_PROMISE, number)):
+            return True
+        if not judge.obstacle:
             with self.time_limit:
-                replay = partial(real_run, tables, symmetry.permutations, labels, prop)
-                path = None if judge.obstacle else _deferring_errors(replay)
-                if path is None:
+                path = _deferring_errors(
+                    partial(real_run, tables, symmetry.permutations, labels, judge.property)
+                )
+            if path is not None:
+                self.found[judge.property] = path
+        return judge.property in self.found
+
+    def _judge_new_states(self, tables: Tables, symmetry: Symmetry) -> None:
+        for number, judge in self._open_judges():
+            if not self._judge(tables, symmetry, number):
+                with self.time_limit:
                     symmetry.check_tables(self._poll_now_and_then)  # a false symmetry also gives false runs
-                    self.obstacles[prop] = judge.obstacle or self._why_not_real(prop)
-                else:
-                    self.found[prop] = path
+                self.obstacles[judge.property] = judge.obstacle or self._why_not_real(judge.property)
+
+    def _look_for_real_runs(self, tables: Tables, symmetry: Symmetry) -> None:
+        """Judge the states of an attempt that has guessed wrong. Some may be unreachable, so only replayed runs count.
+
+        In a deep model the guesses keep failing, and a bug would otherwise be found only at the end.
+        """
+        for number, judge in self._open_judges():
+            premises = judge.premises
+            is_real = self._judge(tables, symmetry, number)
+            # The kernel judges each case once. Only a valid attempt may show that a premise can be true.
+            if not is_real or (judge.property.when is not None and not premises):
+                judge.premises = premises
+                self._execute(Command.FORGET_PROMISE, number)
 
     def _why_not_real(self, prop: Property) -> str:
         if self.is_over_approximation:

@@ -26,6 +26,7 @@ from .conditions import NotReducibleError
 from .events import NO_EVENT, Events, Occurrence
 from .kernel import NONE
 from .numbering import Numbering
+from .unhandled import UnhandledCache
 
 SPONTANEOUS = -1
 """In place of a message, asks for the moves that need none."""
@@ -125,6 +126,10 @@ class Tables:
         """By local and message."""
         self.known_ignores: dict[tuple[int, int], bool] = {}
         self.known_traits: dict[int, MessageTraits] = {}
+        self.speculative_calls = 0
+        """How often the handlers were asked about a delivery that may never happen."""
+        self._unhandled: dict[int, tuple[UnhandledCache, list[Action]]] = {}
+        """For each message, the states in which no handler reacts, and its deliveries there: one, or none in a set."""
         self._crashed: dict[int, int] = {}
         self._has_detectors = system.has_handlers(Occasion.SUSPICION)
         self._crash_costs = {name: self.budgets.cost("crashes", name) for name in system.start}
@@ -237,18 +242,33 @@ class Tables:
         if not is_up:
             return True
         try:
-            outcomes = self.deliveries(local, message)
-            for outcome in outcomes:
-                if outcome.action.sent or (outcome.state is not state and outcome.state != state):
-                    return False
-                if self.events.number(Occurrence(Event(outcome.action, state, state))) != NO_EVENT:
-                    return False
+            actions = self.idle_deliveries(local, message)
+            if actions is None:
+                return False
+            if any(self.events.number(Occurrence(Event(action, state, state))) for action in actions):
+                return False
         except ModelError as error:  # the message may never meet this local
             if error.code == "assignment":
                 raise
             return False
-        is_deferred = not outcomes
+        is_deferred = not actions
         return not (is_deferred and self.traits(message).link in (Link.QUEUE, Link.CONNECTION))
+
+    def idle_deliveries(self, local: int, message: int) -> list[Action] | None:
+        """Return the deliveries of a message if none of them changes the node or sends anything; otherwise None."""
+        state = self.locals.values[local].state
+        if message in self._unhandled and state in self._unhandled[message][0]:
+            return self._unhandled[message][1]
+        self.speculative_calls += 1
+        outcomes = self.deliveries(local, message)
+        if any(outcome.action.sent or outcome.state != state for outcome in outcomes):
+            return None
+        actions = [outcome.action for outcome in outcomes]
+        envelope = self.envelopes.values[message]
+        is_deferred = not actions and not self.system.is_kept(envelope)
+        if not is_deferred and not any(action.handler for action in actions):
+            self._unhandled.setdefault(message, (UnhandledCache(envelope), actions))[0].add(state)
+        return actions
 
     def deliveries(self, local: int, message: int) -> Sequence[HandlerOutcome]:
         """Return the outcomes of delivering a message."""

@@ -58,24 +58,27 @@ class Urgent(Note):
     pass
 
 
+CHANCES = {"choice": 0.5, "note": 0.7, "timeout": 0.25, "restart": 0.4, "suspicion": 0.6}
+"""How often a node reacts to each trigger."""
+
+
 @cache
-def rule(seed, role, trigger, *situation):
-    """Return what a node does: LATER, or steps as (changes, targets, value, whether it sends first)."""
-    style, draw = random.Random(seed), random.Random(repr((seed, role, trigger, situation)))
-    acts, sends = style.uniform(0.5, 0.95), style.uniform(0.3, 0.8)
-    keeps_state = style.choice([0, 0, 0.15, 0.3])
-    if draw.random() > acts:
-        return LATER if trigger == "note" and draw.random() < 0.25 else ()
+def rule(seed, role, trigger, term, *situation):
+    """Return what a node does: LATER, or steps as (change, sends, whether it sends first)."""
+    style, draw = random.Random(seed), random.Random(repr((seed, role, trigger, term, situation)))
+    changes = ["advance"] * 6 + ["note"] * style.choice([0, 1, 3]) + ["nothing"] * style.choice([0, 0, 2, 4])
+    is_opening = trigger == "choice" and term == role == 0  # or nothing would happen
+    if draw.random() > CHANCES[trigger] and not is_opening:
+        return LATER if trigger == "note" and draw.random() < 0.3 else ()
     steps = []
-    for _ in range(draw.choice([1, 1, 1, 2])):
-        changes = draw.sample(["term", "phase", "hear", "hear", "forget"], draw.choice([1, 2]))
-        if draw.random() < keeps_state:
-            changes = []
-        targets = ()
-        if draw.random() < (sends if changes else 0.8):
-            known = ["peers", "peers", "sender", "sender", "heard", "self", "all"]
-            targets = tuple(draw.sample(known, draw.choice([1, 1, 2])))
-        steps.append((tuple(changes), targets, draw.randrange(2), draw.random() < 0.2))
+    for _ in range(draw.choice([1] * 6 + [2])):
+        change = "advance" if is_opening else draw.choice(changes)
+        count = {"advance": draw.choice([0, 1, 1, 1, 2]), "note": 0, "nothing": draw.choice([1, 1, 1, 0])}[
+            change
+        ]
+        targets = draw.choices(["peers"] * 4 + ["sender"] * 4 + ["heard", "self"], k=max(count, is_opening))
+        messages = draw.sample([Note(0), Note(1), Note(2), Urgent(0)], len(targets))
+        steps.append((change, tuple(zip(targets, messages, strict=True)), draw.random() < 0.2))
     return tuple(steps)
 
 
@@ -84,58 +87,50 @@ class Member(Node):
     seed: int
     role: int
     peers: frozenset
-    fuel: int = durable(1)
-    """How many more steps may both change the state and send. It keeps most systems finite."""
+    last_term: int
     term: int = durable(0)
+    """It only grows, and every step that both changes the state and sends raises it. So most systems are finite."""
     phase: int = volatile(0)
+    """The value of the last message that changed the state, which shows their order."""
     heard: frozenset = volatile(frozenset())
 
-    def act(self, trigger, value=0, sender=None):
-        found = rule(self.seed, self.role, trigger, value, self.term, self.phase, len(self.heard) > 1)
+    def act(self, trigger, value=None, sender=None, is_urgent=False):
+        found = rule(self.seed, self.role, trigger, self.term, value, is_urgent, self.phase == 1)
         if found is LATER:
             return LATER
         senders = frozenset([sender] if sender else [])
+        phase = self.phase if value is None else value
         updates = {
-            "term": {"term": min(self.term + 1, 2)},
-            "phase": {"phase": 1 - self.phase},
-            "hear": {"heard": self.heard | senders},
-            "forget": {"heard": frozenset()},
+            "advance": {"term": self.term + 1, "phase": phase},
+            "note": {"heard": self.heard | senders, "phase": phase},
+            "nothing": {},
         }
         groups = {
             "peers": self.peers,
             "sender": senders or self.peers,
-            "heard": self.heard,
+            "heard": self.heard or self.peers,
             "self": frozenset([self.id]),
-            "all": self.peers | {self.id},
         }
         steps = []
-        for changes, targets, value, sends_first in found:
-            fields = {name: new for change in changes for name, new in updates[change].items()}
-            receivers = [groups[target] for target in targets if groups[target]]
-            if receivers and (changes or trigger == "restart"):
-                if not self.fuel:
-                    continue
-                fields["fuel"] = self.fuel - 1
-            step = self.become(**fields)
-            for kind, to in zip((Note, Urgent), receivers, strict=False):
-                step = step.send(to, kind(self.term + value))
-            steps.append(step.sending_first() if receivers and sends_first else step)
+        for change, sends, sends_first in found:
+            if change != "advance" or self.term < self.last_term:
+                step = self.become(**updates[change])
+                for target, message in sends:
+                    step = step.send(groups[target], message)
+                steps.append(step.sending_first() if sends and sends_first else step)
         return steps or None
 
     @on(Note)
     def note(self, message, sender):
-        if message.value >= self.term or self.seed % 3 == 0:
-            return self.act("note", message.value + 10 * isinstance(message, Urgent), sender)
+        return self.act("note", message.value, sender, isinstance(message, Urgent))
 
     @choice
     def choose(self):
-        if self.term == self.phase == 0:
-            return self.act("choice")
+        return self.act("choice")
 
     @timeout(awaiting=lambda self: self.peers - self.heard)
     def expire(self):
-        if self.phase:
-            return self.act("timeout")
+        return self.act("timeout")
 
     @restart
     def recover(self):
@@ -146,8 +141,7 @@ class Member(Node):
 class Detector(Member):
     @suspect
     def doubt(self, node):
-        if node not in self.heard:
-            return self.act("suspicion", sender=node)
+        return self.act("suspicion", 2, node)
 
 
 @frozen
@@ -212,7 +206,7 @@ OBSERVERS = {
 class Assembly(Protocol):
     seed: int
     roles: tuple
-    fuel: int = 1
+    last_term: int
     has_detectors: bool = False
     watchers: tuple = ()
     cables: tuple = ()
@@ -233,7 +227,7 @@ class Assembly(Protocol):
         for ahead in self.names if self.has_choice_of_start else [""]:
             yield {
                 name: kind(
-                    self.seed, role, frozenset(self.names) - {name}, self.fuel, phase=int(name == ahead)
+                    self.seed, role, frozenset(self.names) - {name}, self.last_term, phase=int(name == ahead)
                 )
                 for name, role in zip(self.names, self.roles, strict=True)
             }
@@ -261,17 +255,17 @@ def random_system(seed):
     def is_drawn(chance):
         return draw.random() < chance
 
-    roles = draw.choice([(0, 0), (0, 0), (0, 1), (0, 1), (0, 0, 0), (0, 1, 1), (0, 1, 2)])
+    roles = draw.choice([(0, 0), (0, 0), (0, 1), (0, 1), (0, 1), (0, 0, 0), (0, 1, 1), (0, 1, 2)])
     protocol = Assembly(
         seed,
         roles,
-        fuel=2 if len(roles) == 2 and is_drawn(0.6) else 1,
+        last_term=draw.choice([2, 3, 3, 4] if len(roles) == 2 else [1, 2, 2]),
         has_detectors=is_drawn(0.25),
         watchers=tuple(draw.sample(sorted(OBSERVERS), draw.choice([0, 0, 0, 1, 1, 2]))),
         cables=((("A", "B"), draw.choice(list(Network))),) if is_drawn(0.2) else (),
         has_choice_of_start=is_drawn(0.15),
         has_first_messages=is_drawn(0.2),
-        lies_about_symmetry=is_drawn(0.05),
+        lies_about_symmetry=is_drawn(0.1),
     )
     timeouts = draw.choice([Timeouts.EARLY] * 4 + [Timeouts.NEVER, Timeouts.LATE])
     kinds = [
@@ -290,13 +284,13 @@ def random_system(seed):
     budgets = {}
     for kind in sorted(struck | ({"crashes"} if "restarts" in struck else set())):
         only = (
-            [draw.choice(["A", "Urgent"] if kind in ("losses", "duplicates") else ["A"])]
+            [draw.choice(["A", "Urgent", "Urgent"] if kind in ("losses", "duplicates") else ["A"])]
             if is_drawn(0.2)
             else []
         )
         unlimited = [] if kind in ("duplicates", "wipes") else ["any"]
         budgets[kind] = at_most(draw.choice([1, 1, 2, *unlimited]), *only)
-    networks = [Network.BAG] * 3 + [Network.FIFO] * 3 + [Network.SET, Network.SET, Network.CONNECTION]
+    networks = [Network.BAG] * 3 + [Network.FIFO] * 3 + [Network.SET, Network.CONNECTION] * 2
     return System(protocol, Faults(**budgets), timeouts=timeouts, network=draw.choice(networks))
 
 
@@ -331,13 +325,18 @@ class Collector:
         return set(self._values[1:]) - {None}
 
 
-def explore_by_reference(system, max_states):
-    """Return all reachable worlds and their steps between node states; None if there are too many."""
+class ValidatedSearch(ReducedSearch):
+    """Evaluates promises only on states that are known to be reachable, so that a collector sees no others."""
+
+    def _look_for_real_runs(self, tables, symmetry):
+        pass
+
+
+def explore_by_reference(system):
+    """Return all reachable worlds, and their steps between node states."""
     worlds = list(dict.fromkeys(system.initial()))
     known, steps = set(worlds), set()
     for world in worlds:
-        if len(worlds) > max_states:
-            return None
         for action, after in system.steps(world):
             steps.add(node_step(world, action, after))
             if after not in known:
@@ -346,11 +345,49 @@ def explore_by_reference(system, max_states):
     return worlds, steps - {None}
 
 
-def explore_on_tables(system, max_states):
-    """Like ``explore_by_reference``, but faster, and without the steps."""
-    search = TableSearch(system, limits=Limits(max_states=max_states), symmetry=False).run()
-    return (
-        ([search.world(number) for number in range(search.store.count)], None) if search.is_complete else None
+def explore(system, max_states, max_states_on_tables):
+    """Return the worlds and steps of a system; no steps if the table engine lists them; None if it is too large."""
+    limits = Limits(max_states=max(max_states, max_states_on_tables))
+    search = TableSearch(system, limits=limits, symmetry=False).run()
+    if not search.is_complete:
+        return None
+    if search.store.count <= max_states:
+        return explore_by_reference(system)
+    return [search.world(number) for number in range(search.store.count)], None
+
+
+def search_for(system, targets):
+    """Run a complete reduced search, and assert that it finds a real run to each of some node states."""
+    avoided = [
+        never(lambda world, target=target: node_state(world) == target, name=f"target {number}")
+        for number, target in enumerate(targets)
+    ]
+    search = ReducedSearch(
+        system.again(), [*avoided, always(lambda world: True, name="open")], max_work=MAX_WORK
+    ).run()
+    for verdict in search.verdicts()[: len(targets)] if search.is_complete else ():
+        is_excused = search.is_over_approximation and verdict.outcome is Outcome.UNKNOWN
+        assert verdict.outcome is Outcome.VIOLATED or is_excused, f"no run: {verdict}: {verdict.why}"
+        if verdict.path is not None:
+            run = [(visit.action, visit.state) for visit in verdict.path]
+            replayed(system, verdict.property, run, is_violation=True)
+    return search
+
+
+def collect(search, kind, compute):
+    """Return the values of a function on all that a finished search covers, by repeating the search."""
+    collector = Collector(kind, compute)
+    again = ValidatedSearch(
+        search.system, [collector.promise], symmetry=not search.statistics.asymmetry
+    ).run()
+    assert again.verdicts()[0].outcome is Outcome.HOLDS, again.verdicts()[0].why
+    return collector.values
+
+
+def assert_same(what, expected, found, search):
+    assert expected <= found, f"{len(expected - found)} {what} are missing"
+    assert expected == found or search.is_over_approximation, (
+        f"{len(found - expected)} {what} are not reachable"
     )
 
 
@@ -359,48 +396,40 @@ def compare(system, max_states, max_states_on_tables=0):
 
     A system with more than ``max_states`` states is compared with the table engine, up to the other limit.
     """
-    size = TableSearch(
-        system, limits=Limits(max_states=max(max_states, max_states_on_tables)), symmetry=False
-    ).run()
-    if not size.is_complete:
+    if (explored := explore(system, max_states, max_states_on_tables)) is None:
         return Counter(["too large"])
-    is_small = size.statistics.states <= max_states
-    worlds, steps = explore_by_reference(system, max_states) if is_small else explore_on_tables(system, None)
+    worlds, steps = explored
     expected = set(map(node_state, worlds))
-
-    draw = random.Random(len(worlds))
-    targets = [node_state(world) for world in (worlds[-1], *draw.choices(worlds, k=TARGETS - 1))]
-    avoided = [
-        never(lambda world, target=target: node_state(world) == target, name=f"target {number}")
-        for number, target in enumerate(targets)
-    ]
-    search = ReducedSearch(
-        system.again(), [*avoided, always(lambda world: True, name="open")], max_work=MAX_WORK
-    ).run()
+    targets = [worlds[-1], *random.Random(len(worlds)).choices(worlds, k=TARGETS - 1)]
+    search = search_for(system, list(map(node_state, targets)))
     if not search.is_complete:
-        return Counter([f"refused: {search.obstacle or 'too much work'}"])
-    for verdict in search.verdicts()[:TARGETS]:
-        is_excused = search.is_over_approximation and verdict.outcome is Outcome.UNKNOWN
-        assert verdict.outcome is Outcome.VIOLATED or is_excused, f"{verdict}: {verdict.why}"
-        if verdict.path is not None:
-            run = [(visit.action, visit.state) for visit in verdict.path]
-            replayed(system, verdict.property, run, is_violation=True)
-    assert all(search.recall(worlds, [])[0]), "a reachable state is not covered"
-
-    states, changes = Collector(always, node_state), Collector(every_step, node_step)
-    promises = [states.promise] if steps is None else [states.promise, changes.promise]
-    collecting = ReducedSearch(system.again(), promises, symmetry=not search.statistics.asymmetry).run()
-    assert {verdict.outcome for verdict in collecting.verdicts()} == {Outcome.HOLDS}
-    for collector, wanted in ((states, expected), (changes, steps or set())):
-        assert wanted <= collector.values, f"{collector.promise}: {len(wanted - collector.values)} missing"
-        assert wanted == collector.values or search.is_over_approximation, f"{collector.promise}: too many"
+        return Counter(["refused"])
+    assert_same("node states", expected, collect(search, always, node_state), search)
+    if steps is not None:
+        assert_same("steps", steps, collect(search, every_step, node_step), search)
+    assert all(search.recall(worlds, [])[0]), "the audit would find a state that is not covered"
     features = {
         "compared": 1,
-        "with the reference": is_small,
+        "with the reference": steps is not None,
         "states": len(worlds),
         "reduced states": search.statistics.states,
         "with several attempts": search.attempts > 1,
         "with symmetry": bool(search.statistics.alike),
         "with a false symmetry": bool(search.statistics.asymmetry),
+        "with any duplicates": bool(system.faults.duplicates) and compare_any_duplicates(system, worlds),
     }
     return Counter({name: int(count) for name, count in features.items()})
+
+
+def compare_any_duplicates(system, worlds):
+    """No other engine finishes with any number of duplicates. They must include a few, and give real runs."""
+    faults = attrs.evolve(system.faults, duplicates=at_most("any", *system.faults.duplicates.only))
+    unlimited = System(system.protocol, faults, timeouts=system.timeouts, network=system.network)
+    search = search_for(unlimited, [])
+    if not search.is_complete:
+        return False
+    found, expected = collect(search, always, node_state), set(map(node_state, worlds))
+    assert expected <= found, "node states are missing with any duplicates"
+    assert all(search.recall(worlds, [])[0]), "a state is not covered with any duplicates"
+    search_for(unlimited, list(found - expected)[:TARGETS])
+    return True
