@@ -2,21 +2,22 @@
 
 from __future__ import annotations
 
-import itertools
 from collections.abc import Callable, Hashable, Sequence
 from contextlib import suppress
-from typing import Any, TypeVar
+from functools import partial
+from typing import Any, NamedTuple, TypeVar
 
 import attrs
 
 from everyway.explorer.reads import Parts, Read
-from everyway.explorer.recording import Recorder
+from everyway.explorer.recording import Reads, Recorder
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.action import Action, Kind
 from everyway.support.errors import ModelError
 
 from .kernel import NONE
 from .numbering import Numbering
+from .read_tree import ReadTree
 from .symmetry import Symmetry
 from .tables import Tables
 
@@ -36,6 +37,18 @@ _PART_NAMES = {
 T = TypeVar("T")
 
 
+class _Case(NamedTuple):
+    worlds: list[tuple[Sequence[int], int]]
+    """The locals and the memory of a state; for a step, also those of the next state."""
+    acting: int
+
+
+class _Result(NamedTuple):
+    is_premise_met: bool
+    is_found: bool
+    error: str = ""
+
+
 class Judge:
     """The judge of one promise.
 
@@ -48,11 +61,13 @@ class Judge:
         self.obstacle = ""
         self._unpreserved = ""
         """The obstacle if the promise has ever read a part that the reductions do not preserve."""
-        self.evaluations = 0
+        self.cases = self.evaluations = 0
         self.premises = 0
         """How often the premise was true."""
         self._is_about_steps = prop.kind is PropertyKind.EVERY_STEP
-        self._recorder = Recorder()
+        self._reads: Reads = {}
+        """All that the promise has read so far."""
+        self._results = ReadTree[_Result]()
         self._views = Numbering[Hashable]()
         self._first = Parts.of(tables.starts[0])
         names = tables.system.roster.names
@@ -64,17 +79,17 @@ class Judge:
     def _update_views(self) -> None:
         """Collect what is read of each node, of the nodes that it can be renamed to, and of the observers."""
         self._node_reads: list[dict[tuple[str, str], None]] = [{} for _ in self._first.states]
-        for read in self._recorder.reads:
+        for read in self._reads:
             for position in self._symmetry.alike(read.position) if read.part in ("node", "up") else ():
                 field = (
                     read.field if _is_renamed_alone(type(self._first.states[position]), read.field) else ""
                 )
                 self._node_reads[position][read.part, field] = None
-        self._observers = sorted({read.position for read in self._recorder.reads if read.part == "observer"})
+        self._observers = sorted({read.position for read in self._reads if read.part == "observer"})
 
     def reads(self) -> list[int]:
         """Return a ``Reads`` of the kernel."""
-        reads_acting_node = any(read.part == "action" for read in self._recorder.reads)
+        reads_acting_node = any(read.part == "action" for read in self._reads)
         return [self._is_about_steps, bool(self._observers), reads_acting_node]
 
     def local_view(self, local: int) -> int:
@@ -96,38 +111,53 @@ class Judge:
         """Evaluate the promise on a ``Case`` of the kernel."""
         if self._unpreserved:
             return FOUND
-        self.evaluations += 1
-        worlds, action = [self._world(locals_, memory)], None
+        self.cases += 1
+        case = _Case([(locals_, memory)], acting)
         if self._is_about_steps:
             after = [local_after if position == acting else local for position, local in enumerate(locals_)]
-            worlds.append(self._world(after, memory_after))
-            action = self._actions[acting]
-        known = len(self._recorder.reads)
+            case.worlds.append((after, memory_after))
+
+        result = self._results.find(partial(self._value_of, case))
+        if result is None:
+            result, reads = self._evaluate_recording(case)
+            if not reads.keys() <= self._reads.keys():
+                # The locals are only examples of their views, so this result may be that of no reachable state.
+                self._reads |= reads
+                self._update_views()
+                self.obstacle = self._unpreserved = next(filter(None, map(_obstacle, reads)), "")
+                return FOUND if self.obstacle else READS_MORE
+            self._results.add([(read, self._value_of(case, read)) for read in reads], result)
+        self.premises += result.is_premise_met
+        self.obstacle = result.error
+        return FOUND if result.is_found else SATISFIED
+
+    def _value_of(self, case: _Case, read: Read) -> Hashable:
+        if read.part == "action":
+            return case.acting
+        locals_, memory = case.worlds[read.world]
+        if read.part == "observer":
+            whole: Hashable = self._tables.events.memories.values[memory][read.position]
+        else:
+            whole, is_up, _ = self._tables.locals.values[locals_[read.position]]
+            if read.part == "up":
+                return is_up
+        return getattr(whole, read.field) if read.field else whole
+
+    def _evaluate_recording(self, case: _Case) -> tuple[_Result, Reads]:
+        self.evaluations += 1
+        worlds = [self._world(*world) for world in case.worlds]
+        action = self._actions[case.acting] if self._is_about_steps else None
+        recorder, prop = Recorder(), self.property
         try:
-            is_premise_met, is_found = _ask(self._recorder, self._evaluate, worlds, action)
-            problem = ""
+            return _Result(*_ask(recorder, self._evaluate, worlds, action)), recorder.reads
         except ModelError as error:
-            is_premise_met, is_found, problem = False, True, str(error).partition("\n")[0]
-            self._record_failing_call(known, worlds, action)
-
-        if len(self._recorder.reads) > known:
-            # The locals are only examples of their views, so the result is meaningless.
-            self._update_views()
-            self._unpreserved = next(filter(None, map(_obstacle, self._recorder.reads)), "")
-            self.obstacle = self._unpreserved
-            return FOUND if self.obstacle else READS_MORE
-        self.premises += is_premise_met
-        self.obstacle = problem
-        return FOUND if is_found else SATISFIED
-
-    def _record_failing_call(self, known: int, worlds: Sequence[Parts], action: Action | None) -> None:
-        """Record the reads of a call again. Its error message has described the state, and so read all of it."""
+            result = _Result(False, True, str(error).partition("\n")[0])
+        # The error's message has described the state, and so read all of it.
         recorder = Recorder()
-        recorder.reads.update(dict.fromkeys(itertools.islice(self._recorder.reads, known)))
-        self._recorder, prop = recorder, self.property
         with suppress(Exception):
             if prop.when is None or _ask(recorder, prop.when, worlds, action):
                 _ask(recorder, prop.predicate, worlds, action)
+        return result, recorder.reads
 
     def _evaluate(self, *arguments: Any) -> tuple[bool, bool]:
         prop = self.property

@@ -38,7 +38,8 @@ BYTES_PER_MIB = 1 << 20
 ENTRIES_PER_POLL = 256
 """The check of symmetry tests the limits after this many table entries."""
 KERNEL_OPERATIONS_PER_WORK = 15
-WORK_PER_MOVE, WORK_PER_QUERY, WORK_PER_VALUE, WORK_PER_EVALUATION = 80, 40, 80, 50
+WORK_PER_MOVE, WORK_PER_QUERY, WORK_PER_VALUE = 80, 40, 80
+WORK_PER_CASE, WORK_PER_EVALUATION = 8, 80
 """One unit of work takes about a microsecond. These are the costs of what Python does."""
 
 T = TypeVar("T")
@@ -114,8 +115,8 @@ class ReducedSearch(BoundedSearch):
     @property
     def _kernel_work(self) -> int:
         operations = 0 if self._kernel is None else int(self._kernel.exchange.work)
-        evaluations = sum(judge.evaluations for judge in self._judges)
-        return operations // KERNEL_OPERATIONS_PER_WORK + WORK_PER_EVALUATION * evaluations
+        judging = sum(WORK_PER_CASE * judge.cases + WORK_PER_EVALUATION * judge.evaluations for judge in self._judges)
+        return operations // KERNEL_OPERATIONS_PER_WORK + judging
 
     # The search.
 
