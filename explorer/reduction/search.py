@@ -115,7 +115,9 @@ class ReducedSearch(BoundedSearch):
     @property
     def _kernel_work(self) -> int:
         operations = 0 if self._kernel is None else int(self._kernel.exchange.work)
-        judging = sum(WORK_PER_CASE * judge.cases + WORK_PER_EVALUATION * judge.evaluations for judge in self._judges)
+        judging = sum(
+            WORK_PER_CASE * judge.cases + WORK_PER_EVALUATION * judge.evaluations for judge in self._judges
+        )
         return operations // KERNEL_OPERATIONS_PER_WORK + judging
 
     # The search.

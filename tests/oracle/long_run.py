@@ -2,6 +2,9 @@
 
     python tests/oracle/long_run.py --duration 30m
 
+Each seed also gives a protocol on which the reduced search must reach the same node states as the reference;
+``--reductions`` compares only these.
+
 It exits with 1 if there is a difference. A seed gives the same system as long as the generators and the version of
 Hypothesis stay the same.
 """
@@ -22,12 +25,16 @@ from pathlib import Path
 sys.path.append(str(Path(__file__).resolve().parent.parent))  # the generators of all tests
 
 import hypothesis
+import reducible_systems
 from combinations import Combination, combinations, compare
 from random_cases import ignore_source_constants
 
-from everyway import UsageError
+from everyway import System, UsageError
 from everyway.support.naming import counted
 from everyway.support.quantity import parse_duration
+
+MAX_REFERENCE_STATES, MAX_TABLE_STATES = 300, 3_000
+"""A system between these sizes is compared with the table engine, which is faster."""
 
 
 def drawn(seed: int) -> Combination:
@@ -51,17 +58,26 @@ def drawn(seed: int) -> Combination:
     return found[-1]
 
 
-def run(seeds: Iterable[int], deadline: float) -> tuple[Counter[str], int]:
+def compare_reductions(system: System) -> bool:
+    """Compare the reduced search with the reference; return False if the system is too large, or is refused."""
+    return bool(reducible_systems.compare(system, MAX_REFERENCE_STATES, MAX_TABLE_STATES)["compared"])
+
+
+def run(seeds: Iterable[int], deadline: float, only_reductions: bool = False) -> tuple[Counter[str], int]:
     """Compare the systems of some seeds until a time, printing differences; return the counts and the last seed."""
     counts = Counter[str]()
+    comparisons = [(reducible_systems.random_system, compare_reductions)]
+    if not only_reductions:
+        comparisons.append((drawn, compare))
     for seed in seeds:
-        combination = drawn(seed)
-        try:
-            counts["compared" if compare(combination) else "too large"] += 1
-        except Exception:
-            counts.update(["compared", "different"])
-            print(f"difference in {combination!r}\n{traceback.format_exc()}", end="")
-            print(f"repeat with: python tests/oracle/long_run.py --seed {seed}\n", flush=True)
+        for draw, comparison in comparisons:
+            subject = draw(seed)
+            try:
+                counts["compared" if comparison(subject) else "too large"] += 1
+            except Exception:
+                counts.update(["compared", "different"])
+                print(f"difference in {subject!r}\n{traceback.format_exc()}", end="")
+                print(f"repeat with: python tests/oracle/long_run.py --seed {seed}\n", flush=True)
         if time.time() >= deadline:
             break
     return counts, seed
@@ -73,6 +89,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--duration", help="such as 90s or 30m (default: 1m, or only the given seed)")
     parser.add_argument("--seed", type=int, help="the first seed (default: a random one)")
     parser.add_argument("--processes", type=int, default=1, help="how many processes run (default: 1)")
+    parser.add_argument("--reductions", action="store_true", help="compare only the reduced search")
     options = parser.parse_args(arguments)
     try:
         seconds = parse_duration(options.duration or ("1m" if options.seed is None else None), "--duration")
@@ -84,10 +101,12 @@ def main(arguments: Sequence[str] | None = None) -> int:
     deadline, count = time.time() + (seconds or 0), options.processes
     shares = [range(first + offset, sys.maxsize, count) for offset in range(count)]
     if count == 1:
-        results = [run(shares[0], deadline)]
+        results = [run(shares[0], deadline, options.reductions)]
     else:
         with ProcessPoolExecutor(count) as pool:
-            results = list(pool.map(run, shares, itertools.repeat(deadline)))
+            results = list(
+                pool.map(run, shares, itertools.repeat(deadline), itertools.repeat(options.reductions))
+            )
     counts, last = sum((some for some, _ in results), Counter[str]()), max(seed for _, seed in results)
     print(
         f"{counted(counts['compared'], 'system')} compared, {counts['too large']:,} too large, "

@@ -19,8 +19,8 @@ def test_the_long_run_repeats_a_seed_and_reports_differences(monkeypatch, capsys
     monkeypatch.setattr(
         long_run, "drawn", lambda seed: Combination(Indebted(()), (), "cached", 2, ("bounded",))
     )
-    assert long_run.main(["--seed", "7"]) == 0
-    assert capsys.readouterr().out == "1 system compared, 0 too large, 0 differences; seeds 7 to 7\n"
+    assert long_run.main(["--seed", "8"]) == 0
+    assert capsys.readouterr().out == "2 systems compared, 0 too large, 0 differences; seeds 8 to 8\n"
     monkeypatch.setattr(Expander, "are_ends", lambda self, rows, steps: rows[:, 0] < 0)
-    assert long_run.main(["--seed", "7"]) == 1
-    assert "repeat with: python tests/oracle/long_run.py --seed 7\n" in capsys.readouterr().out
+    assert long_run.main(["--seed", "8"]) == 1
+    assert "repeat with: python tests/oracle/long_run.py --seed 8\n" in capsys.readouterr().out
