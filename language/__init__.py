@@ -9,10 +9,9 @@ states are worlds (``world.py``) and whose transitions are labelled with actions
 Nodes may also share variables, such as a database table (``variables.py``). A model that has only variables
 (``shared.py``) is a transition system by itself. ``model.py`` has the base class of both kinds of model.
 
-``behaviour.py`` calls handlers and caches their results, so handlers must be pure. ``purity/`` enforces that. ``time/``
-adds time bounds to a system.
-``dropped_steps.py`` finds steps that are never returned, and ``equality.py`` rejects values that are equal but
-distinguishable.
+``behaviour.py`` calls handlers and caches their results, so handlers must be pure. ``purity/`` enforces that. It
+also finds steps that are never returned, and rejects values that are equal but distinguishable. ``time/`` adds time
+bounds to a system.
 """
 
 from everyway.support.errors import EverywayError, ModelError, UsageError, did_you_mean
