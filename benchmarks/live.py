@@ -1,7 +1,10 @@
 """The speed and the memory of everyway.live: pytest -s benchmarks/live.py"""
 
+import json
 import os
 import statistics
+import subprocess
+import sys
 import time
 from contextlib import suppress
 from functools import partial
@@ -126,3 +129,37 @@ def test_changes_of_the_schema(live):
     migrate = partial(_execute, "SELECT pg_advisory_lock(1)", "CREATE TABLE IF NOT EXISTS job (id int)")
     report = live.explore(dict.fromkeys("abc", migrate), on=1, max_schedules=20)
     print(f"\n{report.seconds / report.schedules:.2f} s a schedule")
+
+
+RECORDED_TESTS = """
+import json, pathlib, statistics, time, flask, psycopg, pytest
+
+app, db = flask.Flask(__name__), psycopg.connect(autocommit=True)
+app.add_url_rule("/", "page", lambda: str(db.execute("SELECT n FROM small").fetchall()))
+milliseconds = {}
+
+@pytest.mark.parametrize("rows", [100, 100_000])
+def test_pages(rows):
+    db.execute("DROP TABLE IF EXISTS small, large; CREATE TABLE small AS SELECT 0 AS n")
+    db.execute(f"CREATE TABLE large AS SELECT md5(n::text) FROM generate_series(1, {rows}) n")
+    seconds = []
+    for _ in range(40):
+        db.execute("UPDATE small SET n = n + 1")
+        began = time.monotonic()
+        app.test_client().get("/")
+        seconds.append(time.monotonic() - began)
+    milliseconds[rows] = 1000 * statistics.median(seconds)
+    pathlib.Path("times.json").write_text(json.dumps(milliseconds))
+"""
+
+
+def test_recording_a_request(tmp_path):
+    """Print the median time of a GET under --races beside an unwritten table, and after --races-within is used up."""
+    (tmp_path / "test_pages.py").write_text(RECORDED_TESTS)
+    for options in ([], ["--races-within=0.2s"]):
+        command = [sys.executable, "-m", "pytest", "--races", *options]
+        subprocess.run(command, cwd=tmp_path, capture_output=True, check=False)
+        small, large = json.loads((tmp_path / "times.json").read_text()).values()
+        print(
+            f"\n{options}: {small:.1f} ms at 100 rows, {large:.1f} ms at 100,000, ratio {large / small:.2f}"
+        )

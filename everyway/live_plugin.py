@@ -47,6 +47,9 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
     for name, (value, text) in _RACES_OPTIONS.items():
         group.addoption(f"--races-{name}", metavar=value, help=text)
+    group.addoption(
+        "--races-keep-sqlite", action="store_true", help="do not replace SQLite by the private PostgreSQL"
+    )
     parser.addini("everyway_races_setup", "the default of --races-setup")
     parser.addini("everyway_races_accepted", "the file of accepted findings", default="accepted-races.toml")
     parser.addini(
@@ -77,6 +80,8 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> Generator[None
         _start_races(early_config)
     elif given := [name for name in _RACES_OPTIONS if getattr(options, f"races_{name}") is not None]:
         raise pytest.UsageError(f"--races-{given[0]} has no effect without --races.")
+    elif options.races_keep_sqlite and not options.races:
+        raise pytest.UsageError("--races-keep-sqlite has no effect without --races.")
     for name in early_config.getini("everyway_live"):
         from .language import UsageError
 

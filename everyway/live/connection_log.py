@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 import stat
 import struct
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
@@ -48,9 +49,14 @@ class ConnectionLog:
         self.descriptor = self._file.fileno()
         self.scripts: dict[bytes, None] = {}
         """The Lua scripts that have been loaded into Redis."""
-        self.statements: list[str] | None = None
-        """If it is a list, ``update`` appends the SQL that was executed."""
+        self.on_statement: Callable[[str], None] = lambda sql: None
+        """Is called by ``update`` with the SQL that was executed."""
         self._histories: dict[int, tuple[int, PostgresHistory | RedisHistory]] = {}
+
+    @property
+    def has_unread_traffic(self) -> bool:
+        """Whether something was sent since the last ``update``."""
+        return os.fstat(self.descriptor).st_size > 0
 
     def update(self) -> None:
         """Read and empty the file, and forget the connections that have been closed."""
@@ -73,8 +79,7 @@ class ConnectionLog:
         self._histories = {inode: one for inode, one in self._histories.items() if inode in still_open}
 
     def _note_statement(self, sql: str) -> None:
-        if self.statements is not None:
-            self.statements.append(sql)
+        self.on_statement(sql)
 
     def inherited(self) -> dict[int, Inherited]:
         """Return the connections to the servers by their inodes."""

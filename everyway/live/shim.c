@@ -749,11 +749,12 @@ static void provide_account(int fd, const char *data, size_t size) {
   }
   if (!*database) database = user;
   if (strlen(user) > 63 || strlen(database) > 63 || strchr(user, '"') || strchr(database, '"')) return;
-  char request[512];
+  char request[512], owner[80];
   size_t used = sizeof startup;
   memcpy(request, startup, used);
   used += format_query(request + used, "CREATE ROLE", user, " LOGIN SUPERUSER");
-  used += format_query(request + used, "CREATE DATABASE", database, "");
+  sprintf(owner, " OWNER \"%s\"", user);
+  used += format_query(request + used, "CREATE DATABASE", database, owner);
   memcpy(request + used, "X\0\0\0\4", 5), used += 5;
   uint64_t hash = 0;
   for (size_t i = 0; i < used; i++) hash = mix(hash + request[i] + 1);

@@ -167,3 +167,15 @@ def test_a_socket_that_reuses_a_descriptor_is_not_taken_for_a_database_connectio
         [reused] = [one for one in (ours, theirs) if one.fileno() == descriptor]
         reused.send(bytes(16))
         assert os.fstat(descriptor).st_ino not in live._session.log.inherited()
+
+
+def test_asyncpg_sees_the_server_hang_up(live):
+    asyncpg = pytest.importorskip("asyncpg")
+    sql(ACCOUNTS)
+
+    async def deposit():
+        connection = await asyncpg.connect(live.database_url)
+        await connection.execute("UPDATE account SET cents = cents + 1 WHERE id = 1")
+        await connection.close()
+
+    assert outcomes(live, {"a": deposit, "b": deposit}, balance) == [2]

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import live_support  # noqa: F401  # skips the module without the servers
 import pytest
-from attrs import make_class
+from attrs import evolve, make_class
 
 from everyway import UsageError
 from everyway.live.events import LiveEvent
@@ -17,7 +17,7 @@ from everyway.live.races.findings import Harm, RaceFinding
 from everyway.live.races.frameworks.request import Answer
 from everyway.live.races.hunter import OUT_OF_TIME
 from everyway.live.races.ledger import MAX_ATTEMPTS, Ledger, RaceRecord, RequestTally
-from everyway.live.races.plugin import repeatable_arguments
+from everyway.live.races.plugin import find_options_with_value, repeatable_arguments
 from everyway.live.races.recorder import Recorder
 from everyway.live.races.remedies import Remedies
 from everyway.live.races.report import RaceReport
@@ -119,8 +119,9 @@ def test_pairs_are_listed_after_the_time_limit(tmp_path, monkeypatch):
     recorder = Recorder(SimpleNamespace(log=log), ledger, "", seconds=0)
     exchange = make_class("Exchange", ["method", "name", "status"])
     for name in ("POST /a", "POST /b"):
-        with recorder.watching(SimpleNamespace(exchange=exchange("POST", name, 200), finish=lambda: None)):
-            log.statements.append("UPDATE t SET n = 1")
+        request = SimpleNamespace(exchange=exchange("POST", name, 200), finish=lambda: None, is_request=True)
+        with recorder.watching(request):
+            log.on_statement("UPDATE t SET n = 1")
     assert {one.name: one.reason for one in report(ledger.read()[0]).not_raced} == dict.fromkeys(
         ["POST /a", "POST /b", "POST /a + POST /b"], OUT_OF_TIME
     )
@@ -218,6 +219,12 @@ def test_the_command_of_a_finding_keeps_the_settings_but_not_the_selection():
     assert repeatable_arguments(words, ["tests"]) == ["--races", "--ds", "app.settings", "-p", "no:x"]
 
 
+def test_the_value_of_an_option_is_kept_although_it_is_also_a_path(pytestconfig):
+    words = ["--rootdir", ".", "-q", ".", "--confcutdir", "."]
+    kept = repeatable_arguments(words, ["."], find_options_with_value(pytestconfig))
+    assert kept == ["--rootdir", ".", "-q", "--confcutdir", "."]
+
+
 @pytest.mark.parametrize(
     ("file", "text", "parts"),
     [
@@ -267,6 +274,56 @@ def serial(second_status, count, **calls):
 )
 def test_what_counts_as_harm(orders, concurrent, anomaly):
     assert orders.find_anomaly(concurrent, {"a", "b"}) == anomaly
+
+
+@pytest.mark.parametrize(
+    ("second", "count", "concurrent", "is_finding"),
+    [
+        (b'{"ok": false}', 1, b'{"ok": true, "token": "y"}', True),
+        (b"Already used.", 1, b'{"ok": true, "token": "y"}', True),
+        (b'{"ok": false}', 1, b'{"ok": false}', False),
+        (
+            b'{"ok": true, "token": "y"}',
+            1,
+            b'{"ok": true, "token": "x"}',
+            False,
+        ),  # only a generated value differs
+        (b'{"ok": false}', 2, b'{"ok": true, "token": "y"}', False),  # the second request has an effect
+    ],
+)
+def test_a_refusal_may_be_in_the_body(second, count, concurrent, is_finding):
+    def answered(a, b, count):
+        return evolve(
+            outcome(200, 200, count),
+            results={"a": Answer.of_response(200, a), "b": Answer.of_response(200, b)},
+        )
+
+    first = b'{"ok": true, "token": "x"}'
+    orders, alone = (
+        [answered(first, second, count), answered(second, first, count)],
+        answered(first, first, 1),
+    )
+    outcomes = SerialOutcomes(
+        Oracle(EPOCH), orders, dict.fromkeys("ab", alone), {'token = "x"', 'token = "y"'}
+    )
+    assert outcomes.find_anomaly(answered(first, concurrent, count), {"a", "b"}).both_succeed is is_finding
+
+
+def test_a_reopened_order_comes_before_a_second_empty_basket():
+    basket = evolve(finding(Harm.DUPLICATE, "basket"), is_empty_duplicate=True)
+    found = [
+        basket,
+        finding(Harm.SERVER_ERROR, "tag"),
+        finding(Harm.DOUBLE_SUCCESS, "token"),
+        finding(table="order"),
+    ]
+    causes = report([record("POST /a", *found)]).causes
+    assert [cause.finding.table for cause in causes] == ["order", "token", "basket", "tag"]
+
+
+def test_row_level_security_is_named_only_after_a_failure():
+    assert "superuser" in " ".join(report(**{"row security": 1}).lines())
+    assert "superuser" not in " ".join(report(failed=True).lines())
 
 
 def test_an_error_does_not_hide_a_repeated_call():

@@ -235,3 +235,56 @@ def test_the_json_has_the_documented_keys(flask):
     report = flask.report
     keys = {*report, *report["findings"][0], *report["raced"][0], *report["not_raced"][0]}
     assert [key for key in sorted(keys) if f"`{key}`" not in section] == []
+
+
+@pytest.fixture(scope="module")
+def tickets(tmp_path_factory):
+    pytest.importorskip("flask")
+    return hunt(tmp_path_factory, "flask_tickets")
+
+
+def test_limits_tokens_and_features_of_postgres(tickets):
+    assert [found[:2] for found in findings(tickets)] == [
+        ("duplicate", "POST /racy/day/<int:lock> + POST /racy/day/<int:lock>"),
+        ("duplicate", "POST /racy/seat/<int:room>"),
+        ("lost-update", "POST /racy/offer"),
+        ("lost-update", "POST /racy/visit"),
+        ("double-success", "POST /racy/enter"),
+        ("double-success", "POST /racy/redeem"),
+        ("double-success", "POST /racy/sign"),
+    ]
+    assert tickets.report["findings"][0]["damage"] == ["more rows in booking"]
+    assert [name for name in raced(tickets) if "/safe/" in name] == [
+        "DELETE /safe/link",
+        "POST /safe/draft",
+        "POST /safe/redeem",
+        "POST /safe/visit",
+    ]
+
+
+def test_a_race_that_everyway_cannot_run_is_counted_in_the_last_line(tickets):
+    assert tickets.output.splitlines()[-1].startswith("13 passed, 1 not raced in ")
+    assert "7 new findings, but everyway could not run 1 race." in tickets.output
+
+
+@pytest.fixture(scope="module")
+def club(tmp_path_factory):
+    for module in ("pytest_django", "flask_sqlalchemy", "aiosqlite"):
+        pytest.importorskip(module)
+    return hunt(tmp_path_factory, "sqlite_club")
+
+
+def test_suites_on_sqlite_and_views_that_tests_call(club):
+    assert findings(club) == [
+        ("duplicate", "POST join()", "club_member", "check then insert"),
+        ("lost-update", "POST /star", "note", "lost update"),
+        ("lost-update", "POST Reward()", "club_member", "lost update"),
+        ("duplicate", "POST /basket", "club_basket", "check then insert"),
+    ]
+    assert (club.report["replaced_sqlite"], (club.folder / "db.sqlite3").exists()) == (True, False)
+
+
+def test_a_test_that_fails_only_on_postgres_is_named_with_the_option(club):
+    assert club.output.splitlines()[-1].startswith("2 failed, 7 passed")
+    assert club.report["passing_on_sqlite"] == ["cases.py::test_only_sqlite_has_this_function"]
+    assert "--races-keep-sqlite turns that off.\n1 test fails only because of this switch" in club.output

@@ -58,6 +58,10 @@ class BackgroundLoop:
 
     def _forget_anyio_threads(self) -> None:
         """Empty anyio's pool of worker threads, which have not survived either."""
+        if sniffio := sys.modules.get(
+            "sniffio"
+        ):  # anyio asks it, and it recognises asyncio only inside a task
+            sniffio.current_async_library_cvar.set("asyncio")  # in the context of this callback alone
         for pool in ("_threadpool_idle_workers", "_threadpool_workers"):
             with suppress(AttributeError, LookupError):
                 getattr(sys.modules["anyio._backends._asyncio"], pool).get().clear()

@@ -6,7 +6,7 @@ import os
 import select
 import socket
 from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 
 from ..sockets import ANSWER_SECONDS
 from .history import PostgresHistory
@@ -30,15 +30,22 @@ def borrow(descriptor: int) -> Iterator[Backend | None]:
         was_blocking, is_inheritable = os.get_blocking(descriptor), os.get_inheritable(descriptor)
         connection = stack.enter_context(socket.socket(fileno=os.dup(descriptor)))
         # Meanwhile the descriptor is a silent socket, so that an event loop in another thread cannot take the answers.
-        silent, _ = map(stack.enter_context, socket.socketpair())
+        silent, other_end = map(stack.enter_context, socket.socketpair())
         silent.setblocking(False)
         stack.callback(os.set_blocking, descriptor, was_blocking)
+        stack.callback(_forward, other_end, connection)
         stack.callback(os.dup2, connection.fileno(), descriptor, is_inheritable)
         os.dup2(silent.fileno(), descriptor, is_inheritable)
         connection.settimeout(ANSWER_SECONDS)
         session = Backend(connection)
         session.exchange(SYNC)
         yield session
+
+
+def _forward(source: socket.socket, target: socket.socket) -> None:
+    """Send on what another thread has written to a connection while it was borrowed."""
+    with suppress(BlockingIOError):
+        target.sendall(source.recv(1 << 20, socket.MSG_DONTWAIT))
 
 
 @contextmanager

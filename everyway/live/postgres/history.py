@@ -12,6 +12,8 @@ from .wire import SYNC, Backend, database_of, message, simple_query, split_messa
 
 UNREADABLE = [b""]
 """The requests of a connection whose state is not known."""
+WRAPPING_BEGIN = simple_query("BEGIN /* in place of the test's transaction */")
+"""Ends the requests of a connection whose driver will not commit, because the test rolls its transaction back."""
 _CUSTOM_NAME = re.compile(
     r"""(?i)(?:\bSET\s+(?:SESSION\s+|LOCAL\s+)?|set_config"?\s*\(\s*')(["\w]+(?:\.["\w]+)+)"""
 )
@@ -39,6 +41,10 @@ class PostgresHistory:
         self._begin: list[bytes] = []
         self.may_have_state = False
         """Whether the session may differ from a new one in its settings, or by an open transaction."""
+        self.has_new_statements = False
+        """Whether it has run a statement since ``races/viewing.py`` last found it idle."""
+        self.pid = ""
+        """That of its backend, once it has been asked."""
 
     @property
     def database(self) -> str:
@@ -65,6 +71,7 @@ class PostgresHistory:
         elif kind in b"QE" and portal is not None:
             text = portal.statement.sql
             self._on_statement(text)
+            self.has_new_statements = True
             if may_change_settings(text) or _ABOUT_PREPARED.search(text):
                 for statement in split(portal.describe() if portal.parameters else text):
                     self._follow_statement(statement)

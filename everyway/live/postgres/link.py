@@ -20,7 +20,7 @@ from ..search.footprint import Access
 from ..shim import MILLISECOND
 from . import sql, waiting
 from .catalog import leaves_lasting_state
-from .history import UNREADABLE
+from .history import UNREADABLE, WRAPPING_BEGIN
 from .locks import ALL_TABLES, LISTEN, NOTIFY, READ_ADVISORY, READ_ALL_TABLES, LockTracker
 from .row_order import LockingStatement
 from .sql import Category
@@ -104,11 +104,20 @@ class PostgresLink(Link):
                 raise UnsupportedError(
                     f"the PostgreSQL message {kind!r} is not supported, as for large objects."
                 )
-            if kind != b"X":
+            if kind == b"X":
+                self.add(self._terminate())
+            else:
                 self._unit.append(one)
             if kind in b"QEHS":
                 unit, self._unit = self._unit, []
                 self.add(self._handle(unit, ends_batch=messages[index + 1 : index + 2] == [SYNC]))
+
+    def _terminate(self) -> Job:
+        """Hang up after the earlier requests, as the server does. asyncpg waits for that."""
+        self._flush()
+        self.execution.deliver(self, None)
+        self.close(drop_requests=False)
+        yield from ()
 
     def _start(self, packet: bytes) -> Job:
         code = int.from_bytes(packet[4:8])
@@ -491,6 +500,8 @@ class PostgresLink(Link):
 
     def disconnect(self) -> Job:
         """See ``Link``."""
+        if self._is_connected and WRAPPING_BEGIN in self._history and self._backend.status == b"T":
+            yield from self._script(["COMMIT"], None)
         if self._is_connected and (self._locks.held or self._locks.affects_others):
             yield LinkStep("its connection to PostgreSQL closes", "disconnect", is_server_side=True)
             self._roll_back()

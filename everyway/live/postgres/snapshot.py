@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
-from attrs import frozen
+from attrs import field, frozen
 
 from ..errors import UnsupportedError
 from .wire import Backend, error_text, message, simple_query
@@ -13,16 +13,17 @@ FIRST_USER_OID = 16384
 RELATIONS = f"""
 SELECT c.oid, c.oid::regclass, c.relkind FROM pg_class c
 WHERE c.oid >= {FIRST_USER_OID} AND c.relpersistence <> 't' ORDER BY 1"""
+ROOT_NAME = "CASE WHEN c.relispartition AND c.relkind = 'r' THEN pg_partition_root(c.oid) END"
+SUSPENDED_CHECKS = """CASE WHEN c.oid IN (SELECT conrelid FROM pg_constraint WHERE contype = 'c' AND NOT convalidated)
+  THEN c.relchecks ELSE 0 END"""
 _SIZES = f"""
-SELECT c.oid, c.oid::regclass, c.relkind, c.relkind = 'r' AND pg_relation_size(c.oid) > 0,
-  CASE WHEN c.oid IN (SELECT conrelid FROM pg_constraint WHERE contype = 'c' AND NOT convalidated)
-  THEN c.relchecks ELSE 0 END
-FROM pg_class c
+SELECT c.oid, c.oid::regclass, c.relkind, c.relkind = 'r' AND pg_relation_size(c.oid) > 0, {SUSPENDED_CHECKS},
+  {ROOT_NAME} FROM pg_class c
 WHERE c.oid >= {FIRST_USER_OID} AND c.relpersistence <> 't' AND {{}} ORDER BY 1"""
-_IS_NOT_IN_EXTENSION = "c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 1259 AND deptype = 'e')"
+IS_NOT_IN_EXTENSION = "c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 1259 AND deptype = 'e')"
 _SET_CHECKS = "UPDATE pg_class SET relchecks = {} WHERE oid = {}"
 _SEQUENCE = "SELECT {}, last_value, is_called FROM {}"
-_SEARCH_PATH = """
+SEARCH_PATH = """
 SELECT concat_ws(', ', 'pg_catalog', string_agg(quote_ident(nspname), ', ' ORDER BY nspname <> 'public', oid))
 FROM pg_namespace WHERE nspname !~ '^pg_|^information_schema$'"""
 
@@ -38,6 +39,10 @@ class Relation:
     """A table's rows as CopyData messages, or the arguments of ``setval`` for a sequence."""
     suspended_checks: int = 0
     """The number of a table's CHECK constraints if one is NOT VALID, so that its rows may violate it."""
+    root: str = ""
+    """For a partition, the name of the table at the top."""
+    version: str = field(default="", eq=False)
+    """Under ``--races``, identifies the content; see ``races/tables.py``."""
 
 
 @frozen
@@ -51,17 +56,14 @@ class PostgresSnapshot:
     @classmethod
     def take(cls, admin: Backend, *, with_extensions: bool = True) -> PostgresSnapshot:
         """Read the snapshot of the database that a session is connected to, perhaps without extensions' tables."""
-        rows = admin.query(_SIZES.format("true" if with_extensions else _IS_NOT_IN_EXTENSION))
-        contents = read_rows(admin, [name for _, name, _, has_pages, _ in rows if has_pages == "t"])
-        if queries := [_SEQUENCE.format(oid, name) for oid, name, kind, *_ in rows if kind == "S"]:
-            names = {oid: name for oid, name, *_ in rows}
-            for oid, value, is_called in admin.query("; ".join(queries)):
-                contents[names[oid]] = f"{oid}, {value}, '{is_called}'".encode()
+        rows = admin.query(_SIZES.format("true" if with_extensions else IS_NOT_IN_EXTENSION))
+        contents = read_rows(admin, [name for _, name, _, has_pages, *_ in rows if has_pages == "t"])
+        values = read_sequences(admin, {int(oid): name for oid, name, kind, *_ in rows if kind == "S"})
         relations = {
-            int(oid): Relation(name, kind, contents.get(name, b""), int(checks))
-            for oid, name, kind, _, checks in rows
+            int(oid): Relation(name, kind, values.get(int(oid)) or contents.get(name, b""), int(checks), root)
+            for oid, name, kind, _, checks, root in rows
         }
-        return cls(relations, admin.query(_SEARCH_PATH)[0][0])
+        return cls(relations, admin.query(SEARCH_PATH)[0][0])
 
     def restore(self, admin: Backend, oids: Collection[int]) -> None:
         """Restore some tables and sequences. No other session may hold a lock on them."""
@@ -85,6 +87,14 @@ class PostgresSnapshot:
                     statements.append(_SET_CHECKS.format(table.suspended_checks, oid))
                 copy = simple_query("; ".join(statements))
                 _raise_on_error(admin.exchange(copy + table.content + message(b"c")), table.name)
+
+
+def read_sequences(admin: Backend, sequences: Mapping[int, str]) -> dict[int, bytes]:
+    """Return the content of some sequences, given their names by their oids."""
+    if not sequences:
+        return {}
+    rows = admin.query("; ".join(_SEQUENCE.format(oid, name) for oid, name in sequences.items()))
+    return {int(oid): f"{oid}, {value}, '{is_called}'".encode() for oid, value, is_called in rows}
 
 
 def read_rows(admin: Backend, tables: Sequence[str]) -> dict[str, bytes]:

@@ -20,10 +20,11 @@ _WRITE_COUNTS = """
 SELECT o, (pg_relation_filenode(o), pg_stat_get_tuples_inserted(o), pg_stat_get_tuples_updated(o),
            pg_stat_get_tuples_deleted(o))::text FROM unnest($1::oid[]) o"""
 _ADVANCE_SEQUENCES = """
-SELECT seqrelid, setval(seqrelid, last + {0}) FROM pg_sequence JOIN pg_class c ON c.oid = seqrelid,
+SELECT seqrelid, setval(seqrelid, last + step) FROM pg_sequence JOIN pg_class c ON c.oid = seqrelid,
+  LATERAL (SELECT CASE WHEN seqincrement > 0 THEN {0} ELSE -{0} END) AS direction (step),
   coalesce(CASE WHEN relpersistence <> 't' THEN pg_sequence_last_value(seqrelid) END, seqstart) AS last
-WHERE relpersistence <> 't' AND last < seqmax - 2 * {0}"""
-_FIRST_VERSION_WITH_FLUSH = 150000
+WHERE relpersistence <> 't' AND last::numeric + 2 * step BETWEEN seqmin AND seqmax"""
+FIRST_VERSION_WITH_FLUSH = 150000
 
 
 class PostgresStore:
@@ -61,7 +62,7 @@ class PostgresStore:
         self._idle: defaultdict[bytes, list[Backend]] = defaultdict(list)
         self._syntax: dict[str, bool] = {}
         self._can_flush = (
-            int(server.admin().query("SHOW server_version_num")[0][0]) >= _FIRST_VERSION_WITH_FLUSH
+            int(server.admin().query("SHOW server_version_num")[0][0]) >= FIRST_VERSION_WITH_FLUSH
         )
         self._restore_written()
         self._write_counts = {name: self._read_write_counts(name) for name in databases}

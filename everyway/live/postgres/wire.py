@@ -11,11 +11,17 @@ from ..errors import UnsupportedError
 from ..sockets import connect, receive
 
 Row = list[bytes | None]
+APPLICATION_NAME = "everyway.live"
+"""Marks the scheduler's own sessions."""
 READING_SETTINGS = {
     "client_encoding": "UTF8",
     "search_path": "pg_catalog",
     "DateStyle": "ISO",
     "IntervalStyle": "postgres",
+    "TimeZone": "UTC",
+    "bytea_output": "hex",
+    "lc_monetary": "C",
+    "quote_all_identifiers": "off",
     "extra_float_digits": "3",
     "row_security": "off",
     "statement_timeout": "0",
@@ -81,6 +87,7 @@ def startup_message(database: str) -> bytes:
     settings = {
         "user": "postgres",
         "database": database,
+        "application_name": APPLICATION_NAME,
         **READING_SETTINGS,
         "session_replication_role": "replica",  # no triggers and no foreign keys while rows are restored
         "track_counts": "off",  # the statistics count only what actors write

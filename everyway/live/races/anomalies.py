@@ -5,7 +5,9 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Sequence
 
-from attrs import frozen
+from attrs import field, frozen
+
+from everyway.support.naming import truncate
 
 from ..serial.calls import MAIL
 from ..serial.observer import Observation
@@ -13,6 +15,7 @@ from ..serial.oracle import Oracle
 from .frameworks.request import FIRST_REFUSAL, SERVER_ERROR
 
 ACTORS = ("a", "b")
+MAX_SHOWN_MARKS = 3
 DOUBLE_SUCCESS, ERROR = "double success", "error"
 
 
@@ -47,6 +50,41 @@ class SerialOutcomes:
     orders: Sequence[Observation]
     alone: dict[str, Observation]
     """By actor, the outcome without the other."""
+    generated_marks: set[str] = field(factory=set)
+    """The parts of answers that change with other random numbers and sequences."""
+    is_deletion: bool = False
+    """Whether the purpose of a request is to remove something. To do that twice is harmless."""
+
+    def compare_answers(self, order: Observation, actor: str) -> tuple[set[str], set[str]]:
+        """Return what an answer loses and gains in a serial order, if the request has no effect there.
+
+        That is how an application refuses a request in the body of a 200, or by the target of a redirect.
+        """
+        [other] = set(ACTORS) - {actor}
+        first, second = self.alone[actor].results[actor], order.results[actor]
+        has_effect = self.oracle.tables(order) != self.oracle.tables(self.alone[other])
+        if has_effect or first.status != second.status or first.status >= FIRST_REFUSAL:
+            return set(), set()
+        lost, gained = first.marks - second.marks, second.marks - first.marks
+        return set(lost - self.generated_marks), set(gained - self.generated_marks)
+
+    def _escapes_refusal(self, outcome: Observation, order: Observation, actor: str) -> bool:
+        """Return whether a request that a serial order refuses is answered as if it had come first."""
+        if _is_refusal(order.results[actor].status, self.alone[actor].results[actor].status):
+            return True
+        (lost, gained), marks = self.compare_answers(order, actor), outcome.results[actor].marks
+        return bool(lost or gained) and lost <= marks and not gained & marks
+
+    def describe_refusal(self) -> str:
+        """Return what the requests get in the first serial order."""
+        order, (first, second) = self.orders[0], ACTORS
+        text = f"{order.results[first]!r} and {order.results[second]!r}"
+        lost, gained = self.compare_answers(order, second)
+        if marks := sorted(gained or lost)[:MAX_SHOWN_MARKS]:
+            text += (
+                f", where the second answer {'has' if gained else 'lacks'} {truncate(', '.join(marks), 80)}"
+            )
+        return text
 
     def statuses(self, actor: str) -> set[int]:
         """Return the statuses of a request in the serial orders."""
@@ -76,7 +114,7 @@ class SerialOutcomes:
             tables = [name for name in tables if all(one.get(name) != found.get(name) for one in allowed)]
         failed = [name for name in ACTORS if status[name] == SERVER_ERROR not in self.statuses(name)]
         both_succeed = status == first and all(
-            any(_is_refusal(one.results[name].status, first[name]) for name in ACTORS) for one in self.orders
+            any(self._escapes_refusal(outcome, order, name) for name in ACTORS) for order in self.orders
         )
         return Anomaly(tuple(tables), tuple(failed), self._repeated_calls(outcome), both_succeed)
 

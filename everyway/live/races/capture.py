@@ -2,30 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
-from contextlib import ExitStack, contextmanager
+from collections.abc import Collection
 
 from attrs import evolve, frozen
 
 from ..connection_log import Inherited, open_sockets
 from ..environment.session import Session
-from ..errors import UnsupportedError
-from ..postgres.borrowing import borrow, reading_aside
 from ..postgres.catalog import schema_digest
-from ..postgres.history import UNREADABLE
+from ..postgres.history import UNREADABLE, WRAPPING_BEGIN
 from ..postgres.snapshot import PostgresSnapshot
-from ..postgres.wire import Backend, split_messages
+from ..postgres.wire import split_messages
 from ..redis.store import RedisSnapshot
-from ..serial.contents import plain_name
+from .tables import TableReader, table_name
+from .viewing import View, viewing
 
 SESSION_TABLES = frozenset({"django_session"})
 """Their rows are opaque and written by most requests, so they are not compared."""
-_ACTIVITY = """
-SELECT datname, state, backend_xid, pid FROM pg_stat_activity
-WHERE backend_type = 'client backend' AND pid <> pg_backend_pid() AND state <> 'idle'"""
-_DATABASES = """
-SELECT datname, (extract(epoch FROM clock_timestamp()) * 1000)::bigint * 1000000 FROM pg_database
-WHERE datallowconn AND NOT datistemplate"""
 
 
 @frozen
@@ -39,16 +31,20 @@ class Capture:
     inherited: dict[int, Inherited]
 
     def before(self, earlier: Capture, written: Collection[str]) -> Capture:
-        """Return this content with the ``written`` tables as they were earlier, but with all logins."""
+        """Return this capture with the ``written`` tables as they were in an earlier one.
+
+        The tables of sessions get the rows of both, so that the users of both requests are logged in.
+        """
         snapshots = dict(self.postgres)
         for name in snapshots.keys() & earlier.postgres.keys():
             relations, old = dict(snapshots[name].relations), earlier.postgres[name].relations
             for oid in relations.keys() & old.keys():
-                table = plain_name(old[oid].name).rpartition(".")[2]
+                table = table_name(old[oid])
                 if table in SESSION_TABLES:
                     rows = split_messages(old[oid].content + relations[oid].content)[0]
-                    by_key = {one[5:].partition(b"\t")[0]: one for one in rows}
-                    relations[oid] = evolve(old[oid], content=b"".join(by_key.values()))
+                    by_key = {row[5:].partition(b"\t")[0]: row for row in rows}
+                    version = f"{old[oid].version} and {relations[oid].version}"
+                    relations[oid] = evolve(old[oid], content=b"".join(by_key.values()), version=version)
                 elif table in written:
                     relations[oid] = old[oid]
             snapshots[name] = evolve(snapshots[name], relations=relations)
@@ -57,70 +53,77 @@ class Capture:
 
 @frozen
 class SchemaVersion:
-    """Identifies the schemas of all databases."""
+    """Identifies the schemas of all databases, and the content of their materialized views."""
 
     digests: dict[str, dict[str, str]]
     oldest_transaction: int | None
-    """The id of the oldest open transaction that has written, perhaps a part of the schema."""
+    """See ``View``."""
 
 
-@frozen
-class _View:
-    now: int
-    readers: dict[str, Backend]
-    """For each database, a session that sees what the test sees."""
-    in_transaction: list[int]
-    """The descriptors of the test's connections that are in a transaction."""
-    oldest_transaction: int | None
+class ServerReader:
+    """Follows the servers of a session. Each method raises ``UnsupportedError`` like ``View``."""
 
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self._databases: dict[str, TableReader] = {}
+        self._markers: dict[str, tuple[object, ...]] = {}
+        self._strangers: set[str] = set()
 
-def take_capture(session: Session) -> Capture:
-    """Read the servers. Raises ``UnsupportedError`` if the test's connections do not allow it."""
-    with _viewing(session) as view:
-        snapshots = {
-            name: PostgresSnapshot.take(reader, with_extensions=False)
-            for name, reader in view.readers.items()
-        }
-    inherited, inodes = session.log.inherited(), open_sockets()
-    for descriptor in view.in_transaction:  # in an actor, its driver would neither begin nor commit
-        inherited[inodes[descriptor]] = evolve(inherited[inodes[descriptor]], history=UNREADABLE)
-    redis = RedisSnapshot.take(session.redis, session.log.scripts) if session.redis else RedisSnapshot()
-    return Capture(view.now, snapshots, redis, inherited)
+    def capture(self) -> Capture:
+        """Return the current content."""
+        session = self._session
+        with viewing(session, self._strangers) as view:
+            snapshots = self._update(view)
+        inherited, inodes = session.log.inherited(), open_sockets()
+        for inode in (inodes[descriptor] for descriptor in view.in_transaction):
+            if (history := inherited[inode].history) != UNREADABLE:
+                inherited[inode] = evolve(inherited[inode], history=[*history, WRAPPING_BEGIN])
+        redis = RedisSnapshot.take(session.redis, session.log.scripts) if session.redis else RedisSnapshot()
+        return Capture(view.now, snapshots, redis, inherited)
 
+    def find_written_tables(self, since: Capture) -> set[str]:
+        """Return the tables that have got new rows, or lost some, since a capture."""
+        with viewing(self._session, self._strangers) as view:
+            snapshots = self._update(view)
+        written = set()
+        for name in snapshots.keys() & since.postgres.keys():
+            old = since.postgres[name].relations
+            for oid, relation in snapshots[name].relations.items():
+                if relation.kind == "r" and oid in old and relation.version != old[oid].version:
+                    written.add(table_name(relation))
+        return written
 
-def read_schema_version(session: Session) -> SchemaVersion:
-    """Return the version of the schemas. Raises ``UnsupportedError`` like ``take_capture``."""
-    with _viewing(session) as view:
-        digests = {name: schema_digest(reader) for name, reader in view.readers.items()}
-    return SchemaVersion(digests, view.oldest_transaction)
+    def find_used_tables(self, statements: Collection[str]) -> set[str]:
+        """Return the tables that masked statements may use, by the latest schemas."""
+        return {table for tables in self._databases.values() for table in tables.find_used_tables(statements)}
 
+    def read_schema_version(self) -> SchemaVersion:
+        """Return the version of the schemas."""
+        digests = {}
+        with viewing(self._session, self._strangers) as view:
+            for name, snapshot in self._update(view).items():
+                # Their rows cannot be restored, so the twin gets them only with the files.
+                views = {one.name: one.version for one in snapshot.relations.values() if one.kind == "m"}
+                digests[name] = schema_digest(view.reader(name)) | views
+        return SchemaVersion(digests, view.oldest_transaction)
 
-@contextmanager
-def _viewing(session: Session) -> Iterator[_View]:
-    server = session.start_postgres()
-    with ExitStack() as stack:
-        stack.callback(server.close_sessions)  # they would prevent the test from dropping a database
-        activity, databases = server.admin().query(_ACTIVITY), server.admin().query(_DATABASES)
-        writers = {pid: (name, int(xid)) for name, _, xid, pid in activity if xid}
-        is_busy = any(state == "active" for _, state, _, _ in activity)
-        if writers and (is_busy or len({name for name, _ in writers.values()}) < len(writers)):
-            raise UnsupportedError("several connections of the test are writing at the same time")
-        readers, in_transaction = {}, []
-        for descriptor, history in [] if is_busy else session.log.postgres_connections():
-            if not history.may_have_state and all(name != history.database for name, *_ in activity):
-                continue
-            if (backend := stack.enter_context(borrow(descriptor))) is None:
-                continue
-            if backend.status == b"E":
-                raise UnsupportedError("a transaction of the test has failed")
-            if backend.status == b"I":
-                if history.may_have_state:
-                    history.read_settings(backend, "")
-                continue
-            in_transaction.append(descriptor)
-            if writers and backend.query_aside("SELECT pg_catalog.pg_backend_pid()")[0][0] in writers:
-                stack.enter_context(reading_aside(backend))
-                readers[history.database] = backend
-        readers |= {name: server.admin(name) for name, _ in databases if name not in readers}
-        oldest = min((xid for _, xid in writers.values()), default=None)
-        yield _View(int(databases[0][1]), readers, in_transaction, oldest)
+    def has_row_security(self) -> bool:
+        """Return whether a table has row-level security."""
+        with viewing(self._session, self._strangers) as view:
+            query = "SELECT FROM pg_class WHERE relrowsecurity"
+            return any(view.reader(name).query(query) for name in view.write_counts)
+
+    def _update(self, view: View) -> dict[str, PostgresSnapshot]:
+        self._databases = {name: self._databases.get(name) or TableReader() for name in view.write_counts}
+        for name, tables in self._databases.items():
+            # A database is unchanged if it has the same complete counts, or if the server has logged nothing at all.
+            marker: tuple[object, ...] = (view.write_counts[name],)
+            if not view.is_settled(name):
+                marker += (
+                    object() if tables.has_unlogged_tables else view.log_position,
+                    name in view.wrapping,
+                )
+            if self._markers.get(name) != marker:
+                tables.update(view.reader(name), view.uncounted(name))
+                self._markers[name] = marker
+        return {name: tables.snapshot for name, tables in self._databases.items()}

@@ -15,15 +15,16 @@ from attrs import frozen
 
 from ..actors.source_lines import is_user_code, project_folder
 from ..events import CallSite, LiveEvent
-from ..explanation import Conflict, Pattern, operations_of
+from ..explanation import Conflict, Operation, Pattern, operations_of
 from ..explanation.causes import Cause, find_causes
 from ..explanation.conditions import is_number
 from ..explanation.experiments import Experiments
 from ..explanation.operations import POSTGRES, REDIS
 from ..explanation.ranking import find_candidates
 from ..serial.calls import is_test_file
+from ..serial.contents import NULL
 from ..serial.observer import Observation
-from ..serial.oracle import describe_calls
+from ..serial.oracle import MASK, describe_calls
 from .anomalies import (
     ACTORS,
     DOUBLE_SUCCESS,
@@ -39,6 +40,9 @@ from .constraints import UniqueIndex
 from .remedies import Remedies, find_aggregate
 
 _STRING_OR_COMMENT = re.compile(r"""("(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*')|#.*""")
+_FAKE_LOCK = re.compile(r"(?i:(cache|redis)\w*\.(add|set|setnx|incr|lock)$)|(?<![A-Za-z])lock|Lock")
+_EMPTY_VALUES = (MASK, NULL, "", "0", "f", "{}", "[]")
+_KEY_OR_STATUS = re.compile(r"(\w+_)?(id|status|state)")
 
 
 class Harm(StrEnum):
@@ -89,6 +93,14 @@ class RaceFinding:
     """If a repeated change of a column inserts a row twice: the column and the code that inserts."""
     remedy: str = ""
     """Empty if no correction is known to fit."""
+    is_empty_duplicate: bool = False
+    """Whether all damage is a second row with nothing but keys and defaults, such as a second empty basket."""
+
+    @property
+    def rank(self) -> tuple[int, bool]:
+        """The smallest for the worst damage. An empty duplicate comes after all other wrong data and answers."""
+        harm = Harm.DOUBLE_SUCCESS if self.is_empty_duplicate else self.harm
+        return harm.rank, self.is_empty_duplicate
 
     @property
     def cause(self) -> tuple[str, ...]:
@@ -172,28 +184,50 @@ class Diagnosis:
         self._symptoms[cause].append(_Symptom(harm, text, oracle.name_damage(table, self._outcome, orders)))
 
     def _blame_for_double_success(self) -> None:
-        """Blame a row that both have updated. Two deletions, or an insert that did nothing, are harmless."""
-        masked, updaters = set(self._serial.oracle.masked), defaultdict(set)
-        for one in self._operations:
-            columns = {f"{one.target}.{name}" for name in one.changes}
-            is_generated = (
-                bool(columns) and columns <= masked and "NULL" not in map(one.before.get, one.changes)
-            )
-            if (
-                one.verb == "UPDATE"
-                and one.committed
-                and one.target not in SESSION_TABLES
-                and not is_generated
-            ):
-                updaters[one.target].add(one.actor)
-        tables = [table for table, actors in updaters.items() if actors == set(ACTORS)]
+        """Blame a table in which both requests have used up the same right, such as a token."""
+        users = defaultdict(set)
+        for operation in filter(self._may_consume, self._operations):
+            users[operation.target].add(operation.actor)
+        tables = [table for table, actors in users.items() if actors == set(ACTORS)]
         if not tables:
             return
         cause = self._find_cause(DOUBLE_SUCCESS, tables[0])
         if cause.target in (*tables, *SESSION_TABLES):
-            first = self._serial.orders[0].results
-            text = f"both requests succeed, instead of getting {first['a']!r} and {first['b']!r}"
+            text = f"both requests succeed, instead of getting {self._serial.describe_refusal()}"
             self._symptoms[cause].append(_Symptom(Harm.DOUBLE_SUCCESS, text, [DOUBLE_SUCCESS]))
+
+    def _may_consume(self, operation: Operation) -> bool:
+        """Return whether a statement may mark a token as used, delete it, or record its use."""
+        if operation.server != POSTGRES or operation.target in SESSION_TABLES:
+            return False
+        if operation.verb == "UPDATE":
+            columns = {f"{operation.target}.{name}" for name in operation.changes}
+            is_generated = bool(columns) and columns <= set(self._serial.oracle.masked)
+            sets_first_value = "NULL" in map(operation.before.get, operation.changes)
+            return bool(operation.committed) and (sets_first_value or not is_generated)
+        return operation.verb in ("DELETE", "INSERT", "UPSERT") and not self._serial.is_deletion
+
+    def _has_only_empty_duplicates(self, symptoms: list[_Symptom]) -> bool:
+        """Return whether the only damage is a second row without content, of which the application refuses none."""
+        damage = {name for symptom in symptoms for name in symptom.damage}
+        if symptoms[0].harm is not Harm.DUPLICATE or len(damage) > 1 or self._anomaly.both_succeed:
+            return False
+        changes = self._serial.oracle.tables(self._outcome)
+        return all(
+            value in _EMPTY_VALUES or _KEY_OR_STATUS.fullmatch(column)
+            for table in self._anomaly.tables
+            for change in changes.get(table, ())
+            for column, value in change.cells
+        )
+
+    def _mention_fake_locks(self) -> str:
+        """Return a warning if the requests have called a fake whose original might have kept them apart."""
+        if not (names := sorted(filter(_FAKE_LOCK.search, self._outcome.total_calls))):
+            return ""
+        return (
+            f"Each request has its own copy of the fake behind {names[0]}. If the real cache or lock keeps the "
+            f"requests apart, accept this finding."
+        )
 
     def _has_failed_step(self, conflict: Conflict) -> bool:
         return any(one.has_failed and one.step in conflict.steps for one in self._operations)
@@ -249,7 +283,8 @@ class Diagnosis:
             conflict=conflict,
             steps=self._steps,
             follow_up=follow_up,
-            remedy=self._remedies.propose(conflict),
+            remedy=f"{self._remedies.propose(conflict)} {self._mention_fake_locks()}".strip(),
+            is_empty_duplicate=self._has_only_empty_duplicates(symptoms),
         )
 
 

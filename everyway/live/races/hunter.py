@@ -30,29 +30,17 @@ from ..serial.calls import CallCounter
 from ..shim import load_shim
 from .anomalies import ACTORS
 from .capture import SESSION_TABLES, Capture
-from .frameworks.django_cache import share_cache
+from .frameworks.caches import share_caches
 from .frameworks.request import Exchange, RecordedRequest
 from .isolation import Patches, ProgramGuard, apply_patches, replace_descriptors
 from .ledger import RaceRecord
-from .race import Race
+from .planning import SentRequest
+from .race import Race, RequestDiffersError
 from .twin import SchemaChangedError, Twin, TwinRunner
 
 GRACE_SECONDS = 15
 """How long after its time limit a hunter is killed."""
 OUT_OF_TIME = "the time limit was reached"
-
-
-@frozen
-class Written:
-    """An earlier request of the same test that wrote."""
-
-    request: RecordedRequest
-    capture: Capture | None
-    """None after the time limit, when pairs are only listed."""
-    key: str
-    written: frozenset[str]
-    used: frozenset[str]
-    """The tables that it read or wrote."""
 
 
 @frozen
@@ -99,7 +87,7 @@ class Hunter:
         twin: Twin,
         request: RecordedRequest,
         capture: Capture,
-        earlier: Sequence[Written],
+        earlier: Sequence[SentRequest],
         patches: Patches,
     ) -> None:
         self._session, self._twin, self._request, self.capture = session, twin, request, capture
@@ -111,7 +99,7 @@ class Hunter:
             warnings.simplefilter("ignore", DeprecationWarning)  # about threads
             self._pid = os.fork()
             if not self._pid:
-                self._serve(other_end)
+                sys.call_tracing(self._serve, (other_end,))  # inside a profiler, none would work
 
     def run(self, assignment: Assignment, seconds: float) -> RaceRecord:
         """Have the fork run a race. Raises ``HunterLostError`` if it dies, hangs or changes the schema."""
@@ -148,6 +136,7 @@ class Hunter:
         try:
             gc.disable()  # a destructor might remove a file of the test
             sys.settrace(None)
+            sys.setprofile(None)
             os.setsid()
             signal.set_wakeup_fd(-1)
             inodes = replace_descriptors(channel.fileno())
@@ -172,12 +161,12 @@ class Hunter:
         except OutOfTimeError:
             record = evolve(record, reason=OUT_OF_TIME)
         except EndlessError:
-            record = evolve(record, reason="it sends too many statements")
+            record = record.failed("it sends too many statements")
+        except RequestDiffersError as error:
+            record = evolve(record, reason=str(error))
         except UsageError as error:
             reason = str(error).removesuffix(".")
-            if "uses a connection of the test" in reason:
-                reason = "it uses a connection on which the test has begun a transaction"
-            record = evolve(record, reason=reason)
+            record = evolve(record, reason=reason, is_failure=not reason.endswith(ProgramGuard.WHY))
         if race is not None:
             masked = tuple(one for one in race.oracle.masked if one not in SESSION_TABLES)
             record = evolve(
@@ -210,14 +199,14 @@ class Hunter:
         options = LiveOptions(cache=False, ignore_files=["/*"], ignore_threads=["*"])
         scenario = evolve(Scenario.of(actors, None, {}, options), is_recorded=True)
         with TwinRunner(self._session, scenario, self._twin, capture) as runner:
-            statuses = [one.exchange.status for one in requests]
-            yield Race(runner, statuses, give_up, self._clean_up, counter.stop_profiling_if_idle)
+            exchanges = [request.exchange for request in requests]
+            yield Race(runner, exchanges, give_up, self._clean_up, counter.stop_profiling_if_idle)
 
     def _make_actor(self, send: Callable[[], object]) -> Callable[[], object]:
         def act() -> object:
             Live(self._session).record("start")  # so that nothing of the request runs before its turn
             self._programs.install()
-            share_cache(self._cache)
+            share_caches(self._cache)
             apply_patches(self._patches)
             result = send()
             if self._programs.refusal:

@@ -8,7 +8,7 @@ from collections import Counter
 from contextlib import suppress
 from pathlib import Path
 
-from attrs import field, frozen
+from attrs import evolve, field, frozen
 
 from .findings import RaceFinding
 
@@ -21,7 +21,7 @@ class RaceRecord:
     """One race, or the reason why it was not run."""
 
     key: str
-    """The same for all requests with the same route and the same writing statements."""
+    """The same for all requests with the same route, writing statements and aggregates."""
     test: str
     requests: tuple[str, ...]
     """One name for a request that is sent twice, or else two."""
@@ -32,6 +32,12 @@ class RaceRecord:
     seconds: float = 0.0
     masked: tuple[str, ...] = ()
     findings: tuple[RaceFinding, ...] = ()
+    is_failure: bool = False
+    """Whether the reason lies in everyway, such as a hang or an unsupported feature, and not in the request."""
+
+    def failed(self, reason: str) -> RaceRecord:
+        """Return it with a reason that lies in everyway."""
+        return evolve(self, reason=reason, is_failure=True)
 
     @property
     def name(self) -> str:
@@ -44,7 +50,10 @@ class RequestTally:
     """What one process has seen."""
 
     counts: Counter[str] = field(factory=Counter)
-    """The numbers of ``requests``, of those ``using`` PostgreSQL, and of those ``writing`` to it."""
+    """The numbers of ``requests``, of those ``using`` PostgreSQL, and of those ``writing`` to it.
+
+    ``row security`` counts the tests that failed while it was in use, and ``switched`` is 1 if SQLite was replaced.
+    """
     other_databases: set[str] = field(factory=set)
     """The names of other database systems whose drivers are loaded."""
     races: set[str] = field(factory=set)

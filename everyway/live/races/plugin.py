@@ -8,6 +8,7 @@ import os
 import sys
 import tempfile
 from collections.abc import Callable, Collection, Generator, Iterable
+from itertools import islice
 from pathlib import Path
 from typing import Any
 
@@ -23,11 +24,13 @@ from ..actors.source_lines import set_project_folder
 from ..environment.session import Session
 from .accepted import append_accepted, read_accepted
 from .environment import redirect_to_private_servers, run_setup
-from .frameworks import FrameworkHooks
+from .frameworks import hook_frameworks
 from .ledger import Ledger
 from .page import races_page
 from .recorder import Recorder
 from .report import RaceReport, group_by_cause
+from .sqlite.rerun import find_passing_on_sqlite
+from .sqlite.switch import SqliteSwitch
 
 PROGRESS_LINE_SECONDS = 30
 """How often the progress gets a line if the output is no terminal."""
@@ -49,15 +52,35 @@ _NOT_REPEATED = (
 """The options with a value that the command of a finding leaves out."""
 
 
-def repeatable_arguments(arguments: Iterable[object], paths: Collection[str]) -> list[str]:
-    """Return pytest's arguments without the ``paths``, and without the options that select tests or name outputs."""
+def repeatable_arguments(
+    arguments: Iterable[object], paths: Collection[str], with_value: Collection[str] = ()
+) -> list[str]:
+    """Return pytest's arguments without the ``paths``, and without the options that select tests or name outputs.
+
+    The word after one of the options ``with_value`` is no path, even if it is spelled like one.
+    """
     words, kept = map(str, arguments), []
     for word in words:
         if word in _NOT_REPEATED:
             next(words, None)
-        elif not ({word.partition("=")[0], word[:2]} & {*_NOT_REPEATED} or word in paths):
+        elif word in with_value:
+            kept += [word, *islice(words, 1)]
+        elif not ({word.partition("=")[0], word[:2]} & {*_NOT_REPEATED} or word in (*paths, "--")):
             kept.append(word)
     return kept
+
+
+def find_options_with_value(config: pytest.Config) -> set[str]:
+    """Return the names of the options, also of other plugins, that take the next word in any case."""
+    names: set[str] = set()
+    for group in (*config._parser._groups, config._parser._anonymous):
+        for option in group.options:
+            settings = option.attrs()
+            if settings.get("nargs") is None and settings.get("const") is None:
+                action = settings.get("action")
+                if not isinstance(action, str) or action in ("store", "append"):
+                    names.update(option.names())
+    return names
 
 
 class RacesPlugin:
@@ -81,10 +104,12 @@ class RacesPlugin:
         self._accepted = read_accepted(self._accepted_path)
         self._report: RaceReport | None = None
         self._notes: list[str] = []
+        self._failed_tests: dict[str, None] = {}
         self._last_line = os.times().elapsed
         is_controller = bool(getattr(options, "numprocesses", 0)) and "PYTEST_XDIST_WORKER" not in os.environ
         set_project_folder(root)
         redirect_to_private_servers(session, root, starts_server=not is_controller)
+        self._switch = None if options.races_keep_sqlite else SqliteSwitch(session)
         if not is_controller and (command := options.races_setup or config.getini("everyway_races_setup")):
             run_setup(command, root)
 
@@ -97,7 +122,7 @@ class RacesPlugin:
             self._session, self._ledger, self._config.option.races_only or "", self._seconds
         )
         self._recorder.on_race = self._show_progress
-        self._hooks = FrameworkHooks(self._recorder)
+        hook_frameworks(self._recorder)
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_configure_node(self, node: Any) -> None:
@@ -107,21 +132,33 @@ class RacesPlugin:
     @pytest.hookimpl(hookwrapper=True, tryfirst=True)
     def pytest_runtest_protocol(self, item: pytest.Item) -> Generator[None, Any, None]:
         """Record a test with its fixtures, and run its races outside of what other plugins measure or limit."""
-        self._hooks.install()
         if self._is_live_test(item):
             yield
             return
-        _, separator, name = str(item.nodeid).partition("::")
-        path = os.path.relpath(item.path, self._config.invocation_params.dir)
-        with self._recorder.during(f"{path}{separator}{name}"):
+        with self._recorder.during(self._name_test(item.nodeid, item.path)):
             if (yield).excinfo is None:  # not after Ctrl-C
                 self._recorder.finish_test()
 
+    def _name_test(self, node_id: object, path: Path | None = None) -> str:
+        """Return the argument that selects a test from the working directory."""
+        file, separator, name = str(node_id).partition("::")
+        relative = os.path.relpath(path or self._config.rootpath / file, self._config.invocation_params.dir)
+        return f"{relative}{separator}{name}"
+
     @pytest.hookimpl(hookwrapper=True)
-    def pytest_fixture_setup(self) -> Generator[None, Any, None]:
-        """Notice a framework that a fixture imports."""
-        yield
-        self._hooks.install()
+    def pytest_runtest_makereport(self, item: pytest.Item) -> Generator[None, Any, None]:
+        """Look at the database while a failed test still has its tables, and tell the switch when a test ends."""
+        report = (yield).get_result()
+        if report.failed and not self._is_live_test(item):
+            self._recorder.note_failed_test()
+        if report.when == "teardown" and self._switch is not None:
+            folder = (getattr(item, "funcargs", None) or {}).get("tmp_path")
+            self._switch.end_test(folder if isinstance(folder, Path) else None)
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        """Note the failed tests, also those of the workers."""
+        if report.failed:
+            self._failed_tests[self._name_test(report.nodeid)] = None
 
     def pytest_runtest_logfinish(self) -> None:
         """Show the progress of the workers."""
@@ -147,11 +184,18 @@ class RacesPlugin:
     @pytest.hookimpl(tryfirst=True)
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         """Make the report, save it, and set the exit code."""
-        self._recorder.close()
+        self._recorder.close(has_replaced_sqlite=self._switch is not None and self._switch.is_used)
         option = self._config.option
         if self._is_worker or option.collectonly or not session.testscollected:
             return
-        report = self._make_report(session)
+        report, passing = self._make_report(session), list[str]()
+        if (
+            report.has_replaced_sqlite
+            and self._failed_tests
+            and session.exitstatus == pytest.ExitCode.TESTS_FAILED
+        ):
+            tests = list(self._failed_tests)
+            passing = find_passing_on_sqlite(self._config, self._arguments, tests, self._session.folder)
         try:
             if option.races_accept and report.new:
                 found = (member for one in report.new for member in one.members)
@@ -159,6 +203,7 @@ class RacesPlugin:
                 self._notes.append(f"Added {counted(len(report.new), 'finding')} to {self._accepted_path}.")
                 self._accepted = read_accepted(self._accepted_path)
                 report = self._make_report(session)
+            report.passing_on_sqlite = passing
             self._save("Page", option.races_page, "races.html", races_page(report))
             self._save("JSON", option.races_json, "races.json", json.dumps(report.as_json(), indent=2) + "\n")
             is_saved = True
@@ -174,12 +219,19 @@ class RacesPlugin:
             elif report.error or not is_saved:
                 session.exitstatus = pytest.ExitCode.USAGE_ERROR
 
+    @property
+    def _arguments(self) -> list[str]:
+        config = self._config
+        return repeatable_arguments(
+            config.invocation_params.args, config.args, find_options_with_value(config)
+        )
+
     def _make_report(self, session: pytest.Session) -> RaceReport:
         is_module = (
             os.path.basename(sys.argv[0]) == "__main__.py"
         )  # that puts the working directory on the path
         command = ["python", "-m"] * is_module + ["pytest"]
-        command += repeatable_arguments(self._config.invocation_params.args, self._config.args)
+        command += self._arguments
         return RaceReport(*self._ledger.read(), self._accepted, command, bool(session.testsfailed))
 
     def _save(self, label: str, chosen: str | None, name: str, text: str) -> None:
@@ -192,7 +244,12 @@ class RacesPlugin:
         self._notes.append(f"{label}: {path.relative_to(start) if path.is_relative_to(start) else path}")
 
     def pytest_terminal_summary(self, terminalreporter: Any) -> None:
-        """Print the report."""
+        """Print the report, and add the races that everyway could not run to pytest's last line."""
         if self._report is not None:
+            for record in self._report.failures:  # other plugins expect reports in every category
+                entry = pytest.TestReport(
+                    record.test, ("", None, record.name), {}, "skipped", None, "teardown"
+                )
+                terminalreporter._add_stats("not raced", [entry])
             terminalreporter.section("races", red=bool(self._report.new or self._report.error))
             terminalreporter.line(printable_lines("\n".join([*self._report.lines(), *self._notes])))

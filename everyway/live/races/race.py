@@ -20,13 +20,17 @@ from .anomalies import ACTORS, Anomaly, SerialOutcomes
 from .capture import SESSION_TABLES
 from .constraints import UniqueIndex, separates
 from .findings import Diagnosis, RaceFinding
-from .frameworks.request import FIRST_REFUSAL
+from .frameworks.request import FIRST_REFUSAL, Exchange
 
 MAX_SPLITS = 8
 """For each request, at how many places the other one overtakes it."""
 GRACE_SECONDS = 15.0
 """How long after the time limit the cause and the remedy of a finding may still be tested."""
 _WRITE = re.compile(r"(?i)(INSERT|UPDATE|DELETE|MERGE|WITH)\b")
+
+
+class RequestDiffersError(UnsupportedError):
+    """A request does not do in a serial order what it did in the test."""
 
 
 class _Overtake:
@@ -60,7 +64,7 @@ class Race:
 
     Args:
         runner: its actors return an ``Answer``.
-        statuses: what the test got for a's request and, unless it is the same one, for b's.
+        exchanges: a's request as the test sent it and, unless it is the same one, b's.
         give_up: the time limit, as a value of ``time.monotonic()``.
         clean_up: resets the caches that the actors share.
         after_first_run: called once.
@@ -69,11 +73,14 @@ class Race:
     def __init__(
         self,
         runner: Runner,
-        statuses: Sequence[int],
+        exchanges: Sequence[Exchange],
         give_up: float,
         clean_up: Callable[[], None],
         after_first_run: Callable[[], None],
     ) -> None:
+        statuses = [exchange.status for exchange in exchanges]
+        self._is_deletion = any(exchange.is_deletion for exchange in exchanges)
+        self._generated_marks: set[str] = set()
         self._statuses, self._give_up = dict(zip(ACTORS, statuses, strict=False)), give_up
         self._clean_up, self._after_first_run = clean_up, after_first_run
         self.observer, self.oracle = Observer(runner), Oracle(runner.stores.start.now, SESSION_TABLES)
@@ -90,9 +97,13 @@ class Race:
         alone = {actor: _first_outcome_of(run) for actor, run in runs.items()}
         if len(runs) == 1:
             orders, alone["b"] = [orders[0], _mirrored(orders[0])], _mirrored(alone["a"])
-        if any(one.verb == "insert" for order in orders for one in order.changes):
+        serial = SerialOutcomes(self.oracle, orders, alone, self._generated_marks, self._is_deletion)
+        has_inserts = any(change.verb == "insert" for order in orders for change in order.changes)
+        if has_inserts or any(
+            any(serial.compare_answers(order, actor)) for order in orders for actor in ACTORS
+        ):
             self._find_generated_values()
-        serial, explained = SerialOutcomes(self.oracle, orders, alone), set[str]()
+        explained: set[str] = set()
         for policy in self._policies({actor: runs[actor].result.steps for actor in sorted(runs)}):
             run = self._finish(self.observer.run(policy, self._give_up))
             if _find_anomaly(run, serial).tables:
@@ -107,6 +118,8 @@ class Race:
             again = self._run_first(actor, variation=1)
             self.oracle.learn(_outcome_of(run), _outcome_of(again))
             self.oracle.learn(_first_outcome_of(run), _first_outcome_of(again))
+            for name, answer in _outcome_of(run).results.items():
+                self._generated_marks.update(answer.marks ^ _outcome_of(again).results[name].marks)
 
     def _finish(self, run: ObservedRun) -> ObservedRun:
         self._clean_up()
@@ -129,11 +142,11 @@ class Race:
             )
         if answer.status != expected and not (actor == "b" and answer.status < FIRST_REFUSAL <= expected):
             cause = f" ({answer.error})" * bool(answer.error)
-            raise UnsupportedError(f"{when} gets {answer.status} instead of {expected}{cause}")
+            raise RequestDiffersError(f"{when} gets {answer.status} instead of {expected}{cause}")
         if not any(one.table not in SESSION_TABLES for one in alone.changes) and actor == "b":
-            raise UnsupportedError(f"{when} changes no row")
+            raise RequestDiffersError(f"{when} changes no row")
         if not any(Mode.COMMIT in (access.mode for access in one.footprint) for one in run.result.steps):
-            raise UnsupportedError(f"{when} commits nothing")
+            raise RequestDiffersError(f"{when} commits nothing")
         return run
 
     def _policies(self, serial_steps: dict[str, list[Taken]]) -> Iterator[Policy]:

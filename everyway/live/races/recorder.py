@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
 import os
 import re
 import sys
@@ -10,35 +9,51 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
+from typing import NamedTuple
 
-from attrs import astuple, evolve
+from attrs import evolve
 
 from ..environment.session import Session
+from ..errors import UnsupportedError
 from ..postgres import sql
 from ..shim import Guard
-from .capture import SESSION_TABLES, read_schema_version, take_capture
+from .capture import SESSION_TABLES, Capture, ServerReader
 from .frameworks.request import FIRST_REFUSAL, SERVER_ERROR, RecordedRequest
-from .hunter import OUT_OF_TIME, Assignment, Hunter, Written, describe_error
+from .hunter import OUT_OF_TIME, Assignment, Hunter, describe_error
 from .isolation import Patches, without_mocks
 from .ledger import MAX_ATTEMPTS, Ledger, RaceRecord, RequestTally
+from .planning import (
+    SentRequest,
+    guess_read_tables,
+    guess_written_tables,
+    make_key,
+    may_conflict,
+    may_have_reached_limit,
+)
+from .sqlite.dialect import OWN_STATEMENT
 from .twin import Twin
 
 MAX_RACE_SECONDS = 120
 MAX_PARTNERS = 4
 """With how many of the test's latest writing requests a request is paired."""
 MAX_WAITING_HUNTERS = 20
+MAX_SPARE_HUNTERS = 4
 PAIRS_SHARE = 1 / 3
 """The part of the time limit that pairs may use, so that the routes of later tests are still raced."""
-_TABLE = r'(?:ONLY )?(?:(?:"[^"]+"|\w+)\.)?"?(\w+)'
-_WRITTEN = re.compile(
-    rf"(?i)\b(?:INSERT INTO|(?<!FOR )(?<!DO )(?<!KEY )UPDATE|DELETE FROM|MERGE INTO) {_TABLE}"
-)
-_READ = re.compile(rf"(?i)\b(?:FROM|JOIN) {_TABLE}")
+_ROW_SECURITY = re.compile(r"(?i)\bENABLE\s+ROW\s+LEVEL\s+SECURITY")
 _DRIVERS = {
     "SQLite": ("django.db.backends.sqlite3.base", "sqlalchemy.dialects.sqlite", "aiosqlite"),
     "MySQL": ("MySQLdb", "pymysql", "aiomysql"),
 }
 _is_inside_request = ContextVar("is_inside_request", default=False)
+
+
+class _Spare(NamedTuple):
+    """A request that is raced only if its route is refused later in the test: it may have been the last one allowed."""
+
+    hunter: Hunter
+    sent: SentRequest
+    imported: list[str]
 
 
 class Recorder:
@@ -56,9 +71,17 @@ class Recorder:
         self._twin, self._tally = Twin(session), RequestTally()
         self._pair_seconds_left = seconds * PAIRS_SHARE
         self._test: str | None = None
-        self._earlier: list[Written] = []
+        self._earlier: list[SentRequest] = []
         self._waiting: list[tuple[Hunter, list[Assignment]]] = []
+        self._spares: dict[str, _Spare] = {}
+        """By route, the latest of the test."""
+        self._reader = ServerReader(session)
+        self._statements: set[str] | None = None
+        """The SQL of the running request."""
+        self._has_enabled_row_security = False
+        session.log.on_statement = self._note_statement
         self._failures: dict[str, RaceRecord] = {}
+        self._after_test: list[Callable[[], None]] = []
         self._lock = threading.Lock()
         self.on_race: Callable[[], None] = lambda: None
 
@@ -79,18 +102,25 @@ class Recorder:
             self._earlier = []
             while self._waiting:
                 self._waiting.pop()[0].dismiss()
+            while self._spares:
+                self._spares.popitem()[1].hunter.dismiss()
             self._session.log.update()
 
     def finish_test(self) -> None:
         """Run the races of a test. Since it has ended, they cannot delay it or change what it sees."""
         self._test = None
+        for function in self._after_test:
+            function()
         with without_mocks():
             self._run_races()
+
+    def after_each_test(self, function: Callable[[], None]) -> None:
+        """See ``Listener``."""
+        self._after_test.append(function)
 
     @contextmanager
     def watching(self, request: RecordedRequest) -> Iterator[None]:
         """See ``Listener``."""
-        self._tally.counts["requests"] += 1
         token, is_alone = _is_inside_request.set(True), self._lock.acquire(blocking=False)
         try:
             if is_alone:
@@ -99,6 +129,7 @@ class Recorder:
                 yield
                 self._note_overlap(request)
         finally:
+            self._tally.counts["requests"] += request.is_request
             _is_inside_request.reset(token)
             if is_alone:
                 self._lock.release()
@@ -107,36 +138,57 @@ class Recorder:
         if request.exchange.method not in ("GET", "HEAD", "OPTIONS"):
             with without_mocks(), suppress(Exception):
                 request.finish()
-                for record in self._claim(_hash(request.exchange.name), request.exchange.name):
+                for record in self._claim(make_key(request.exchange.name), request.exchange.name):
                     self._ledger.add(
                         evolve(record, reason="the test sends it while another request is running")
                     )
 
-    def _watch(self, request: RecordedRequest) -> Iterator[None]:
-        log, modules = self._session.log, set(sys.modules)
-        statements: list[str] = []
-        with without_mocks() as patches:
-            hunter = self._fork(request, patches)
-        log.statements = statements
+    def _note_statement(self, statement: str) -> None:
+        if self._statements is not None and OWN_STATEMENT not in statement:
+            self._statements.add(statement)
+        if _ROW_SECURITY.search(statement):
+            self._has_enabled_row_security = True
+
+    def note_failed_test(self) -> None:
+        """Find out whether row-level security, which superusers bypass, may be the cause."""
+        with without_mocks(), suppress(Exception):
+            self._session.log.update()
+            if self._has_enabled_row_security or self._reader.has_row_security():
+                self._tally.counts["row security"] += 1
+
+    @contextmanager
+    def _counting_time(self) -> Iterator[None]:
+        """Charge the time limit. Races that run meanwhile are not charged twice."""
+        began, left = os.times().elapsed, self._seconds_left
         try:
             yield
         finally:
-            with without_mocks():
+            self._seconds_left = left - (os.times().elapsed - began)
+
+    def _watch(self, request: RecordedRequest) -> Iterator[None]:
+        modules, statements = set(sys.modules), set[str]()
+        with without_mocks() as patches, self._counting_time():
+            hunter = self._fork(request, patches)
+        self._statements = statements
+        try:
+            yield
+        finally:
+            with without_mocks(), self._counting_time():
                 with suppress(Exception):  # its path will do
                     request.finish()
                 try:
-                    log.update()
-                    self._plan(
-                        request, hunter, statements, [one for one in [*sys.modules] if one not in modules]
-                    )
+                    self._session.log.update()
+                    if request.is_request:
+                        capture = hunter.capture if isinstance(hunter, Hunter) else None
+                        sent = self._describe(request, capture, frozenset(map(sql.mask, statements)))
+                        self._plan(sent, hunter, [name for name in [*sys.modules] if name not in modules])
                 except Exception as error:  # the test must not notice
                     name = request.exchange.name
-                    self._failures[name] = RaceRecord(
-                        _hash(name), self._test or "", (name,), MAX_ATTEMPTS, describe_error(error)
-                    )
-                log.statements = None
-                if isinstance(hunter, Hunter) and all(one is not hunter for one, _ in self._waiting):
-                    hunter.dismiss()
+                    record = RaceRecord(make_key(name), self._test or "", (name,), MAX_ATTEMPTS)
+                    self._failures[name] = record.failed(describe_error(error))
+                self._statements = None
+                if isinstance(hunter, Hunter):
+                    self._release(hunter)
 
     def _fork(self, request: RecordedRequest, patches: Patches) -> Hunter | str:
         """Return a hunter for a request that is about to run, or else the reason why there is none."""
@@ -144,49 +196,82 @@ class Recorder:
             self._session.log.update()
             if self._seconds_left <= 0:
                 return OUT_OF_TIME
-            return Hunter(
-                self._session, self._twin, request, take_capture(self._session), self._earlier, patches
-            )
+            return Hunter(self._session, self._twin, request, self._reader.capture(), self._earlier, patches)
         except Exception as error:
             return describe_error(error)
 
-    def _plan(
-        self, request: RecordedRequest, hunter: Hunter | str, statements: list[str], imported: list[str]
-    ) -> None:
-        """Choose the races of a request that has run, and let its hunter wait if there are any."""
-        exchange, masked = request.exchange, set(map(sql.mask, statements))
-        writes = {one: tables for one in masked if (tables := set(_WRITTEN.findall(one)) - SESSION_TABLES)}
-        self._tally.counts.update(using=int(bool(masked)), writing=int(bool(writes)))
-        races: list[tuple[RaceRecord, int | None]] = []
-        key = _hash(exchange.name, *sorted(set(map(_shape, writes))))
-        if writes:
-            races += [(one, None) for one in self._claim(key, exchange.name)]
-        capture, problem = (None, hunter) if isinstance(hunter, str) else (hunter.capture, "")
-        if exchange.status == SERVER_ERROR:
-            problem = problem or f"it gets {SERVER_ERROR} in the test"
-        elif problem in ("", OUT_OF_TIME):
-            written = frozenset[str]().union(*writes.values())
-            latest = Written(request, capture, key, written, written.union(*map(_READ.findall, masked)))
-            races += self._pair(latest)
-            if writes:
-                self._earlier.append(latest)
-        if races and isinstance(hunter, Hunter) and not (problem := problem or self._prepare_twin()):
-            assignments = [Assignment(record, exchange, imported, partner) for record, partner in races]
-            self._waiting.append((hunter, assignments))
-            return
-        for record, _ in races:
-            self._ledger.add(evolve(record, reason=problem))
+    def _release(self, hunter: Hunter) -> None:
+        """Dismiss a hunter unless it may still get a race."""
+        needed = [entry[0] for entry in (*self._waiting, *self._spares.values())]
+        if hunter not in needed:
+            hunter.dismiss()
 
-    def _pair(self, latest: Written) -> Iterator[tuple[RaceRecord, int]]:
+    def _describe(
+        self, request: RecordedRequest, capture: Capture | None, statements: frozenset[str]
+    ) -> SentRequest:
+        """Find out which tables a request has used."""
+        written, used = guess_written_tables(statements), guess_read_tables(statements)
+        if capture is not None and statements:
+            with suppress(UnsupportedError):  # the request has left the test's transaction in error
+                written = self._reader.find_written_tables(capture) - SESSION_TABLES
+                used = self._reader.find_used_tables(statements)
+        self._tally.counts.update(using=int(bool(statements)), writing=int(bool(written)))
+        return SentRequest(request, capture, statements, frozenset(written), frozenset(written | used))
+
+    def _plan(self, sent: SentRequest, hunter: Hunter | str, imported: list[str]) -> None:
+        """Choose the races of a request that has run, and let its hunter wait if there are any."""
+        exchange = sent.request.exchange
+        claimed = self._claim(sent.key, sent.name) if sent.written else []
+        races = [Assignment(record, exchange, imported) for record in claimed]
+        if exchange.status == SERVER_ERROR:
+            for record in claimed:
+                self._ledger.add(evolve(record, reason=f"it gets {SERVER_ERROR} in the test"))
+            return
+        self._race_last_allowed(sent)
+        if isinstance(hunter, Hunter) or hunter == OUT_OF_TIME:
+            races += [Assignment(record, exchange, imported, partner) for record, partner in self._pair(sent)]
+            if sent.written:
+                self._earlier.append(sent)
+        self._schedule(hunter, races)
+        if sent.written and exchange.status < FIRST_REFUSAL:
+            self._drop_spare(sent.name)
+            if isinstance(hunter, Hunter) and not claimed and self._only in ("", sent.name):
+                self._spares[sent.name] = _Spare(hunter, sent, imported)
+            if len(self._spares) > MAX_SPARE_HUNTERS:
+                self._drop_spare(next(iter(self._spares)))
+
+    def _race_last_allowed(self, latest: SentRequest) -> None:
+        """If a request is refused, race the last one of its route that was not. Only there does a limit show."""
+        spare = self._spares.get(latest.name)
+        if spare is not None and may_have_reached_limit(spare.sent, latest):
+            records = self._claim(make_key(spare.sent.key, latest.refusal_key), latest.name)
+            exchange = spare.sent.request.exchange
+            self._schedule(spare.hunter, [Assignment(record, exchange, spare.imported) for record in records])
+            self._drop_spare(latest.name)
+
+    def _drop_spare(self, name: str) -> None:
+        if spare := self._spares.pop(name, None):
+            self._release(spare.hunter)
+
+    def _schedule(self, hunter: Hunter | str, races: list[Assignment]) -> None:
+        """Let a hunter wait with its races, or list them with the reason that stands in its place."""
+        if not races:
+            return
+        problem = self._prepare_twin() if isinstance(hunter, Hunter) else hunter
+        if isinstance(hunter, Hunter) and not problem:
+            self._waiting.append((hunter, races))
+            return
+        for race in races:
+            is_limit = problem == OUT_OF_TIME
+            self._ledger.add(evolve(race.record, reason=problem) if is_limit else race.record.failed(problem))
+
+    def _pair(self, latest: SentRequest) -> Iterator[tuple[RaceRecord, int]]:
         """Yield the races with earlier requests of the test."""
         for index, other in reversed(list(enumerate(self._earlier))):
             distance = len(self._earlier) - index
-            if not _may_conflict(other, latest, is_next=distance == 1):
+            if not may_conflict(other, latest, is_next=distance == 1):
                 continue
-            key, names = (
-                _hash(other.key, latest.key),
-                (other.request.exchange.name, latest.request.exchange.name),
-            )
+            key, names = make_key(other.key, latest.key), (other.name, latest.name)
             if distance <= MAX_PARTNERS:
                 yield from ((record, index) for record in self._claim(key, *names))
             elif not self._only:  # it uses up no attempt
@@ -205,7 +290,7 @@ class Recorder:
     def _prepare_twin(self) -> str:
         """Give the twin the current schema, which the test may drop before it ends. Returns why that failed."""
         try:
-            version = read_schema_version(self._session)
+            version = self._reader.read_schema_version()
             if not self._twin.has_schema(version):
                 self._run_races()
                 self._twin.copy(version)
@@ -225,7 +310,7 @@ class Recorder:
                 self._seconds_left -= seconds
                 self._pair_seconds_left -= seconds * (one.partner is not None)
                 self.on_race()
-            self._waiting.pop(0)[0].dismiss()
+            self._release(self._waiting.pop(0)[0])
 
     def _run_race(self, hunter: Hunter, assignment: Assignment) -> RaceRecord:
         if self._seconds_left <= 0:
@@ -233,44 +318,26 @@ class Recorder:
         if assignment.partner is not None and self._pair_seconds_left <= 0:
             return evolve(assignment.record, reason="pairs have used their share of the time limit")
         if self._twin.server is None:
-            return evolve(assignment.record, reason="an earlier race of the same test broke off")
+            return assignment.record.failed("an earlier race of the same test broke off")
         try:
             with self._session.guarded(Guard.SOCKETS):  # the hunter may start Redis
-                return hunter.run(assignment, min(self._seconds_left, MAX_RACE_SECONDS))
+                record = hunter.run(assignment, min(self._seconds_left, MAX_RACE_SECONDS))
         except Exception as error:
             hunter.dismiss()
             self._twin.discard()
-            return evolve(assignment.record, reason=describe_error(error))
+            record = assignment.record.failed(describe_error(error))
+        if record.reason != OUT_OF_TIME:
+            return record
+        if self._seconds_left > MAX_RACE_SECONDS:
+            return record.failed(f"its race does not end within {MAX_RACE_SECONDS} s")
+        return evolve(record, is_failure=False)
 
-    def close(self) -> None:
+    def close(self, *, has_replaced_sqlite: bool) -> None:
         """Publish the counts, and stop the twin."""
+        self._tally.counts["switched"] = int(has_replaced_sqlite)
         loaded = [name for name, modules in _DRIVERS.items() if sys.modules.keys() & modules]
         self._tally.other_databases.update(loaded or ["SQLite"] * ("sqlite3" in sys.modules))
         for record in self._failures.values():
             self._ledger.add(record)
         self._ledger.add(self._tally)
         self._twin.discard()
-
-
-def _hash(*parts: str) -> str:
-    return hashlib.sha256(repr(parts).encode()).hexdigest()[:16]
-
-
-def _shape(statement: str) -> str:
-    """Return the names in a masked statement, which do not depend on its values or on its number of rows."""
-    names = re.findall(r'"[^"]+"|(?<![:$])\b[A-Za-z_]\w*', statement.partition(" VALUES ")[0])
-    return " ".join(dict.fromkeys(one for one in names if one.upper() not in ("NULL", "TRUE", "FALSE")))
-
-
-def _may_conflict(earlier: Written, latest: Written, is_next: bool) -> bool:
-    """Return whether each request writes a table that the other uses, or the first may be why the second is refused."""
-    first, second = earlier.request.exchange, latest.request.exchange
-    if astuple(first)[:5] == astuple(second)[:5]:
-        return False
-    # The page after a redirect cannot overlap it, and two pages only write such things as the last visit.
-    if second.method == "GET" and (first.method == "GET" or (is_next and first.status // 100 == 3)):
-        return False
-    if latest.written:
-        return bool(earlier.written & latest.used and latest.written & earlier.used)
-    is_refused = first.status < FIRST_REFUSAL <= second.status and second.method != "GET"
-    return is_refused and bool(earlier.written & latest.used or (latest.used and first.name == second.name))

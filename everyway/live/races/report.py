@@ -20,6 +20,7 @@ from ..report import conflict_as_json, step_as_json
 from .accepted import Acceptance
 from .findings import RaceFinding
 from .ledger import RaceRecord, RequestTally
+from .sqlite.rerun import KEEP_OPTION
 
 SCHEMA = "everyway-races/1"
 WIDTH = 79
@@ -30,8 +31,14 @@ _Found = list[tuple[RaceFinding, RaceRecord]]
 _HOW_TO_SWITCH = (
     "--races needs PostgreSQL, and these tests run on {}. It starts a private server, so only the test settings must "
     "change. In Django, set the ENGINE of DATABASES to 'django.db.backends.postgresql', with any NAME. With "
-    "SQLAlchemy, use the URL in os.environ['DATABASE_URL'], or any postgresql:// URL. Install a driver, such as "
-    "psycopg."
+    "SQLAlchemy, use the URL in os.environ['DATABASE_URL'], or any postgresql:// URL. In these two, SQLite is replaced "
+    "without any change if psycopg is installed (psycopg2 before Django 4.2 and SQLAlchemy 2)."
+)
+_SWITCHED = f"The tests name SQLite, and ran on a private PostgreSQL instead. {KEEP_OPTION} turns that off."
+_SUPERUSER = (
+    "A test has failed while row-level security was in use. A role that --races creates is a superuser, to whom no "
+    "policy applies. Create the application's role yourself: --races-setup='psql -c \"CREATE ROLE name LOGIN "
+    "CREATEDB\"'."
 )
 
 
@@ -102,9 +109,14 @@ class RaceReport:
         done = {one.key for one in self.raced}
         failed = [one for one in records if one.key not in done]
         self.not_raced = list({(one.name, one.reason): one for one in failed}.values())
+        self.failures = [record for record in self.not_raced if record.is_failure]
+        """Those that were not raced for a reason that lies in everyway."""
+        self.passing_on_sqlite: Sequence[str] = ()
+        """The failed tests that pass without the switch to PostgreSQL."""
         self.schedules = sum(one.schedules for one in records)
         self.masked = sorted({name for one in self.raced for name in one.masked})
         self._counts = sum((one.counts for one in tallies), Counter[str]())
+        self.has_replaced_sqlite = self._counts["switched"] > 0
         self._other_databases = sorted({name for one in tallies for name in one.other_databases})
         found = [(finding, record) for record in records for finding in record.findings]
         by_reason = defaultdict(list)
@@ -119,7 +131,7 @@ class RaceReport:
         ]
         self.causes = sorted(
             causes,
-            key=lambda one: (one.finding.harm.rank, one.race.name, one.finding.table, one.finding.cause),
+            key=lambda one: (one.finding.rank, one.race.name, one.finding.table, one.finding.cause),
         )
         self.new = [one for one in self.causes if one.accepted is None]
         self.unused = [one for one in accepted if not any(one.covers(*member) for member in found)]
@@ -135,7 +147,7 @@ class RaceReport:
             why = "The reasons are listed above."
         elif not counts["requests"]:
             why = "The tests sent no request to a Django, Starlette, FastAPI or Flask application in their process."
-        elif not counts["using"] and self._other_databases:
+        elif not counts["using"] and self._other_databases and not self.has_replaced_sqlite:
             why = _HOW_TO_SWITCH.format(enumerated(self._other_databases))
         elif not counts["writing"]:
             why = "No request wrote to PostgreSQL."
@@ -156,12 +168,17 @@ class RaceReport:
         accepted = len(self.causes) - len(self.new)
         dropped = sum(len(one.requests) > 1 for one in self.not_raced)
         among = f", among them {counted(dropped, 'pair')}" * bool(dropped)
+        found = counted(len(self.new), "new finding")
+        if accepted:
+            found += f", {accepted} accepted"
+        if self.failures:
+            found += f", but everyway could not run {counted(len(self.failures), 'race')}"
         return (
-            f"{counted(len(self.new), 'new finding')}{f', {accepted} accepted' * bool(accepted)}. Raced "
+            f"{found}. Raced "
             f"{counted(len(self.raced) - pairs, 'request')} against a copy and {counted(pairs, 'pair')} of different "
             f"requests, in {counted(self.schedules, 'schedule')}; {len(self.not_raced)} not raced{among}. The tests "
             f"sent {counted(counts['requests'], 'request')}, of which {counts['writing']:,} wrote; those with the same "
-            f"route and writing statements are raced once."
+            f"route and statements are raced once."
         )
 
     def lines(self) -> Iterator[str]:
@@ -178,6 +195,7 @@ class RaceReport:
                 for one in records:
                     yield from _fill(f"{one.name}  ({one.test.rpartition('::')[2]})", " " * 4, " " * 6)
             yield ""
+        yield from self._describe_environment()
         if self.error:
             yield from _fill(f"ERROR: {self.error}")
             return
@@ -192,6 +210,18 @@ class RaceReport:
             yield ""
         yield from _fill(f"{self.totals} {CAVEAT}")
 
+    def _describe_environment(self) -> Iterator[str]:
+        """Yield how the private servers differ from the project's, as far as that has mattered."""
+        if self.has_replaced_sqlite:
+            yield from _fill(_SWITCHED)
+            if self.passing_on_sqlite:
+                tests = counted(len(self.passing_on_sqlite), "test fails", "tests fail")
+                yield from _fill(f"{tests} only because of this switch, as a second run on SQLite has shown:")
+                yield from (f"  {test}" for test in self.passing_on_sqlite)
+            yield ""
+        if self._counts["row security"]:
+            yield from (*_fill(_SUPERUSER), "")
+
     def as_json(self) -> dict[str, Any]:
         """Return the report as values that ``json.dumps`` takes."""
         return {
@@ -201,6 +231,8 @@ class RaceReport:
             "writing_requests": self._counts["writing"],
             "schedules": self.schedules,
             "masked": self.masked,
+            "replaced_sqlite": self.has_replaced_sqlite,
+            "passing_on_sqlite": list(self.passing_on_sqlite),
             "findings": list(map(_cause_as_json, self.causes)),
             "raced": [
                 {
@@ -216,6 +248,7 @@ class RaceReport:
                 {"requests": list(one.requests), "test": one.test, "reason": one.reason}
                 for one in self.not_raced
             ],
+            "failed_races": len(self.failures),
             "unused_acceptances": [{"table": one.table, "code": list(one.code)} for one in self.unused],
         }
 
@@ -237,7 +270,7 @@ def group_by_cause(found: _Found) -> list[_Found]:
 
 
 def _summarize(group: _Found, reason: str | None, command: Sequence[str]) -> Cause:
-    finding, race = min(group, key=lambda one: (one[0].harm.rank, len(one[1].requests), len(one[0].steps)))
+    finding, race = min(group, key=lambda one: (one[0].rank, len(one[1].requests), len(one[0].steps)))
     return Cause(finding, race, group, shlex.join([*command, race.test, "--races-only", race.name]), reason)
 
 

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from contextlib import ExitStack
+import pickle
+from collections.abc import Mapping
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import NoReturn
 
@@ -29,6 +31,8 @@ class Twin:
 
     def __init__(self, session: Session) -> None:
         self._session, self.folder = session, session.folder / "twin"
+        self.versions_path = self.folder / "versions"
+        """Between two races, a file with the version of each relation's content in the twin, by database and oid."""
         self.server: PostgresServer | None = None
         self.catalogs: dict[str, Catalog] = {}
         self._digests: dict[str, dict[str, str]] | None = None
@@ -43,6 +47,7 @@ class Twin:
         original, self._digests = self._session.start_postgres(), None
         self.folder.mkdir(exist_ok=True)
         self.folder.chmod(0o711)
+        self.versions_path.unlink(missing_ok=True)
         map_page(self.folder / "page").now = 0
         with ExitStack() as stack:
             stack.enter_context(self._session.guarded(Guard.SOCKETS))
@@ -94,18 +99,34 @@ class _TwinStores(Stores):
         super().__init__(session, start, twin.folder)
         server = PostgresAddress(twin.folder / "postgres")
         assert start.postgres is not None
-        stale = {}
+        self._versions_path, stale = twin.versions_path, {}
+        held = pickle.loads(self._versions_path.read_bytes()) if self._versions_path.exists() else {}
+        self._versions_path.unlink(missing_ok=True)
+        self._versions = {}
         for name, database in start.postgres.items():
-            found = PostgresSnapshot.take(server.admin(name), with_extensions=False).relations
-            if found.keys() != database.snapshot.relations.keys():
+            wanted: Mapping[int, object]
+            relations = database.snapshot.relations
+            self._versions[name] = {oid: relation.version for oid, relation in relations.items()}
+            if name in held:
+                wanted, found = self._versions[name], held[name]
+            else:
+                wanted, found = (
+                    relations,
+                    PostgresSnapshot.take(server.admin(name), with_extensions=False).relations,
+                )
+            if found.keys() != wanted.keys():
                 raise UnsupportedError("it changes the schema")
-            stale[name] = {oid for oid, one in database.snapshot.relations.items() if one != found[oid]}
+            stale[name] = {oid for oid in wanted if wanted[oid] != found[oid]}
         self._postgres = PostgresStore(server, start.postgres, is_copy=True, stale=stale)
 
     def _fresh_postgres_copy(self) -> NoReturn:
         raise SchemaChangedError("it changes the schema")
 
     def close(self) -> None:
+        with suppress(UnsupportedError):  # it has been reported
+            self.reset()
+            if self._postgres is not None:
+                self._versions_path.write_bytes(pickle.dumps(self._versions))
         super().close()
         if self._redis is not None:
             self._redis.server.stop()

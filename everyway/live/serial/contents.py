@@ -80,7 +80,7 @@ class ContentReader:
         names = {REDIS, f"{REDIS}.key", f"{REDIS}.value"}
         for database, columns in self._columns.items():
             for oid, one in stores.postgres.databases[database].snapshot.relations.items():
-                table = plain_name(one.name)
+                table = plain_name(one.root or one.name)
                 names.update([table], (f"{table}.{name}" for name in columns.get(oid, ())))
         return names
 
@@ -109,7 +109,9 @@ class ContentReader:
             if contents[one.name] != one.content:
                 old, new = (Counter(split_messages(rows)[0]) for rows in (one.content, contents[one.name]))
                 columns = self._columns[database][oid]
-                yield from _compare(plain_name(one.name), columns, _parse(old - new), _parse(new - old))
+                yield from _compare(
+                    plain_name(one.root or one.name), columns, _parse(old - new), _parse(new - old)
+                )
 
 
 def _parse(messages: Counter[bytes]) -> list[_Row]:

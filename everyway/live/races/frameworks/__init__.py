@@ -2,25 +2,21 @@
 
 from __future__ import annotations
 
-import sys
+from functools import partial
 
-from . import django, flask, starlette
+from ..importing import when_imported
+from . import django, django_views, flask, starlette
 from .request import Listener
 
 _HOOKS = {
     "django.core.handlers.base": django.hook,
+    "django.test.client": django_views.hook,
     "flask.app": flask.hook,
     "starlette.applications": starlette.hook,
 }
 
 
-class FrameworkHooks:
-    """Reports the requests of every framework that the project has imported."""
-
-    def __init__(self, listener: Listener) -> None:
-        self._listener, self._missing = listener, dict(_HOOKS)
-
-    def install(self) -> None:
-        """Hook the frameworks that were imported since the last call."""
-        for name in self._missing.keys() & sys.modules.keys():
-            self._missing.pop(name)(sys.modules[name], self._listener)
+def hook_frameworks(listener: Listener) -> None:
+    """Report the requests of every framework that the project imports."""
+    for name, hook in _HOOKS.items():
+        when_imported(name, partial(hook, listener=listener))

@@ -58,9 +58,7 @@ class DjangoRequest(RecordedRequest):
         }
         self._environ["PATH_INFO"] = request.path_info.encode().decode("latin-1")  # Django has decoded it
         self._scope = getattr(request, "scope", None)
-        body = request.body if request._read_started else request._stream.read()
-        request._stream = io.BytesIO(body)
-        self.exchange = Exchange.of_environ(request.META, body)
+        self.exchange = Exchange.of_environ(request.META, take_body(request))
         self.exchange.credentials += str(id(self._attributes.get("_force_auth_user")))
 
     def finish(self) -> None:
@@ -87,13 +85,7 @@ class DjangoRequest(RecordedRequest):
 
     def send(self) -> Answer:
         """See ``RecordedRequest``."""
-        sys.settrace(None)  # in synchronous code, the stack alone gives the source line of a statement
-        # On a connection that TestCase has wrapped, nothing would commit, and on_commit would never run.
-        connections = import_module("django.db").connections
-        for one in connections.all():
-            if one.vendor == "postgresql":
-                _replaced_connections.append(one)
-                connections[one.alias] = connections.create_connection(one.alias)
+        renew_connections()
         errors: list[Any] = []
         signal = import_module("django.core.signals").got_request_exception
         signal.connect(lambda **_: errors.append(sys.exception()), weak=False)
@@ -101,15 +93,40 @@ class DjangoRequest(RecordedRequest):
         request = kind(self._scope, body) if self._scope else kind(self._environ | {"wsgi.input": body})
         vars(request).update(self._attributes)
         try:
-            if getattr(user := self._attributes.get("_force_auth_user"), "pk", None) is not None:
-                _reload(user)
-            status = self._handler.get_response(request).status_code
+            reload_user(self._attributes.get("_force_auth_user"))
+            response = self._handler.get_response(request)
         except Exception as error:
             errors.append(error)
-        return Answer.of_error(errors[0]) if errors and errors[0] else Answer(status)
+        return Answer.of_error(errors[0]) if errors and errors[0] else answer_of(response)
 
 
-def _reload(user: Any) -> None:
-    """Read a user of ``force_authenticate`` from the database, as real authentication would."""
-    with suppress(AttributeError, import_module("django.core.exceptions").ObjectDoesNotExist):
-        user.refresh_from_db()
+def take_body(request: Any) -> bytes:
+    """Return the body of a request, and leave it unread."""
+    body: bytes = request.body if request._read_started else request._stream.read()
+    request._stream = io.BytesIO(body)
+    return body
+
+
+def renew_connections() -> None:
+    """Prepare an actor. On a connection that ``TestCase`` has wrapped, ``on_commit`` would never run."""
+    sys.settrace(None)  # in synchronous code, the stack alone gives the source line of a statement
+    connections = import_module("django.db").connections
+    for connection in connections.all():
+        if connection.vendor == "postgresql":
+            _replaced_connections.append(connection)
+            connections[connection.alias] = connections.create_connection(connection.alias)
+
+
+def reload_user(user: Any) -> None:
+    """Read a user whom the test has attached to a request from the database, as real authentication would."""
+    if getattr(user, "pk", None) is not None:
+        with suppress(AttributeError, import_module("django.core.exceptions").ObjectDoesNotExist):
+            user.refresh_from_db()
+
+
+def answer_of(response: Any) -> Answer:
+    """Return the answer in a response. A body that is streamed, or has not been rendered, is left out."""
+    has_body = not response.streaming and getattr(response, "is_rendered", True)
+    return Answer.of_response(
+        response.status_code, response.content if has_body else b"", response.get("Location", "")
+    )

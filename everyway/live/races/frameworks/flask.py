@@ -62,17 +62,24 @@ class FlaskRequest(RecordedRequest):
     def send(self) -> Answer:
         """See ``RecordedRequest``."""
         sys.settrace(None)  # in synchronous code, the stack alone gives the source line of a statement
-        sessions, statuses, errors = SessionReset(), [], []
+        sessions, statuses, errors, locations = SessionReset(), [], [], [""]
+
+        def start(status: str, headers: list[tuple[str, str]], *_: Any) -> None:
+            statuses.append(int(status[:3]))
+            locations.extend(value for name, value in headers if name.lower() == "location")
+
         with suppress(RuntimeError):  # before Flask 2.3, signals are optional
             signal = sys.modules["flask.signals"].got_request_exception
             signal.connect(lambda _, exception, **__: errors.append(exception), weak=False)
         environ = self._environ | {"wsgi.input": io.BytesIO(self.exchange.body)}
         try:
-            response = self._app(environ, lambda status, *_: statuses.append(int(status[:3])))
-            b"".join(response)
+            response = self._app(environ, start)
+            body = b"".join(response)
             getattr(response, "close", lambda: None)()
             for session in sessions.left_uncommitted(statuses[-1]):
                 session.commit()
         except Exception as error:
             return Answer.of_error(error)
-        return Answer.of_error(errors[0]) if errors and statuses[-1] == SERVER_ERROR else Answer(statuses[-1])
+        if errors and statuses[-1] == SERVER_ERROR:
+            return Answer.of_error(errors[0])
+        return Answer.of_response(statuses[-1], body, locations[-1])

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import json
+import re
 import traceback
-from collections.abc import Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager
 from typing import Any, Protocol
 
@@ -14,6 +16,12 @@ from everyway.support.naming import truncate
 
 FIRST_REFUSAL, SERVER_ERROR = 400, 500
 MAX_ERROR_CHARACTERS = 200
+MAX_BODY_BYTES = 1 << 18
+_WORD = re.compile(r"[\w-]+")
+_DELETION = re.compile(
+    r"(?i)delete|remove|destroy|revoke|log.?out|sign.?out|leave|clear|discard|reject|decline|disconnect|disable"
+    r"|(?<![a-z])un(follow|like|subscribe|favou?rite|link|block|star|watch|vote|assign|register|pin)"
+)
 
 
 @frozen(repr=False)
@@ -23,6 +31,19 @@ class Answer:
     status: int
     error: str = ""
     """The exception that it did not handle, with its line."""
+    marks: frozenset[str] = frozenset()
+    """The parts of the body, or of the target of a redirect: each value of JSON with its place, or else each word."""
+
+    @classmethod
+    def of_response(cls, status: int, body: bytes, location: str = "") -> Answer:
+        """Return the answer with a body and a header ``Location``."""
+        if status // 100 == 3:
+            return cls(status, marks=frozenset(f"'{word}' in its target" for word in _WORD.findall(location)))
+        text = body[:MAX_BODY_BYTES].decode(errors="replace")
+        try:
+            return cls(status, marks=frozenset(_list_values("", json.loads(text))))
+        except (ValueError, RecursionError):
+            return cls(status, marks=frozenset(f"'{word}'" for word in _WORD.findall(text)))
 
     @classmethod
     def of_error(cls, error: BaseException) -> Answer:
@@ -37,6 +58,16 @@ class Answer:
 
     def __repr__(self) -> str:
         return str(self.status)
+
+    __str__ = __repr__
+
+
+def _list_values(place: str, value: Any) -> Iterator[str]:
+    if isinstance(value, (dict, list)) and value:
+        for key, part in value.items() if isinstance(value, dict) else enumerate(value):
+            yield from _list_values(f"{place}.{key}".lstrip("."), part)
+    else:
+        yield f"{place} = {json.dumps(value)}".removeprefix(" = ")
 
 
 @define
@@ -58,6 +89,11 @@ class Exchange:
         """Such as ``POST /orders/{id}``."""
         return f"{self.method} {self.route or self.path}"
 
+    @property
+    def is_deletion(self) -> bool:
+        """Whether its method or route says that its purpose is to remove something."""
+        return _DELETION.search(self.name) is not None
+
     @classmethod
     def of_environ(cls, environ: Mapping[str, Any], body: bytes) -> Exchange:
         """Return the data of a WSGI request."""
@@ -71,6 +107,8 @@ class RecordedRequest:
     """A request of a test, which can be sent again."""
 
     exchange: Exchange
+    is_request = True
+    """False once it has turned out to be a call of something other than a view."""
 
     def finish(self) -> None:
         """In the test, complete ``exchange`` after the application has answered."""
@@ -92,3 +130,6 @@ class Listener(Protocol):
 
     def watching(self, request: RecordedRequest) -> AbstractContextManager[None]:
         """Return the context in which the application handles a request."""
+
+    def after_each_test(self, function: Callable[[], None]) -> None:
+        """Have a function called when a test has ended."""

@@ -83,6 +83,7 @@ class StarletteRequest(RecordedRequest):
 
     async def _send(self) -> Answer:
         sessions, status, is_answered = SessionReset(), SERVER_ERROR, asyncio.Event()
+        body, location = bytearray(), b""
         messages = [{"type": "http.request", "body": self.exchange.body, "more_body": False}]
 
         async def receive() -> Message:
@@ -92,11 +93,14 @@ class StarletteRequest(RecordedRequest):
             return {"type": "http.disconnect"}
 
         async def send(message: Message) -> None:
-            nonlocal status
+            nonlocal status, location
             if message["type"] == "http.response.start":
                 status = int(message["status"])
-            elif message["type"] == "http.response.body" and not message.get("more_body"):
-                is_answered.set()
+                location = dict(message.get("headers", ())).get(b"location", b"")
+            elif message["type"] == "http.response.body":
+                body.extend(message.get("body", b""))
+                if not message.get("more_body"):
+                    is_answered.set()
 
         try:
             await self._app(self._scope, receive, send)
@@ -104,4 +108,4 @@ class StarletteRequest(RecordedRequest):
                 await commit_in_loop(session)
         except Exception as error:
             return Answer.of_error(error)
-        return Answer(status)
+        return Answer.of_response(status, bytes(body), location.decode("latin-1"))

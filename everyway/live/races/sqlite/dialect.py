@@ -1,0 +1,82 @@
+"""Imitates on PostgreSQL what tests on SQLite most often rely on: its ids, and its pragmas."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any
+
+from ...actors import child
+
+OWN_STATEMENT = "/* by everyway */"
+"""Marks a statement that is no part of the request during which it is sent."""
+_CHANGE = re.compile(r'(?i)\s*(INSERT) INTO ("[^"\']+"|\w+)|\s*DELETE FROM ("[^"\']+"|\w+)')
+_ALIGN = f"""DO {OWN_STATEMENT} $$ DECLARE name text; sequence text; top bigint; BEGIN
+FOR name, sequence IN SELECT attname, pg_get_serial_sequence(attrelid::regclass::text, attname) FROM pg_attribute
+WHERE attrelid = to_regclass('{{table}}') AND NOT attisdropped AND (atthasdef OR attidentity <> '') LOOP
+  CONTINUE WHEN sequence IS NULL;
+  EXECUTE format('SELECT max(%I) FROM %s', name, '{{table}}') INTO top;
+  top := greatest(top, {{least}}, 0);
+  PERFORM setval(sequence, greatest(top, 1), top > 0);
+END LOOP; END $$"""
+_PRAGMA = re.compile(r"(?i)\s*PRAGMA\b(\s+foreign_keys\s*=\s*(ON|1|TRUE|YES)\b)?")
+_IDLE = 0
+"""The transaction status of libpq."""
+WITHOUT_FOREIGN_KEYS = "-c session_replication_role=replica"
+"""SQLite checks them only after a pragma."""
+
+
+class RowIds:
+    """Keeps sequences at the largest id of their table, as in SQLite, where a rollback also takes back the ids.
+
+    Actors leave the sequences alone: there two transactions insert at the same time.
+
+    Args:
+        reuses_deleted: whether the id of a deleted row can come again, as without ``AUTOINCREMENT``.
+    """
+
+    def __init__(self, *, reuses_deleted: bool) -> None:
+        self._reuses_deleted = reuses_deleted
+        self._aligned: set[tuple[object, str]] = set()
+
+    def forget(self) -> None:
+        """Note that a test has ended, and that its rows may have been rolled back."""
+        self._aligned.clear()
+
+    def before(self, statement: object, database: object, make_cursor: Callable[[], Any]) -> None:
+        """Call this before a statement."""
+        if (change := _match_change(statement)) is None:
+            return
+        table = change[2] or change[3]
+        if self._reuses_deleted and not change[1]:
+            self._aligned.discard((database, table))
+        elif (database, table) not in self._aligned:
+            self._aligned.add((database, table))
+            _execute(make_cursor, _ALIGN.format(table=table, least="0"))
+
+    def after(self, statement: object, make_cursor: Callable[[], Any]) -> None:
+        """Call this after a statement that has succeeded. It may have inserted ids of its own."""
+        if (change := _match_change(statement)) is not None and change[1]:
+            least = "pg_sequence_last_value(sequence::regclass)"
+            _execute(make_cursor, _ALIGN.format(table=change[2], least=least))
+
+
+def _match_change(statement: object) -> re.Match[str] | None:
+    return _CHANGE.match(statement) if isinstance(statement, str) and not child.is_actor else None
+
+
+def _execute(make_cursor: Callable[[], Any], statement: str) -> None:
+    with suppress(Exception):  # the transaction has failed, which the test's own statement will report
+        cursor = make_cursor()
+        cursor.execute(statement)
+        cursor.close()
+
+
+def translate_pragma(statement: Any, connection: Any) -> Any:
+    """Return what a connection of psycopg or psycopg2 runs in place of a statement."""
+    if not isinstance(statement, str) or (pragma := _PRAGMA.match(statement)) is None:
+        return statement
+    if pragma[1] and connection.info.transaction_status == _IDLE:  # in a transaction, SQLite ignores it too
+        return "SET session_replication_role = origin; COMMIT"
+    return "SELECT 1"

@@ -1,0 +1,64 @@
+"""Replaces SQLite in Django's ``DATABASES``."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable
+from importlib import import_module
+from importlib.util import find_spec
+from typing import Any
+
+from .databases import StandIns
+from .dialect import RowIds
+
+_FIRST_VERSION_WITH_PSYCOPG = (4, 2)
+
+
+def switch(module: Any, stand_ins: StandIns, ids: RowIds) -> None:
+    """Patch ``ConnectionHandler``, which ``module`` defines. A project that also names PostgreSQL is left alone."""
+    configure = module.ConnectionHandler.configure_settings
+    aliases: set[str] = set()
+
+    @functools.wraps(configure)
+    def configure_settings(handler: Any, databases: Any) -> Any:
+        databases = configure(handler, databases)
+        engines = {alias: settings["ENGINE"] for alias, settings in databases.items()}
+        if any("postg" in engine for engine in engines.values()) or not _has_driver():
+            return databases
+        for alias in (alias for alias, engine in engines.items() if engine.endswith(".sqlite3")):
+            databases[alias].update(
+                ENGINE="django.db.backends.postgresql",
+                NAME=f"sqlite_{alias}",
+                USER="postgres",
+                HOST=stand_ins.socket_folder,
+                PORT="",
+                OPTIONS={},
+            )
+            databases[alias].setdefault("TEST", {})["NAME"] = None
+            aliases.add(alias)
+            stand_ins.is_used = True
+            import_module("django.db.backends.signals").connection_created.connect(prepare, weak=False)
+        return databases
+
+    def prepare(connection: Any, **_: Any) -> None:
+        if connection.alias in aliases and execute not in connection.execute_wrappers:
+            connection.execute_wrappers.insert(
+                0, execute
+            )  # Django's own context manager removes the last one
+            connection.data_types = connection.data_types | {
+                "CharField": "varchar"
+            }  # SQLite ignores the length
+
+    def execute(run: Callable[..., Any], statement: Any, values: Any, is_many: bool, context: Any) -> Any:
+        connection = context["connection"]
+        ids.before(statement, connection.alias, connection.connection.cursor)
+        result = run(statement, values, is_many, context)
+        ids.after(statement, connection.connection.cursor)
+        return result
+
+    module.ConnectionHandler.configure_settings = configure_settings
+
+
+def _has_driver() -> bool:
+    takes_psycopg = import_module("django").VERSION >= _FIRST_VERSION_WITH_PSYCOPG
+    return bool(find_spec("psycopg2") or (takes_psycopg and find_spec("psycopg")))
