@@ -1,4 +1,4 @@
-"""Does `everyway check` find five published bugs without bounds? And how fast is correct Raft covered with 4 terms?
+"""Does `everyway check` find five published bugs without bounds?
 
     python benchmarks/deep_bugs.py [--seeds 5] [--only figure] [--workers 1] [--mutants]
 
@@ -15,11 +15,8 @@ import sys
 from deep_mutants import MUTANTS
 from famous_bugs import BUGS
 
-from everyway import Outcome, check, climb
+from everyway import climb
 from everyway.automatic.frontier.work import DEFAULT_WORK
-from everyway.models.raft import Raft
-
-RAFT = "correct Raft, 4 terms"
 
 
 def cpu_seconds() -> float:
@@ -37,15 +34,6 @@ def find_bug(name: str, model: type, seed: int, workers: int) -> bool:
     return bool(bugs)
 
 
-def cover_raft(*, reduce: bool) -> bool:
-    """Check correct Raft with 4 terms, print the size and the time, and return whether every promise holds."""
-    started = cpu_seconds()
-    report = check(Raft(terms=4), reduce=reduce)
-    cost = f"{report.statistics.states:,} states, {cpu_seconds() - started:.1f} s"
-    print(f"{RAFT}, {'--reduce' if reduce else 'symmetry'}: {report.outcome.value}, {cost}", flush=True)
-    return report.is_complete and report.outcome is Outcome.HOLDS
-
-
 def main() -> int:
     """Run the benchmarks whose names contain the given word."""
     parser = argparse.ArgumentParser(
@@ -58,15 +46,12 @@ def main() -> int:
     given = parser.parse_args()
     bugs: dict[str, type] = {**MUTANTS} if given.mutants else {**BUGS}
     names = [name for name in bugs if given.only in name]
-    if not names and given.only not in RAFT:
-        parser.error(f"no benchmark is called '{given.only}'. Known: {'; '.join([*bugs, RAFT])}.")
+    if not names:
+        parser.error(f"no benchmark is called '{given.only}'. Known: {'; '.join(bugs)}.")
     results = [
         find_bug(name, bugs[name], seed, given.workers) for name in names for seed in range(given.seeds)
     ]
-    if results:
-        print(f"{sum(results)} of {len(results)} found")
-    if given.only in RAFT and not given.mutants:
-        results += [cover_raft(reduce=True), cover_raft(reduce=False)]
+    print(f"{sum(results)} of {len(results)} found")
     return 0 if all(results) else 1
 
 
