@@ -130,8 +130,8 @@ static void add_step(Attempt *attempt, Member from, const Move *move, Label labe
   add_edge(model, actor_of(attempt, from.actor).local, move->after);
   Step step = {intern_actor(attempt, move->after, span_of(inbox)), left, move, label};
 
-  /* A step that leads to a covered actor and affects nobody else adds nothing. This removes the losses, the drops and the
-     ignored deliveries on a bag: not delivering the message at all covers them. */
+  /* A step that leads to a covered actor and affects nobody else adds nothing. This removes the losses, the drops and
+     the ignored deliveries on a bag: not delivering the message at all covers them. */
   if (move->event != NO_EVENT || sends_to_others || !covers(attempt, from.actor, step.actor))
     APPEND(&attempt->pool, attempt->new_steps, step);
 }
@@ -173,16 +173,20 @@ static void add_steps_for_message(Attempt *attempt, Member from, int place) {
 
   int copy = 0;
   for (int i = 0; i < place; i++) copy += inbox.items[i] == message;
+  int lost_end = place + 1; /* with a message, a connection loses all later ones */
+  while (about->link == CONNECTION && lost_end < inbox.count && rank_of(model, inbox.items[lost_end]) == rank)
+    lost_end++;
+
   if (is_deliverable && cached_number(model, IS_UP, actor.local, 0)) {
     add_moves(attempt, from, message, about->link == SET ? inbox : spliced(attempt, inbox, place, place + 1, 0));
   } else if (is_deliverable && has_at_least(model, from.left, about->drop.cost)) {
     NetworkMove drop = {0, about->drop.event, about->drop.flags}; /* it needs a restart to be left, but spends none */
-    add_network_step(attempt, from, drop, (Label){DROPPED, message, copy}, spliced(attempt, inbox, place, place + 1, 0));
+    Span shorter = spliced(attempt, inbox, place, lost_end, 0);
+    add_network_step(attempt, from, drop, (Label){DROPPED, message, copy}, shorter);
   }
   if (has_at_least(model, from.left, about->loss.cost)) {
-    int end = place + 1; /* a connection also loses all later messages */
-    while (about->link == CONNECTION && end < inbox.count && rank_of(model, inbox.items[end]) == rank) end++;
-    add_network_step(attempt, from, about->loss, (Label){LOST, message, copy}, spliced(attempt, inbox, place, end, 0));
+    Span shorter = spliced(attempt, inbox, place, lost_end, 0);
+    add_network_step(attempt, from, about->loss, (Label){LOST, message, copy}, shorter);
   }
   if (has_at_least(model, from.left, about->duplicate.cost)) {
     Span longer = spliced(attempt, inbox, place, place + 1, 2);

@@ -59,11 +59,18 @@ typedef struct {
 typedef struct {
   State state;
   bool is_covered;
-  int next_rival; /* the next uncovered state with the same key */
   /* How it was reached: `exit` of `node` from `parent`, and then `permutation`. The parent of a start is NONE. */
   int parent, node, permutation;
   const Exit *exit;
 } Stored;
+
+/* The uncovered states with one key form an antichain, which may be long. Most of its entries can be told from a new
+   state without a look at the stored state. */
+typedef struct {
+  Key summary; /* of all actors */
+  int left, state;
+} Rival;
+typedef VECTOR(Rival) Antichain;
 
 /* An expanded state. It stands for each choice of one member from each closure that the budgets allow. */
 typedef struct {
@@ -71,7 +78,7 @@ typedef struct {
   const int *closures;
 } Box;
 
-typedef struct { State state; int permutation; } Image;
+typedef struct { State state; int permutation; Key summary; } Image;
 
 typedef struct {
   Model *model;
@@ -110,7 +117,7 @@ typedef struct {
   /* states.h */
   VECTOR(Stored) stored;
   Numbering state_keys;
-  List first_rivals;
+  VECTOR(Antichain) antichains;
   Index queues; /* by the number of faults left */
   List queue_heads;
   VECTOR(Box) boxes;

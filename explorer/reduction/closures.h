@@ -16,9 +16,9 @@ enum Question {
 };
 
 /* A node withholds a resent message while that is in flight, so it notices when the message is consumed. Consuming is
-   then not silent. The search guesses that this never matters for a class of messages, until it finds one in flight when
-   it is resent. Silent steps never add a message that is absent, so none is in flight in the states that `now` stands
-   for unless it is in `now`. */
+   then not silent. The search guesses that this never matters for a class of messages, until it finds one in flight
+   when it is resent. Silent steps never add a message that is absent, so none is in flight in the states that `now`
+   stands for unless it is in `now`. */
 static void note_withheld(Attempt *attempt, const Message *message) {
   if (look_up(&attempt->loud_kinds, message->kind) != NONE) return;
   store(&attempt->model->pool, &attempt->model->withheld_kinds, message->kind, true);

@@ -1,8 +1,8 @@
 /* The states that a box stands for: one choice for each node, within the budgets. */
 
-/* Where silent steps can take a node, or a step from there: the locals before and after, its event, and the budgets that
-   are left. After a step of the network, the local is NONE. For a promise, the locals are replaced by what it reads of
-   them. */
+/* Where silent steps can take a node, or a step from there: the locals before and after, its event, and the budgets
+   that are left. After a step of the network, the local is NONE. For a promise, the locals are replaced by what it
+   reads of them. */
 typedef struct { int before, after, event, left; } Choice;
 typedef struct { const Choice *items; int count; } Choices;
 enum { CHOICE_INTS = sizeof(Choice) / sizeof(int) };

@@ -29,8 +29,8 @@ static int covering_choices(Attempt *attempt, int number, int actor) {
   int list = look_up(&attempt->covering_lists, pair(number, actor));
   if (list != NONE) return list;
   Closure closure = attempt->closures.items[number];
-  for (int i = 0; i < closure.member_count; i++)
-    if (covers(attempt, closure.members[i].actor, actor)) add_choice(attempt, (Choice){.left = closure.members[i].left});
+  for (const Member *member = closure.members; member < closure.members + closure.member_count; member++)
+    if (covers(attempt, member->actor, actor)) add_choice(attempt, (Choice){.left = member->left});
   return store(&attempt->pool, &attempt->covering_lists, pair(number, actor), intern_choices(attempt));
 }
 

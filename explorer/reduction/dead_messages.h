@@ -1,9 +1,10 @@
 /* Dead messages: a message is dead if its receiver ignores it in every local that it can still reach.
 
-   Which locals a node can reach is known only after the search. So the search guesses it from the changes of locals that
-   were seen up to the last validation, and records each pair of a message and a local that it removed. A validation adds
-   the newer changes, and tests these pairs again. If they are still dead after a complete search, then by induction on
-   the length of a run no removed message could have had an effect, so no change of a local is missing either. */
+   Which locals a node can reach is known only after the search. So the search guesses it from the changes of locals
+   that were seen up to the last validation, and records each pair of a message and a local that it removed. A
+   validation adds the newer changes, and tests these pairs again. If they are still dead after a complete search, then
+   by induction on the length of a run no removed message could have had an effect, so no change of a local is missing
+   either. */
 
 static void add_edge(Model *model, int before, int after) {
   if (before == after || look_up(&model->edges, pair(before, after)) != NONE) return;

@@ -161,8 +161,9 @@ static int renamed(Model *model, enum Query swap, int value, int permutation) {
   return images[permutation];
 }
 
-/* Budgets. The faults that are left share one integer, with a bit field for each kind, and a guard bit above each field.
-   A subtraction clears the guard bit of exactly those fields that are too small. Unlimited faults cost nothing. */
+/* Budgets. The faults that are left share one integer, with a bit field for each kind, and a guard bit above each
+   field. A subtraction clears the guard bit of exactly those fields that are too small. Unlimited faults cost nothing.
+   */
 
 /* Returns what is left after paying a cost, or NONE if it is too high. */
 static int spend(const Model *model, int left, int cost) {

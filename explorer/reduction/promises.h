@@ -1,13 +1,14 @@
 /* Evaluation of promises on the states that the boxes stand for, and the runs that lead to what is found.
 
    A *view* is what a promise has ever read of a local or a memory. Python evaluates it once for each combination of
-   views. If it then reads something more, the views change; results from before stay valid, as they did not depend on it.
+   views. If it then reads something more, the views change; results from before stay valid, as they did not depend on
+   it.
 
    A promise is also evaluated on every renaming of a combination. So it need not be symmetric itself.
 
-   A promise about steps is evaluated on each step of each node, combined with the others' silent steps. The search omits
-   many steps that change no local and no observer, so such a step is assumed to be possible everywhere. Python discards a
-   violation that needs one which is not. */
+   A promise about steps is evaluated on each step of each node, combined with the others' silent steps. The search
+   omits many steps that change no local and no observer, so such a step is assumed to be possible everywhere. Python
+   discards a violation that needs one which is not. */
 
 enum Judgement { SATISFIED, FOUND, READS_MORE };
 typedef struct { int is_about_steps, reads_observers, reads_acting_node; } Reads;
@@ -204,8 +205,10 @@ static bool has_view(Attempt *attempt, Promise *promise, Choice choice, Choice w
 
 /* Finds a member of the closure that was explored last, and if necessary a step from it, for a node's choice. */
 static Exit find_choice(Attempt *attempt, Promise *promise, Choice wanted, bool is_acting) {
-  for (int i = 0; i < attempt->members.count; i++)
-    if (has_view(attempt, promise, situation_of(attempt, attempt->members.items[i]), wanted)) return (Exit){i, NULL, NONE};
+  for (int i = 0; i < attempt->members.count; i++) {
+    Choice situation = situation_of(attempt, attempt->members.items[i]);
+    if (has_view(attempt, promise, situation, wanted)) return (Exit){i, NULL, NONE};
+  }
   for (int i = 0; is_acting && i < attempt->members.count; i++) {
     Member member = attempt->members.items[i];
     Steps steps = steps_of(attempt, member);

@@ -110,6 +110,12 @@ class _Run:
         if wanted.keeps_message:
             self._take_plain(Action(Kind.DUPLICATION, envelope=envelope))
         if envelope is not None and wanted.action.kind.effects.arrives:
+            is_connection = self._system.network_between(*envelope.ends) is Network.CONNECTION
+            queue = self._system.link(self._world, *envelope.ends).content()
+            if is_connection and wanted.action.kind is Kind.DROP and queue:
+                return self._take_plain(
+                    Action(Kind.DROP, envelope=queue[0])
+                )  # dead or not, it takes the rest along
             self._clear_queue_before(envelope)
         while not self._append_first(visit for visit in self._steps() if self._matches(visit, wanted)):
             if wanted.may_resend and self._take_without_resending(wanted):

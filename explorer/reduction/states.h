@@ -3,6 +3,8 @@
    Invariant: once no state is waiting, each reachable state of the protocol is, up to a permutation, covered by a state
    that some box stands for. */
 
+enum { RIVALS_PER_OPERATION = 16 }; /* for counting work */
+
 static bool state_covers(const Attempt *attempt, const State *larger, const State *smaller) {
   if (larger->memory != smaller->memory || !has_at_least(attempt->model, larger->left, smaller->left)) return false;
   for (int node = 0; node < attempt->model->nodes; node++)
@@ -40,9 +42,9 @@ static int compare_keys(const Attempt *attempt, const State *state, const State 
   return order;
 }
 
-/* Fills `images` with the renamings of a state that are smallest in what covering needs to be equal: first in the locals,
-   which are cheap to rename, and then in the rest. So if some renaming of a state covers another state, one of its
-   images covers one of the other's. */
+/* Fills `images` with the renamings of a state that are smallest in what covering needs to be equal: first in the
+   locals, which are cheap to rename, and then in the rest. So if some renaming of a state covers another state, one of
+   its images covers one of the other's. */
 static void find_images(Attempt *attempt, const State *state) {
   Pool *pool = &attempt->pool;
   List *ties = &attempt->ties;
@@ -54,7 +56,9 @@ static void find_images(Attempt *attempt, const State *state) {
     if (order <= 0) APPEND(pool, *ties, permutation);
   }
   for (int i = 0; i < ties->count; i++) {
-    Image image = {renamed_state(attempt, state, ties->items[i]), ties->items[i]};
+    Image image = {renamed_state(attempt, state, ties->items[i]), ties->items[i], 0};
+    for (int node = 0; node < attempt->model->nodes; node++)
+      image.summary |= actor_of(attempt, image.state.actors[node]).summary;
     int order = attempt->images.count ? compare_keys(attempt, &image.state, &attempt->images.items[0].state) : 0;
     if (order < 0) attempt->images.count = 0;
     bool is_repeated = attempt->images.count && !memcmp(&image.state, &attempt->images.items[0].state, sizeof(State));
@@ -62,14 +66,46 @@ static void find_images(Attempt *attempt, const State *state) {
   }
 }
 
-/* Returns the number of what must be equal in states that cover each other. */
-static int key_of(Attempt *attempt, const State *state) {
+/* Returns the antichain of the states that agree with one in what covering needs to be equal. */
+static Antichain *antichain_of(Attempt *attempt, const State *state) {
   int nodes = attempt->model->nodes, parts[MAX_NODES + 1];
   for (int node = 0; node < nodes; node++) parts[node] = actor_of(attempt, state->actors[node]).key;
   parts[nodes] = state->memory;
   int key = number_of(&attempt->pool, &attempt->state_keys, (Span){parts, nodes + 1});
-  if (key == attempt->first_rivals.count) APPEND(&attempt->pool, attempt->first_rivals, NONE);
-  return key;
+  if (key == attempt->antichains.count) APPEND(&attempt->pool, attempt->antichains, (Antichain){0});
+  return &attempt->antichains.items[key];
+}
+
+/* Most antichains hold one state, so they start smaller than other vectors. */
+static void add_rival(Pool *pool, Antichain *antichain, Rival rival) {
+  if (antichain->count == antichain->capacity) {
+    antichain->capacity = 2 * antichain->capacity + 1;
+    Rival *larger = allocate_small(pool, antichain->capacity * sizeof(Rival));
+    for (int i = 0; i < antichain->count; i++) larger[i] = antichain->items[i];
+    antichain->items = larger;
+  }
+  antichain->items[antichain->count++] = rival;
+}
+
+static bool is_covered_by(const Attempt *attempt, const Image *image, const Antichain *antichain) {
+  for (int i = antichain->count - 1; i >= 0; i--) { /* the newest states are the most similar */
+    Rival rival = antichain->items[i];
+    if (image->summary & ~rival.summary || !has_at_least(attempt->model, rival.left, image->state.left)) continue;
+    if (state_covers(attempt, &attempt->stored.items[rival.state].state, &image->state)) return true;
+  }
+  return false;
+}
+
+static void remove_covered(Attempt *attempt, const Image *image, Antichain *antichain) {
+  int remaining = 0;
+  for (int i = 0; i < antichain->count; i++) {
+    Rival rival = antichain->items[i];
+    Stored *stored = &attempt->stored.items[rival.state];
+    bool may_cover = !(rival.summary & ~image->summary) && has_at_least(attempt->model, image->state.left, rival.left);
+    if (may_cover && state_covers(attempt, &image->state, &stored->state)) stored->is_covered = true;
+    else antichain->items[remaining++] = rival;
+  }
+  antichain->count = remaining;
 }
 
 /* Stores and queues a state, unless a stored one covers it. The states that it covers are no longer expanded. */
@@ -78,24 +114,14 @@ static void add_state(Attempt *attempt, const State *state, int parent, int node
   model->exchange->transitions++;
   find_images(attempt, state);
   const Image *images = attempt->images.items;
-  int image_count = attempt->images.count;
-  int key = key_of(attempt, &images[0].state);
-  Stored *stored = attempt->stored.items;
+  Antichain *antichain = antichain_of(attempt, &images[0].state);
+  add_work(model, attempt->images.count * (1 + antichain->count / RIVALS_PER_OPERATION));
+  for (int i = 0; i < attempt->images.count; i++)
+    if (is_covered_by(attempt, &images[i], antichain)) return;
+  for (int i = 0; i < attempt->images.count; i++) remove_covered(attempt, &images[i], antichain);
 
-  for (int rival = attempt->first_rivals.items[key]; rival != NONE; rival = stored[rival].next_rival) {
-    add_work(model, image_count);
-    for (int i = 0; i < image_count; i++)
-      if (state_covers(attempt, &stored[rival].state, &images[i].state)) return;
-  }
-  for (int *link = &attempt->first_rivals.items[key]; *link != NONE;) {
-    Stored *rival = &stored[*link];
-    for (int i = 0; i < image_count; i++) rival->is_covered |= state_covers(attempt, &images[i].state, &rival->state);
-    if (rival->is_covered) *link = rival->next_rival;
-    else link = &rival->next_rival;
-  }
-
-  Stored added = {images[0].state, false, attempt->first_rivals.items[key], parent, node, images[0].permutation, exit};
-  attempt->first_rivals.items[key] = attempt->stored.count;
+  add_rival(&attempt->pool, antichain, (Rival){images[0].summary, state->left, attempt->stored.count});
+  Stored added = {images[0].state, false, parent, node, images[0].permutation, exit};
   add_to_index(&attempt->pool, &attempt->queues, fault_count(model, state->left), attempt->stored.count);
   while (attempt->queue_heads.count < attempt->queues.count) APPEND(&attempt->pool, attempt->queue_heads, 0);
   APPEND(&attempt->pool, attempt->stored, added);

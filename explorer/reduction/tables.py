@@ -220,10 +220,12 @@ class Tables:
         duplicate_cost = NONE if network is Network.CONNECTION else self.budgets.cost("duplicates", envelope)
         loss = move(Kind.LOSS, self.budgets.cost("losses", envelope))
         drop = move(Kind.DROP, self.budgets.cost("restarts", envelope.to))
-        # Another node can disable a drop by using the last restart. So an observed drop must not wait. Any other is
-        # allowed even then: the receiver stays down for good, so its inbox no longer matters.
-        if drop.cost != NONE:
-            drop = drop._replace(cost=0) if drop.event == NO_EVENT else drop._replace(flags=LOUD)
+        if drop.cost != NONE and (drop.event != NO_EVENT or network is Network.CONNECTION):
+            # It cannot wait: another node could use the last restart, and a connection loses what is sent meanwhile.
+            drop = drop._replace(flags=LOUD)
+        elif drop.cost != NONE:
+            # It may wait even beyond the last restart. The receiver then stays down, so its inbox no longer matters.
+            drop = drop._replace(cost=0)
         return loss, move(Kind.DUPLICATION, duplicate_cost), drop
 
     def encode_traits(self, message: int, _: int = 0) -> list[int]:

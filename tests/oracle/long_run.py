@@ -76,7 +76,10 @@ def run(seeds: Iterable[int], deadline: float, only_reductions: bool = False) ->
                 counts["compared" if comparison(subject) else "too large"] += 1
             except Exception:
                 counts.update(["compared", "different"])
-                print(f"difference in {subject!r}\n{traceback.format_exc()}", end="")
+                print(
+                    f"difference in {getattr(subject, 'protocol', subject)!r}\n{traceback.format_exc()}",
+                    end="",
+                )
                 print(f"repeat with: python tests/oracle/long_run.py --seed {seed}\n", flush=True)
         if time.time() >= deadline:
             break

@@ -223,6 +223,15 @@ def test_the_comparison_notices_a_broken_condition(break_condition, system, monk
         compare(system(), MAX_STATES)
 
 
+def test_a_connection_to_a_crashed_node_loses_all_that_it_holds():
+    protocol = overtaking(0).protocol
+    system = System(
+        protocol, Faults(crashes=at_most(1, "B"), restarts=1), timeouts="early", network="connection"
+    )
+    assert compare(system, MAX_STATES)["compared"]
+    assert compare(random_system(10038), MAX_STATES)["compared"]
+
+
 def test_the_audit_notices_a_state_that_is_not_covered(monkeypatch):
     a_suspicion_that_can_be_disabled_waits(monkeypatch)
     report = check(suspected_before_its_restart(), always(lambda world: True, name="anything"), reduce=True)
