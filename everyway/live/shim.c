@@ -103,6 +103,7 @@ static enum role role;
 static uint64_t entropy, forks;
 static int virtualizes_forks;
 static char library[PATH_MAX], page_variable[PATH_MAX], role_variable[64]; /* for the programs that this one starts */
+static char hash_seed_variable[32]; /* each life of an actor has its own, as a new interpreter would */
 static int log_descriptor = -1;
 static struct { int32_t route; int64_t inode; } routed[MAX_DESCRIPTORS]; /* the last routed socket of each descriptor */
 static void (*on_connect)(int route), (*on_send)(int descriptor);
@@ -1317,7 +1318,7 @@ static int launch(struct launch how, char *const *given) {
   char preload[sizeof "LD_PRELOAD=:" + strlen(others) + strlen(library)];
   sprintf(preload, strstr(others, library) ? "LD_PRELOAD=%s" : *others ? "LD_PRELOAD=%s:%s" : "LD_PRELOAD=%s%s", others, library);
   variables[kept++] = preload, variables[kept++] = page_variable, variables[kept++] = role_variable;
-  if (needs_hash_seed) variables[kept++] = "PYTHONHASHSEED=0";
+  if (needs_hash_seed) variables[kept++] = hash_seed_variable;
   variables[kept] = NULL;
   return launch_as_given(how, variables);
 }
@@ -1484,6 +1485,7 @@ int everyway_attach(const char *path, int new_role, uint64_t seed) {
   if (role == ACTOR) everyway_keep_files_private((char *)page->files);
   snprintf(page_variable, sizeof page_variable, "EVERYWAY_LIVE_PAGE=%s", path);
   snprintf(role_variable, sizeof role_variable, role == ACTOR ? "EVERYWAY_LIVE_SEED=%lu" : "EVERYWAY_LIVE_HELPER=1", seed);
+  snprintf(hash_seed_variable, sizeof hash_seed_variable, "PYTHONHASHSEED=%u", (unsigned)mix(seed));
   if (role == HELPER) return 0;
   int earlier = __sync_fetch_and_add(&page->attached, 1);
   if (role == ACTOR) {

@@ -7,6 +7,7 @@ import multiprocessing
 import random
 import signal
 import subprocess
+import sys
 import threading
 import time
 import urllib.request
@@ -55,7 +56,12 @@ async def leave_task():
     leave_task.task = asyncio.create_task(later())
 
 
+async def leave_callback():
+    asyncio.get_running_loop().call_later(0.5, increment)
+
+
 LEFT_WORK = {
+    "callback": leave_callback,
     "task": leave_task,
     "daemon thread": lambda: threading.Thread(target=increment, daemon=True).start(),
     "exit handler": lambda: atexit.register(increment) and None,
@@ -80,6 +86,8 @@ def test_work_that_does_not_end_is_named(live):
         subprocess.Popen(["sleep", "60"])
 
     assert_notices(live.explore({"a": thread}, counter), "holds", "the daemon thread from tests/live/")
+    cancelled = live.explore({"a": lambda: increment() or asyncio.run(leave_task())}, counter)
+    assert_notices(cancelled, "holds", "the task from tests/live/")
     assert_notices(live.explore({"a": program}, counter), "holds", "a child process was still running")
 
 
@@ -188,6 +196,14 @@ def test_uses_of_the_hash_seed_are_named(live):
     assert_notices(explore(deduplicate), "holds", "a sends requests in the order of a set")
     assert_notices(explore(lambda: loop(sorted({"x", "y"}))), "holds")
     assert_notices(explore(lambda: loop({hash(1), 2})), "holds")
+
+
+def test_the_programs_of_each_actor_have_their_own_hash_seed(live):
+    def run_python():
+        connect_redis().ping()
+        return subprocess.check_output([sys.executable, "-Sc", "print(hash('x'))"])
+
+    assert outcomes(live, both(run_python), lambda run: len(set(run.results.values()))) == [2]
 
 
 def test_an_id_that_was_made_on_import_is_named(live):

@@ -107,3 +107,32 @@ def test_random_programs(live, seed):
         for size in rng.choice([(2, 2), (3, 2), (2, 1, 1)])
     ]
     compare(live, programs)
+
+
+@pytest.mark.parametrize(
+    ("command", "name"), [("subscribe", "x"), ("psubscribe", "[xy]"), ("subscribe", "other")]
+)
+def test_the_reduction_keeps_what_a_subscriber_hears(live, command, name):
+    def listen():
+        channel = connect_redis().pubsub()
+        getattr(channel, command)(name)
+        return [message["data"] for _ in range(3) if (message := channel.get_message(timeout=1))][1:]
+
+    def search(**options):
+        actors = {"s": listen, **{key: lambda key=key: connect_redis().publish(key, key) for key in "xy"}}
+        return outcomes(live, actors, lambda run: sorted(run.results.items()), **options)
+
+    assert search() == search(reduce=False)
+
+
+def test_subscribers_of_different_channels_commute(live):
+    def listen(name):
+        channel = connect_redis().pubsub()
+        channel.subscribe(name)
+        connect_redis().incr(name)
+        channel.unsubscribe()
+
+    def count_schedules(*names):
+        return live.explore({name: lambda name=name: listen(name) for name in names}, on=1).schedules
+
+    assert count_schedules("x", "y") == count_schedules("x") * count_schedules("y")

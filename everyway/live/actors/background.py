@@ -69,11 +69,15 @@ class BackgroundWork:
         self._actor, self._patience, self._differences = actor, patience, differences
         self._origins: weakref.WeakKeyDictionary[Any, str] = weakref.WeakKeyDictionary()
         """The user's line that has started a task or thread."""
+        self._timers: list[tuple[asyncio.TimerHandle, str]] = []
+        """The callbacks that the user's code has passed to ``call_later``, with its line."""
         self._inherited = set(threading.enumerate())
         self._watch_starts()
 
     def _watch_starts(self) -> None:
         create_task, start_thread = asyncio.BaseEventLoop.create_task, threading.Thread.start
+        runners: Any = asyncio.runners
+        call_later, cancel_tasks = asyncio.BaseEventLoop.call_later, runners._cancel_all_tasks
 
         def create(loop: asyncio.BaseEventLoop, *arguments: Any, **options: Any) -> Any:
             task = create_task(loop, *arguments, **options)
@@ -84,6 +88,19 @@ class BackgroundWork:
             self._origins[thread] = _find_starter(sys._getframe(1))
             start_thread(thread)
 
+        def call(loop: asyncio.BaseEventLoop, *arguments: Any, **options: Any) -> asyncio.TimerHandle:
+            timer = call_later(loop, *arguments, **options)
+            if line := user_line(sys._getframe(1)):
+                self._timers.append((timer, line))
+            return timer
+
+        def cancel(loop: asyncio.AbstractEventLoop) -> None:
+            for task in asyncio.all_tasks(loop):
+                self._name_task(task)
+            cancel_tasks(loop)
+
+        runners._cancel_all_tasks = cancel  # at the end of each asyncio.run()
+        asyncio.BaseEventLoop.call_later = call  # type: ignore[method-assign, assignment]
         asyncio.BaseEventLoop.create_task = create  # type: ignore[method-assign, assignment]
         threading.Thread.start = start  # type: ignore[method-assign, assignment]
 
@@ -108,43 +125,63 @@ class BackgroundWork:
         return result
 
     async def _finish_tasks(self) -> None:
-        def remaining() -> set[asyncio.Task[Any]]:
-            return asyncio.all_tasks() - {asyncio.current_task()}
-
         end = time.monotonic() + self._patience
-        while (own := set(filter(self._origin_of_task, remaining()))) and time.monotonic() < end:
-            await asyncio.wait(own, timeout=end - time.monotonic())
-        for task in remaining():
-            self._name_task(task)
+        while (now := time.monotonic()) < end:
+            tasks = set(filter(self._origin_of_task, asyncio.all_tasks() - {asyncio.current_task()}))
+            deadlines = [timer.when() for timer, _ in self._pending_timers() if now < timer.when() <= end]
+            if tasks:
+                await asyncio.wait(tasks, timeout=end - now)
+            elif deadlines:
+                await asyncio.sleep(min(deadlines) - now)
+            else:
+                return
+
+    def _pending_timers(self) -> list[tuple[asyncio.TimerHandle, str]]:
+        # A loop that is closed leaves its timers marked as scheduled.
+        return [(timer, line) for timer, line in self._timers if timer._scheduled and not timer.cancelled()]  # type: ignore[attr-defined]
 
     def _origin_of_task(self, task: asyncio.Task[Any]) -> str:
         frame = getattr(task.get_coro(), "cr_frame", None)
         return self._origins.get(task) or (user_line(frame) if frame else "")
 
     def _name_task(self, task: asyncio.Task[Any]) -> None:
+        if task.cancelling():
+            return
         frame = getattr(task.get_coro(), "cr_frame", None)
         if origin := self._origin_of_task(task):
             self._name(f"the task from {origin}")
-        elif frame is not None and _may_matter(frame) and not task.cancelling():
+        elif frame is not None and _may_matter(frame):
             self._name(f"a task of {short_path(frame.f_code.co_filename)}")
 
     def finish(self, fail: Callable[[BaseException], None]) -> None:
-        """Do what the interpreter does at its exit, and then wait for the daemon threads."""
+        """Wait for the daemon threads, and do what the interpreter does at its exit."""
+        end = time.monotonic() + self._patience
+        # Executors stop working at the exit, so these come first, unless an exit handler may be what stops them.
+        if not (has_handlers := atexit._ncallbacks() > 0):
+            self._join_daemons(end)
         threading._shutdown()  # type: ignore[attr-defined]
         if multiprocessing := sys.modules.get("multiprocessing.process"):
             for child in multiprocessing.active_children():
                 if not child.daemon and child._parent_pid == os.getpid():
                     child.join()
         _run_exit_handlers(fail)
-        end = time.monotonic() + self._patience
-        while (own := list(filter(self._origins.get, self._threads()))) and time.monotonic() < end:
-            own[0].join(end - time.monotonic())
+        self._join_daemons(time.monotonic() + self._patience if has_handlers else end)
         self._name_threads()
-        for work in list(self._origins):  # on a loop in another thread
+        for _, line in self._pending_timers():
+            self._name(f"the timer from {line}")
+        for reference in self._origins.keyrefs():  # on a loop in another thread
+            work = reference()
             if isinstance(work, asyncio.Task) and not work.done() and work.get_loop().is_running():
                 self._name_task(work)
         if _has_running_child():
             self._name("a child process")
+
+    def _join_daemons(self, end: float) -> None:
+        while time.monotonic() < end:
+            own = [thread for thread in self._threads() if thread.daemon and self._origins.get(thread)]
+            if not own:
+                return
+            own[0].join(end - time.monotonic())
 
     def _threads(self) -> list[threading.Thread]:
         return [thread for thread in threading.enumerate() if thread not in self._inherited]

@@ -18,7 +18,7 @@ from .blocking import Blocking
 from .expiry import remove_expired_keys
 from .resp import Command, Connection, ErrorReply, Frame, encode, format_reply, split_frames
 from .scripts import RUNS_SCRIPT, monitoring
-from .store import PUBLISH, SUBSCRIBED, key_access
+from .store import PUBLISH, SUBSCRIBED, channel_access, key_access
 
 _WITH_SUBCOMMAND = frozenset(
     {"CLIENT", "CONFIG", "FUNCTION", "SCRIPT", "XGROUP", "XINFO", "OBJECT", "PUBSUB"}
@@ -73,6 +73,8 @@ class RedisLink(Link):
         """The commands since MULTI."""
         self._watched: frozenset[Access] = frozenset()
         self._is_subscribed = False
+        self._channels = {SUBSCRIBED}
+        """The footprint of a change of its subscriptions, with all channels that it has ever named."""
         self._messages: list[Frame] = []
         """Published messages that the actor has not received yet."""
         self._blocking: Blocking | None = None
@@ -192,8 +194,10 @@ class RedisLink(Link):
         name = _name(command)
         if name == "EXEC" or _LOCAL.fullmatch(name) or _is_about_scripts(name):
             return frozenset()
-        if name in ("PUBLISH", "SPUBLISH"):  # without subscribers, it matters only that there are none
-            return frozenset({PUBLISH if self._subscribers() else SUBSCRIBED})
+        if name == "CLIENT INFO":  # it describes only this connection
+            return frozenset()
+        if name in ("PUBLISH", "SPUBLISH"):  # if the message reaches anyone, collect_messages() adds more
+            return frozenset({SUBSCRIBED, *(channel_access(channel, Mode.READ) for channel in command[1:2])})
         return self.execution.stores.redis.footprint(command)
 
     def _step(self, commands: list[Command], **waiting: Any) -> LinkStep:
@@ -268,7 +272,11 @@ class RedisLink(Link):
         self._connection.socket.sendall(encode(command))
         replies = self._read_until_barrier()
         self._is_subscribed = True
-        self.execution.touch([PUBLISH])
+        if _name(command).startswith("P"):
+            self._channels.add(PUBLISH)
+        else:
+            self._channels.update(channel_access(channel, Mode.EXCLUSIVE) for channel in command[1:])
+        self.execution.touch(self._channels)
         self._answer(b"".join(reply.raw for reply in replies))
 
     def _read_until_barrier(self) -> list[Frame]:
@@ -320,7 +328,7 @@ class RedisLink(Link):
         """See ``Link``."""
         if self._is_subscribed:
             yield LinkStep("its subscription ends", "disconnect", is_server_side=True)
-            self.execution.touch([PUBLISH])
+            self.execution.touch(self._channels)
         self.release()
 
     def release(self) -> None:

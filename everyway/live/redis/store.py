@@ -16,7 +16,9 @@ from .server import RedisServer
 
 ALL_KEYS = Access("redis", ANY, Mode.EXCLUSIVE)
 PUBLISH = Access("redis", "(channels)", Mode.EXCLUSIVE)
+"""A message reaches a subscriber, or a subscription to a pattern changes."""
 SUBSCRIBED = PUBLISH._replace(mode=Mode.READ)
+"""Is part of every step that uses a channel, and of every step of a subscriber."""
 _ONLY_READS = re.compile(
     rb"m?get|get(range|bit)|substr|strlen|lcs|exists|type|p?ttl|p?expiretime|dump|bit(count|pos)|watch|keys|dbsize"
     rb"|[hsz]?scan|h(m?get|getall|exists|keys|vals|len|strlen)|l(len|index|range|pos)"
@@ -125,3 +127,8 @@ class RedisStore:
 def key_access(key: bytes, mode: Mode) -> Access:
     """Return an access to one key."""
     return Access("redis", f"key {key.decode('latin-1')}", mode)
+
+
+def channel_access(channel: bytes, mode: Mode) -> Access:
+    """Return an access to the list of one channel's subscribers."""
+    return Access("redis", f"channel {channel.decode('latin-1')}", mode)
