@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from everyway.automatic.frontier.frontier import Frontier
     from everyway.counterexamples.explanation import Explanation
     from everyway.counterexamples.trace import Trace
-    from everyway.proofs.testing import assert_proved
+    from everyway.proofs.testing import NotProved, PromiseViolated, assert_proved
     from everyway.recorded.testing import assert_explained
 else:
 
@@ -56,13 +56,18 @@ else:
         return sorted({*globals(), *__all__})
 
 
-_IN_PARTS = {"assert_explained": "everyway.recorded.testing", "assert_proved": "everyway.proofs.testing"}
+_IN_PARTS = {
+    "assert_explained": "everyway.recorded.testing",
+    **dict.fromkeys(["NotProved", "PromiseViolated", "assert_proved"], "everyway.proofs.testing"),
+}
 """The modules of the assertions that are defined outside the core. They are imported at their first use."""
 
 __all__ = [
     "AssumptionWarning",
     "CounterexampleFound",
+    "NotProved",
     "NoticeWarning",
+    "PromiseViolated",
     "assert_explained",
     "assert_holds",
     "assert_kept",

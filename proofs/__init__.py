@@ -3,6 +3,7 @@
 Proofs of ordinary models:
 
 - ``protocols/``: proves a model's safety promises for any number of nodes. ``api.py`` adds the checks of small sizes.
+- ``hints/``: the lemmas for those models of the library whose proofs the search does not find.
 - ``symbolic/``: bounded model checking and k-induction at one size.
 - ``timing/``: computes the delays and timeouts for which a property holds.
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Collection, Mapping, Sequence
-from contextlib import suppress
 from enum import Enum
 from typing import Any
 
@@ -19,26 +18,47 @@ from everyway.invariants import Property
 from everyway.language import FAULT_KINDS, ModelError, Protocol, System, Timeouts
 from everyway.language.assumption import check_assumptions
 from everyway.language.faults import FAULTS
-from everyway.proofs.protocols.prover import Attempt, Promises, Settings, attempt, read, resized
+from everyway.proofs.hints import supplied_hints
+from everyway.proofs.protocols.attempt import Attempt
+from everyway.proofs.protocols.prover import Promises, Settings, attempt, read
+from everyway.proofs.protocols.sizes import resized
 from everyway.proofs.protocols.trusted.faults import COVERED, Coverage
 from everyway.proofs.protocols.trusted.paths import Refusal
 from everyway.proofs.protocols.trusted.promises import SAFETY
 from everyway.proofs.protocols.trusted.start import ranges_of
 from everyway.support.errors import UsageError, did_you_mean
 
-Checks = Sequence[tuple[int, Mapping[str, int]]]
+Budgets = Mapping[str, int]
+"""The most faults of each kind."""
+Checks = Sequence[tuple[int, Budgets]]
 """For each small check, a number to add to the parameters, and the budgets of faults."""
-_ONE, _TWO = dict.fromkeys(COVERED, 1), dict.fromkeys(COVERED, 2)
-_EACH: Sequence[Mapping[str, int]] = (
-    {},
+
+_NO_FAULTS: Budgets = {}
+_ONE_OF_EACH, _TWO_OF_EACH = dict.fromkeys(COVERED, 1), dict.fromkeys(COVERED, 2)
+_SINGLE_KINDS: Sequence[Budgets] = (
+    _NO_FAULTS,
     {"duplicates": 1},
     {"crashes": 1, "restarts": 1},
     {"premature": 2},
     {"suspicions": 1},
 )
-_FIRST: Checks = ((0, {}), (-99, _TWO), (0, _ONE))
-_FURTHER: Checks = (*((extra, one) for extra in (0, 1) for one in _EACH), (0, _TWO), (2, {}), (8, {}))
-_FEW_STATES, _MORE_STATES, _MAX_CHECKED_PARAMETER = 2_000, 20_000, 64
+_LEAST = -sys.maxsize
+"""Added to the parameters, this gives the least values of their ranges."""
+_BEFORE_THE_PROOF: Checks = ((0, _ONE_OF_EACH),)
+_AFTER_ANY_FAILURE: Checks = ((0, _NO_FAULTS), (_LEAST, _TWO_OF_EACH), (0, _ONE_OF_EACH))
+_AT_A_SUSPECTED_SIZE: Checks = (
+    *((0, budgets) for budgets in _SINGLE_KINDS),
+    (0, _ONE_OF_EACH),
+    (1, _NO_FAULTS),
+)
+_AFTER_A_SUSPICIOUS_STEP: Checks = (
+    *((extra, budgets) for extra in (0, 1) for budgets in _SINGLE_KINDS),
+    (0, _TWO_OF_EACH),
+    (2, _NO_FAULTS),
+    (8, _NO_FAULTS),
+)
+_FEW_STATES, _MORE_STATES = 2_000, 20_000
+_MAX_CHECKED_PARAMETER = 64
 _QUICK_WORK = 25_000
 """The limit on the work of reading a model for a suggestion: about half a second."""
 
@@ -60,6 +80,8 @@ class PromiseProof:
     attempt: Attempt = Attempt()
     violation: Report | None = None
     hints: tuple[str, ...] = ()
+    are_hints_supplied: bool = False
+    """Whether the hints come with the library."""
 
     @property
     def outcome(self) -> ProofOutcome:
@@ -84,8 +106,10 @@ class ProtocolProof:
     @property
     def outcome(self) -> ProofOutcome:
         """Violated if any promise is, and proved if all are."""
-        found = [one.outcome for one in self.promises] + [ProofOutcome.UNKNOWN for _ in self.unlisted]
-        return next(one for one in ProofOutcome if one in found)
+        found = {promise.outcome for promise in self.promises}
+        if self.unlisted:
+            found.add(ProofOutcome.UNKNOWN)
+        return next(outcome for outcome in ProofOutcome if outcome in found)
 
 
 def prove_protocol(
@@ -103,79 +127,114 @@ def prove_protocol(
     ``saved`` has saved lemmas by promise. ``checks_first`` looks for counterexamples at small sizes; no proof depends
     on that. Ctrl-C leaves the remaining promises unknown. Raises ``ModelError`` or ``UsageError`` for bad input.
     """
-    settings, listed = settings or Settings(), [x for x in protocol.promises() if isinstance(x, Property)]
+    settings = _interruptible(settings or Settings())
+    _validate(protocol, without, settings.fixed)
+    listed = [promise for promise in protocol.promises() if isinstance(promise, Property)]
+    helpers = [_resolve(hint, listed, protocol) for hint in hints]
+    if properties:
+        chosen, skipped = [_resolve(promise, listed, protocol) for promise in properties], []
+    else:
+        chosen = [promise for promise in listed if promise.kind in SAFETY]
+        skipped = [promise.name for promise in listed if promise.kind not in SAFETY]
+    if not chosen:
+        raise UsageError(f"{protocol.title()} has no safety promise to prove. List an @always in promises().")
+    results = [PromiseProof(promise, Coverage.of(protocol, promise.name, without)) for promise in chosen]
+    try:
+        for position, result in enumerate(results):
+            name = result.promise.name
+            own_hints, entry = [hint for hint in helpers if hint.name != name], (saved or {}).get(name)
+            if not hints and (own_hints := supplied_hints(protocol, result.promise)):
+                result = evolve(result, are_hints_supplied=True)
+            results[position] = _answer(protocol, result, own_hints, entry, settings, checks_first)
+    except KeyboardInterrupt:
+        return ProtocolProof(protocol, tuple(results), tuple(skipped), is_interrupted=True)
+    unlisted = [] if properties else [name for result in results for name in result.attempt.unlisted]
+    return ProtocolProof(protocol, tuple(results), tuple(skipped), unlisted=tuple(dict.fromkeys(unlisted)))
+
+
+def _validate(protocol: Protocol, without: Collection[str], fixed: Collection[str]) -> None:
     System(protocol)  # reports mistakes in the declarations
     check_assumptions(protocol)
-    for kind in (kind for kind in without if kind not in COVERED):
-        known = f"{did_you_mean(kind, COVERED)} Known: {', '.join(COVERED)}."
-        raise UsageError(f"there are no faults called '{kind}'.{known}")
-    for name in {*settings.fixed} - {one.name for one in protocol.parameters()}:
-        raise UsageError(f"{protocol.title()} has no parameter '{name}' to keep fixed.")
-    chosen, helpers = ([_resolve(one, listed, protocol) for one in own] for own in (properties, hints))
-    skipped = () if chosen else tuple(one.name for one in listed if one.kind not in SAFETY)
-    if not (chosen := chosen or [one for one in listed if one.kind in SAFETY]):
-        raise UsageError(f"{protocol.title()} has no safety promise to prove. List an @always in promises().")
-    found = [PromiseProof(one, Coverage.of(protocol, one.name, without)) for one in chosen]
-    show, signalled = settings.on_progress, last_signal_time()
+    for kind in without:
+        if kind not in COVERED:
+            known = f"{did_you_mean(kind, COVERED)} Known: {', '.join(COVERED)}."
+            raise UsageError(f"there are no faults called '{kind}'.{known}")
+    parameters = {parameter.name for parameter in protocol.parameters()}
+    for name in fixed:
+        if name not in parameters:
+            raise UsageError(f"{protocol.title()} has no parameter '{name}' to keep fixed.")
+
+
+def _interruptible(settings: Settings) -> Settings:
+    """Return settings with which progress raises ``KeyboardInterrupt`` after a signal, even if z3 swallowed it."""
+    signalled = last_signal_time()
 
     def on_progress(words: str) -> None:
         if last_signal_time() != signalled:
             raise KeyboardInterrupt
-        show(words)
+        settings.on_progress(words)
 
-    settings = evolve(settings, on_progress=on_progress)
-    try:
-        for k, result in enumerate(found):
-            own = [result.promise, *(one for one in helpers if one.name != result.promise.name)]
-            found[k] = _answer(protocol, own, result, settings, (saved or {}).get(own[0].name), checks_first)
-    except KeyboardInterrupt:
-        return ProtocolProof(protocol, tuple(found), skipped, is_interrupted=True)
-    unlisted = dict.fromkeys(name for one in found if not properties for name in one.attempt.unlisted)
-    return ProtocolProof(protocol, tuple(found), skipped, unlisted=tuple(unlisted))
+    return evolve(settings, on_progress=on_progress)
 
 
 def _resolve(given: Property | str, listed: list[Property], protocol: Protocol) -> Property:
     """Return a safety promise. A name may also be that of another promise in the model's file."""
-    modules = filter(None, (sys.modules.get(one.__module__) for one in type(protocol).__mro__))
-    others = [one for module in modules for one in vars(module).values() if isinstance(one, Property)]
-    named = {one.name: one for one in reversed([*listed, *others])}
-    found = find_property(given, [*named.values()][::-1]) if isinstance(given, str) else given
+    named = {promise.name: promise for promise in listed}
+    for cls in type(protocol).__mro__:
+        for value in getattr(sys.modules.get(cls.__module__), "__dict__", {}).values():
+            if isinstance(value, Property):
+                named.setdefault(value.name, value)
+    found = find_property(given, list(named.values())) if isinstance(given, str) else given
     if found.kind not in SAFETY:
         raise UsageError(f"'{found.name}' is not a safety promise: an always, a never or an every_step.")
-    if found not in listed and found.name in [one.name for one in listed]:
+    if found not in listed and any(promise.name == found.name for promise in listed):
         raise UsageError(f"the protocol lists another promise called '{found.name}'. Pass its name.")
     return found
 
 
 def is_readable(protocol: Any) -> bool:
     """Return whether a protocol has a size, and the prover can read all of it that its first safety promise needs."""
-    promises = protocol.promises() if isinstance(protocol, Protocol) and ranges_of(protocol, ()) else ()
-    with suppress(Refusal):
-        for one in (one for one in promises if one.kind in SAFETY):
-            return bool(read(protocol, [one], Coverage.of(protocol, one.name), Settings(work=_QUICK_WORK)))
-    return False
+    if not isinstance(protocol, Protocol) or not ranges_of(protocol, ()):
+        return False
+    promise = next((promise for promise in protocol.promises() if promise.kind in SAFETY), None)
+    if promise is None:
+        return False
+    try:
+        read(protocol, [promise], Coverage.of(protocol, promise.name), Settings(work=_QUICK_WORK))
+    except Refusal:
+        return False
+    return True
 
 
 def _answer(
-    protocol: Protocol, promises: Promises, result: PromiseProof, given: Settings, entry: Any, checks: bool
+    protocol: Protocol, result: PromiseProof, hints: Promises, entry: Any, given: Settings, may_check: bool
 ) -> PromiseProof:
-    """Check a promise and its hints on a small size, try to prove them, and else check more sizes."""
-    name, result = promises[0].name, evolve(result, hints=tuple(one.name for one in promises[1:]))
-    settings = evolve(given, on_progress=lambda words: given.on_progress(f"{name}: {words}"))
+    """Check a promise on a small size, try to prove it with its hints, and else check them at more sizes."""
+    promises = [result.promise, *hints]
+    settings = evolve(given, on_progress=lambda words: given.on_progress(f"{promises[0].name}: {words}"))
+    result = evolve(result, hints=tuple(hint.name for hint in hints))
 
-    def violation(own: Checks, states: int, values: Any = ()) -> Report | None:
-        own = own if checks else ()
-        return find_violation(protocol, promises, result.coverage, settings, own, states, dict(values))
+    checked = promises[:1]
 
-    if entry is None and (found := violation([(0, _ONE)], _FEW_STATES)):
+    def violation(checks: Checks, states: int, values: Mapping[str, int] | None = None) -> Report | None:
+        if not may_check:
+            return None
+        return find_violation(protocol, checked, result.coverage, settings, checks, states, values)
+
+    if entry is None and (found := violation(_BEFORE_THE_PROOF, _FEW_STATES)):
         return evolve(result, violation=found)
-    if not (made := attempt(protocol, promises, result.coverage, settings, entry)).obstacle:
+    made = attempt(protocol, promises, result.coverage, settings, entry)
+    if not made.obstacle:
         return evolve(result, attempt=made)
-    found, states = violation(_FIRST, _MORE_STATES), max(int(_MORE_STATES * settings.effort), _FEW_STATES)
-    for values in (one for one in made.sizes_to_check() if max(one.values()) <= _MAX_CHECKED_PARAMETER):
-        found = found or violation([*((0, one) for one in _EACH), (0, _ONE), (1, {})], states // 4, values)
-    if not found and made.obstacle in ("reachable", "undecided"):
-        found = violation(_FURTHER, states)
+    if not made.hints_read_history:
+        checked += hints
+    found = violation(_AFTER_ANY_FAILURE, _MORE_STATES)
+    states = max(int(_MORE_STATES * settings.effort), _FEW_STATES)
+    for values in made.sizes_to_check():
+        if not found and max(values.values()) <= _MAX_CHECKED_PARAMETER:
+            found = violation(_AT_A_SUSPECTED_SIZE, states // 4, values)
+    if not found and made.obstacle in ("reachable", "undecided", "audit", "raises"):
+        found = violation(_AFTER_A_SUSPICIOUS_STEP, states)
     return evolve(result, attempt=made, violation=found)
 
 
@@ -184,30 +243,48 @@ def find_violation(
     promises: Promises,
     coverage: Coverage,
     settings: Settings,
-    checks: Checks = _FIRST,
+    checks: Checks = _AFTER_ANY_FAILURE,
     states: int = _MORE_STATES,
     values: Mapping[str, int] | None = None,
 ) -> Report | None:
     """Return a small check that breaks one of the promises under covered faults, of as few kinds as possible."""
-    is_late, ranges = coverage.timeouts is Timeouts.LATE, ranges_of(protocol, settings.fixed).values()
-    useful = {"cuts": False, "premature": is_late, "partitions": is_late and not coverage.has("premature")}
+    ranges = ranges_of(protocol, settings.fixed).values()
     for extra, wanted in checks:
-        kinds = [kind for kind in wanted if coverage.has(kind) and useful.get(kind, True)]
-        budgets = {kind: min(wanted[kind], dict(coverage.limits).get(kind, 2)) for kind in kinds}
-        for small, own in resized(protocol, promises, ranges, values or {}, extra):
-            settings.on_progress(f"checking {small}")
-            for found in filter(None, (_check(small, one, budgets, states) for one in own)):
-                for kind in reversed(budgets):
-                    taken, promise = faults_in(found), found.verdicts[0].property
-                    fewer = {one: budgets[one] for one in taken if one != kind and one in budgets}
-                    found = (kind in taken and _check(small, promise, fewer, _MORE_STATES)) or found
-                return found
+        small = resized(protocol, promises, ranges, values or {}, extra)
+        if small is None:
+            continue
+        settings.on_progress(f"checking {small.protocol}")
+        budgets = _covered_budgets(wanted, coverage)
+        for promise in small.promises:
+            if found := _check(small.protocol, promise, budgets, Limits(max_states=states)):
+                return _with_fewer_faults(found, small.protocol, promise, budgets)
     return None
 
 
-def _check(protocol: Protocol, promise: Property, budgets: Any, states: int) -> Report | None:
+def _covered_budgets(wanted: Budgets, coverage: Coverage) -> Budgets:
+    """Return the budgets of the faults that the theorem covers, and that can make a difference to safety."""
+    is_late = coverage.timeouts is Timeouts.LATE
+    # Partitions and cuts only delay messages, which matters only because it lets a late timeout fire.
+    is_useful = {"cuts": False, "premature": is_late, "partitions": is_late and not coverage.has("premature")}
+    limits = dict(coverage.limits)
+    kinds = [kind for kind in wanted if coverage.has(kind) and is_useful.get(kind, True)]
+    return {kind: min(wanted[kind], limits.get(kind, wanted[kind])) for kind in kinds}
+
+
+def _with_fewer_faults(found: Report, protocol: Protocol, promise: Property, budgets: Budgets) -> Report:
+    """Return a violation without each kind of fault that it turns out not to need."""
+    for kind in reversed(list(budgets)):
+        taken = faults_in(found)
+        if kind in taken:
+            fewer = {other: budgets[other] for other in taken if other != kind and other in budgets}
+            found = _check(protocol, promise, fewer, Limits(max_states=_MORE_STATES)) or found
+    return found
+
+
+def _check(protocol: Protocol, promise: Property, budgets: Any, limits: Limits) -> Report | None:
+    """Return the report of a check if it finds a violation."""
     try:
-        found = check(protocol, [promise], deadlock=False, limits=Limits(max_states=states), **budgets)
+        found = check(protocol, [promise], deadlock=False, limits=limits, **budgets)
     except ModelError as error:
         faults = "".join(f" --{kind} {count}" for kind, count in budgets.items() if count)
         words = f"{error}\nThe prover met this in a check of {protocol}{faults}."

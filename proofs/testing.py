@@ -1,4 +1,4 @@
-"""The assertion that a protocol or a theory is proved. Import it from ``everyway.testing``."""
+"""The assertion that a protocol or a theory is proved, and its failures. Import them from ``everyway.testing``."""
 
 from __future__ import annotations
 
@@ -16,6 +16,14 @@ if TYPE_CHECKING:
     from everyway.proofs.api import ProtocolProof
     from everyway.proofs.induction.prover import Proof
     from everyway.proofs.language import Theory
+
+
+class PromiseViolated(CounterexampleFound):
+    """``assert_proved`` has found a run that breaks a promise."""
+
+
+class NotProved(CounterexampleFound):
+    """``assert_proved`` has found neither a proof nor a violation. A ``trace``, if any, breaks only a hint."""
 
 
 @overload
@@ -55,15 +63,16 @@ def assert_proved(
         lemmas: a file that ``everyway prove --save-lemmas`` wrote. There is no search if its lemmas suffice.
 
     Raises:
-        CounterexampleFound: if something is not proved. It has a trace only if a run of a protocol breaks a promise.
+        PromiseViolated: if a run of the protocol breaks a promise. It has that trace.
+        NotProved: if something is neither proved nor violated. Both are kinds of ``CounterexampleFound``.
         EverywayError: if the protocol or the theory is wrong.
     """
     __tracebackhide__ = True
-    if issubclass(theory if isinstance(theory, type) else type(theory), Protocol):
-        protocol = theory() if isinstance(theory, type) else theory
-        return _assert_protocol_proved(
-            protocol, properties, timeout, fixed, lemmas, hints=hints, without=without
-        )
+    seconds = parse_duration(timeout, "timeout")
+    if isinstance(theory, type) and issubclass(theory, Protocol):
+        theory = theory()
+    if isinstance(theory, Protocol):
+        return _assert_protocol_proved(theory, properties, seconds, hints, without, fixed, lemmas)
     if not isinstance(theory, type) or not hasattr(theory, "specification"):
         raise UsageError(
             f"assert_proved takes a protocol with nodes and messages, or a theory, not {theory!r}."
@@ -72,60 +81,73 @@ def assert_proved(
         raise UsageError(
             "promises, hints, without, fixed and lemmas are for protocols, but this is a theory."
         )
+    return _assert_theory_proved(theory, seconds)
+
+
+def _assert_theory_proved(theory: type[Theory], seconds: float) -> Proof:
+    __tracebackhide__ = True
     from everyway.proofs.induction.prover import Outcome, prove
     from everyway.proofs.reports.wording import headline, title
     from everyway.proofs.solver import SolverLimits
 
     try:
-        proof = prove(theory.specification(), SolverLimits(parse_duration(timeout, "timeout")))
+        proof = prove(theory.specification(), SolverLimits(seconds))
     except EverywayError as error:
         raise error.with_traceback(None)  # noqa: B904
     if proof.outcome is Outcome.PROVED:
         return proof
-    first = next(one for one in proof.obligations if one.outcome is proof.outcome)
-    if proof.refuted:
-        first = proof.refuted[0]
+    undecided = [obligation for obligation in proof.obligations if obligation.outcome is proof.outcome]
+    first = (proof.refuted or undecided)[0]
     found = first.counterexample
     how = f"{first.name} fails"
     if found is not None and found.step:
         how = f"{found.step} breaks {first.conjunct.name}"
     elif first.why:
         how = f"{first.name}: {first.why}"
-    raise CounterexampleFound(f"{title(theory)} {headline(proof)}; {how}")
+    raise NotProved(f"{title(theory)} {headline(proof)}; {how}")
 
 
 def _assert_protocol_proved(
     protocol: Protocol,
     properties: Sequence[Property | str],
-    timeout: Duration,
+    seconds: float,
+    hints: Sequence[Property | str],
+    without: Collection[str],
     fixed: Collection[str],
     lemmas: Path | str | None,
-    **options: Any,
 ) -> ProtocolProof:
     __tracebackhide__ = True
     from everyway.proofs.api import ProofOutcome, prove_protocol
-    from everyway.proofs.protocols.prover import Settings
+    from everyway.proofs.protocols.prover import TIMEOUT_FACTOR, Settings
     from everyway.proofs.protocols.saved import read_lemmas
     from everyway.proofs.reports.protocol_proof import advice, headline, reason, unlisted_reason
 
-    options = {name: [one] if isinstance(one, str) else one for name, one in options.items()}
-    settings = Settings(
-        [fixed] if isinstance(fixed, str) else fixed, timeout=6 * parse_duration(timeout, "timeout")
+    proof = prove_protocol(
+        protocol,
+        properties,
+        hints=_listed(hints),
+        without=_listed(without),
+        saved=None if lemmas is None else read_lemmas(Path(lemmas)),
+        settings=Settings(fixed=_listed(fixed), timeout=TIMEOUT_FACTOR * seconds),
     )
-    saved = None if lemmas is None else read_lemmas(Path(lemmas))
-    proof = prove_protocol(protocol, properties, saved=saved, settings=settings, **options)
     if proof.is_interrupted:
         raise KeyboardInterrupt
-    for one in proof.promises:
-        if one.outcome is proof.outcome is not ProofOutcome.PROVED:
-            lines = [f"'{one.promise.name}' is {headline(one)}."]
-            lines += [reason(one)] * (one.outcome is ProofOutcome.UNKNOWN) + advice(protocol, one)
-            if (report := one.violation) is None:
-                raise CounterexampleFound("\n".join(lines))
-            trace = report.trace(report.verdicts[0])
-            raise CounterexampleFound(
-                "\n".join(lines), trace, partial(report.explanation, report.verdicts[0], trace)
-            )
-    if proof.unlisted:
-        raise CounterexampleFound(unlisted_reason(proof))
-    return proof
+    if proof.outcome is ProofOutcome.PROVED:
+        return proof
+    result = next((result for result in proof.promises if result.outcome is proof.outcome), None)
+    if result is None:
+        raise NotProved(unlisted_reason(proof))
+    lines = [f"'{result.promise.name}' is {headline(result)}."]
+    if result.outcome is ProofOutcome.UNKNOWN:
+        lines.append(reason(result))
+    message = "\n".join([*lines, *advice(protocol, result)])
+    failure = PromiseViolated if result.outcome is ProofOutcome.VIOLATED else NotProved
+    if (report := result.violation) is None:
+        raise failure(message)
+    trace = report.trace(report.verdicts[0])
+    raise failure(message, trace, partial(report.explanation, report.verdicts[0], trace))
+
+
+def _listed(given: Any) -> list[Any]:
+    """Return a collection of names or promises as a list. A single name stands for itself."""
+    return [given] if isinstance(given, str) else list(given)

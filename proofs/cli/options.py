@@ -86,6 +86,15 @@ class ProofOptions(FormatOptions):
     effort: Annotated[
         float, typer.Option(help="A factor on the limit on the search's work.", rich_help_panel=_PROTOCOLS)
     ] = 1.0
+    memory: Annotated[
+        str,
+        typer.Option(
+            help="Stop the search at this much memory, e.g. 2G. The default is 80% of what is available.",
+            metavar="SIZE",
+            show_default=False,
+            rich_help_panel=_PROTOCOLS,
+        ),
+    ] = ""
     lemmas: Annotated[
         Path | None,
         typer.Option(

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Sequence
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 from typing import Literal
@@ -12,6 +14,7 @@ from typing import Literal
 import typer
 
 from everyway.cli.parameters import build
+from everyway.cli.preparation import memory_of
 from everyway.cli.progress import spinner
 from everyway.cli.summary import ASCII_MARKS, COLUMN, MARKS, STYLES, print_section
 from everyway.cli.terminal import console, print_json, say
@@ -19,7 +22,8 @@ from everyway.explorer import Outcome
 from everyway.language import FAULT_KINDS, Protocol, UsageError
 from everyway.models.catalogue import PLACES
 from everyway.proofs.api import PromiseProof, ProofOutcome, ProtocolProof, is_readable, prove_protocol
-from everyway.proofs.protocols.prover import Settings
+from everyway.proofs.protocols.attempt import Attempt
+from everyway.proofs.protocols.prover import TIMEOUT_FACTOR, Settings
 from everyway.proofs.protocols.saved import read_lemmas, write_lemmas
 from everyway.proofs.reports.protocol_proof import advice, as_json, headline, reason, theorem, unlisted_reason
 from everyway.reports.exit_codes import exit_code_of
@@ -30,70 +34,115 @@ from everyway.support.printable import printable
 from .options import ProofOptions
 
 _SHOWN_LEMMAS, _SHOWN_ROWS = 4, 40
+_SHOWN_NODES = 3
+"""The most nodes of a class in a step that z3 has found."""
+_SECONDS_BETWEEN_PROGRESS_LINES = 20.0
+Queries = list[tuple[str, str]]
 
 
 def prove_model(kind: type, name: str, words: list[str], options: ProofOptions, known: Sequence[str]) -> int:
     """Prove a protocol, print the result, and return the exit code. ``words`` fix some of its parameters."""
     if not issubclass(kind, Protocol):
         raise UsageError(f"{name} has no nodes and messages, so it cannot be proved. Use `everyway check`.")
+    _validate(options)
+    fixed = _fixed_parameters(kind, words)
+    protocol = build(kind, words, (), known)
+    queries: Queries = []
+    with _progress(is_quiet=options.json) as show:
+        settings = Settings(
+            fixed=fixed,
+            effort=options.effort,
+            timeout=TIMEOUT_FACTOR * options.timeout,
+            on_progress=show,
+            on_query=queries.append,
+            max_memory=memory_of(options.memory),
+        )
+        proof = prove_protocol(
+            protocol,
+            options.property,
+            hints=options.hint,
+            without=[fault for listed in options.without for fault in listed.split(",")],
+            saved=read_lemmas(options.lemmas) if options.lemmas else None,
+            settings=settings,
+        )
+    try:
+        if options.json:
+            print_json(as_json(proof), ascii_only=options.ascii)
+        else:
+            _Printer(proof, options).print_all()
+    finally:  # a closed pipe must not lose the lemmas
+        _save(proof, queries, options)
+    return exit_code_of(proof.outcome, is_interrupted=proof.is_interrupted)
+
+
+def _validate(options: ProofOptions) -> None:
     if options.find_invariant:
         raise UsageError("--find-invariant is for theories. A protocol's lemmas are found without it.")
     if not 0 < options.effort < float("inf"):
         raise UsageError(f"--effort must be a number above 0, not {options.effort}.")
     if options.save_lemmas is not None and options.save_lemmas.exists():
         read_lemmas(options.save_lemmas)  # refuses to overwrite another kind of file
-    for path in (one for one in (options.save_lemmas, options.diagram) if one and not one.parent.is_dir()):
-        raise UsageError(f"{path} cannot be written: there is no folder {path.parent}.")
+    for path in (options.save_lemmas, options.diagram):
+        if path is not None and not path.parent.is_dir():
+            raise UsageError(f"{path} cannot be written: there is no folder {path.parent}.")
+
+
+def _fixed_parameters(kind: type[Protocol], words: list[str]) -> list[str]:
+    """Return the parameters that are given as options."""
     given = [word[2:].partition("=")[0].replace("-", "_") for word in words if word.startswith("--")]
-    fixed = [one.name for one in kind.parameters() if one.name in given]
-    for fault in (one for one in given if one in FAULT_KINDS and one not in fixed):
-        raise UsageError(f"a proof covers any number of faults, so it has no --{fault}. See --without.")
-    protocol, queries = build(kind, words, (), known), list[tuple[str, str]]()
+    fixed = [parameter.name for parameter in kind.parameters() if parameter.name in given]
+    for name in given:
+        if name in FAULT_KINDS and name not in fixed:
+            raise UsageError(f"a proof covers any number of faults, so it has no --{name}. See --without.")
+    return fixed
+
+
+@contextmanager
+def _progress(*, is_quiet: bool) -> Iterator[Callable[[str], None]]:
+    """Show progress beside a spinner or, without a terminal, in a line on stderr now and then."""
+    last_shown = time.monotonic()
+
+    def show_sometimes(words: str) -> None:
+        nonlocal last_shown
+        if not is_quiet and time.monotonic() - last_shown > _SECONDS_BETWEEN_PROGRESS_LINES:
+            last_shown = time.monotonic()
+            typer.echo(printable(words), err=True)
+
     with spinner("proving") as show:
-        proof = prove_protocol(
-            protocol,
-            options.property,
-            hints=options.hint,
-            without=[one for listed in options.without for one in listed.split(",")],
-            saved=read_lemmas(options.lemmas) if options.lemmas else None,
-            settings=Settings(
-                fixed, options.effort, 6 * options.timeout, show or (lambda _: None), queries.append
-            ),
-        )
-    try:
-        if options.json:
-            print_json(as_json(proof), ascii_only=options.ascii)
-        else:
-            _print_proof(proof, options)
-    finally:  # a closed pipe must not lose the lemmas
-        _save(proof, queries, options)
-    return exit_code_of(proof.outcome, is_interrupted=proof.is_interrupted)
+        yield show or show_sometimes
 
 
 def proof_suggestion(subject: object, words: Sequence[str]) -> list[str]:
     """Return a line with the command for a proof, if the prover can read the model."""
-    command = ["everyway", "prove", *["--model" for one in words[:1] if one.lower() in PLACES], *words]
-    return [f"for any size: `{shlex.join(command)}`"] if words and is_readable(subject) else []
+    if not words or not is_readable(subject):
+        return []
+    option = ["--model"] if words[0].lower() in PLACES else []
+    return [f"for any size: `{shlex.join(['everyway', 'prove', *option, *words])}`"]
 
 
-def _save(proof: ProtocolProof, queries: list[tuple[str, str]], options: ProofOptions) -> None:
-    notes, entries = [], {one.promise.name: one.attempt.entry for one in proof.promises if one.attempt.entry}
-    if options.lemmas and any(one.attempt.entry and not one.attempt.is_repeated for one in proof.promises):
+def _save(proof: ProtocolProof, queries: Queries, options: ProofOptions) -> None:
+    proved = [result for result in proof.promises if result.attempt.entry]
+    notes = []
+    if options.lemmas and any(not result.attempt.is_repeated for result in proved):
         notes.append(f"{options.lemmas} did not suffice, so lemmas were searched for. Save them again.")
-    if options.save_lemmas is not None and entries:
-        write_lemmas(options.save_lemmas, entries)
+    if options.save_lemmas is not None and proved:
+        write_lemmas(options.save_lemmas, {result.promise.name: result.attempt.entry for result in proved})
         notes.append(f"saved the lemmas; to repeat the proof, pass --lemmas {options.save_lemmas}")
-    if (folder := options.save_queries) is not None:
-        try:
-            for k, (title, text) in enumerate(queries, 1):
-                path = folder / f"{k:04}-{re.sub('[^A-Za-z0-9]+', '-', title)[:80]}.smt2"
-                write_file(path, f"; {printable(title)}: unsat\n{text}\n(check-sat)\n")
-        except OSError as error:
-            raise UsageError(f"the queries cannot be saved in {folder}: {error.strerror}.") from None
+    if options.save_queries is not None:
+        _save_queries(queries, options.save_queries)
     if options.diagram is not None:
         notes.append(_draw(proof, options.diagram, "dark" if options.theme == "dark" else "light"))
     for note in notes:
         typer.echo(printable(note), err=True)
+
+
+def _save_queries(queries: Queries, folder: Path) -> None:
+    try:
+        for number, (title, text) in enumerate(queries, 1):
+            path = folder / f"{number:04}-{re.sub('[^A-Za-z0-9]+', '-', title)[:80]}.smt2"
+            write_file(path, f"; {printable(title)}: unsat\n{text}\n(check-sat)\n")
+    except OSError as error:
+        raise UsageError(f"the queries cannot be saved in {folder}: {error.strerror}.") from None
 
 
 def _draw(proof: ProtocolProof, path: Path, theme: Literal["light", "dark"]) -> str:
@@ -101,73 +150,109 @@ def _draw(proof: ProtocolProof, path: Path, theme: Literal["light", "dark"]) -> 
     from everyway.counterexamples.drawing.theme import THEMES
     from everyway.proofs.reports.protocol_step import save_step
 
-    if found := next((one.violation for one in proof.promises if one.violation), None):
+    if found := next((result.violation for result in proof.promises if result.violation), None):
         found.draw(path, theme=theme)
-    elif unproved := next((one for one in proof.promises if one.attempt.step), None):
+    elif unproved := next((result for result in proof.promises if result.attempt.step), None):
         save_step(unproved.attempt, unproved.promise.name, path, THEMES[theme])
     else:
         return "no diagram was saved: there is no run or step to draw."
     return f"saved {path}"
 
 
-def _print_proof(proof: ProtocolProof, options: ProofOptions) -> None:
-    out, proved = console(), dict[tuple[tuple[str, str], ...], list[PromiseProof]]()
-    line = partial(say, out, ascii_only=options.ascii)
-    section = partial(print_section, out, ascii_only=options.ascii)
-    line(proof.protocol.title(), "bold")
-    out.print()
-    width = min(max(len(one.promise.name) for one in proof.promises), out.width // 3) + 5
-    for one in proof.promises:
-        outcome = Outcome.HOLDS if one.outcome is ProofOutcome.PROVED else Outcome[one.outcome.name]
-        mark = (ASCII_MARKS if options.ascii else MARKS)[outcome]
-        line(headline(one), STYLES[outcome], lead=f" {mark} {one.promise.name}", column=width)
-        if outcome is Outcome.HOLDS:
-            proved.setdefault(tuple(theorem(proof.protocol, one).items()), []).append(one)
-    for scope, results in proved.items():
-        out.print()
-        section("theorem", [f"No run breaks {enumerated([repr(x.promise.name) for x in results], 'or')}."])
-        hints = enumerated(list(dict.fromkeys(name for one in results for name in one.hints)))
-        for lead, words in (*scope, *[("hints", hints)] * bool(hints)):
-            section(lead, [words])
-        lemmas = list(dict.fromkeys(lemma for one in results for lemma in one.attempt.lemmas))
-        shown = lemmas if options.verbose or len(lemmas) <= _SHOWN_LEMMAS + 1 else lemmas[:_SHOWN_LEMMAS]
-        for k, lemma in enumerate(shown):
-            line(lemma, lead=("" if k else "lemmas").ljust(COLUMN) + "-", lead_style="dim", column=COLUMN + 2)
-        section("", [f"and {len(lemmas) - len(shown)} more; --verbose prints all"] * (shown != lemmas))
-    for one in (one for one in proof.promises if one.outcome is not ProofOutcome.PROVED):
-        out.print()
-        out.rule(style="dim", characters="-" if options.ascii else "─")
-        section("unproved", [one.promise.name, reason(one)] * (one.outcome is ProofOutcome.UNKNOWN))
-        _print_evidence(one, options.ascii)
-        section("try", advice(proof.protocol, one))
-    if proof.unlisted or proof.skipped:
-        out.print()
-        section("unproved", [unlisted_reason(proof)] * bool(proof.unlisted))
-        skipped = f"{enumerated(proof.skipped)}: only safety promises can be proved"
-        section("skipped", [skipped] if proof.skipped else [])
+class _Printer:
+    """Prints a line for each promise, then the theorems, and then the evidence on the other promises."""
 
+    def __init__(self, proof: ProtocolProof, options: ProofOptions) -> None:
+        self._proof, self._options, self._out = proof, options, console()
+        self._line = partial(say, self._out, ascii_only=options.ascii)
+        self._section = partial(print_section, self._out, ascii_only=options.ascii)
 
-def _print_evidence(result: PromiseProof, ascii_only: bool) -> None:
-    """Print the counterexample, the line that could not be read, or the step that could not be excluded."""
-    from rich.padding import Padding
-    from rich.table import Table
-    from rich.text import Text
+    def print_all(self) -> None:
+        proof = self._proof
+        self._print_headlines()
+        by_scope: dict[tuple[tuple[str, str], ...], list[PromiseProof]] = {}
+        for result in proof.promises:
+            if result.outcome is ProofOutcome.PROVED:
+                by_scope.setdefault(tuple(theorem(proof.protocol, result).items()), []).append(result)
+        for scope, results in by_scope.items():
+            self._print_theorem(dict(scope), results)
+        for result in proof.promises:
+            if result.outcome is not ProofOutcome.PROVED:
+                self._print_failure(result)
+        if proof.unlisted or proof.skipped:
+            self._out.print()
+        if proof.unlisted:
+            self._section("unproved", [unlisted_reason(proof)])
+        if proof.skipped:
+            self._section("skipped", [f"{enumerated(proof.skipped)}: only safety promises can be proved"])
 
-    from everyway.counterexamples.terminal import to_terminal
+    def _print_headlines(self) -> None:
+        self._line(self._proof.protocol.title(), "bold")
+        self._out.print()
+        longest = max(len(result.promise.name) for result in self._proof.promises)
+        column = min(longest, self._out.width // 3) + 5
+        for result in self._proof.promises:
+            outcome = Outcome.HOLDS if result.outcome is ProofOutcome.PROVED else Outcome[result.outcome.name]
+            mark = (ASCII_MARKS if self._options.ascii else MARKS)[outcome]
+            self._line(
+                headline(result), STYLES[outcome], lead=f" {mark} {result.promise.name}", column=column
+            )
 
-    out, attempt = console(), result.attempt
-    if (report := result.violation) is not None:
-        explanation = report.explanation(report.verdicts[0], trace := report.trace(report.verdicts[0]))
-        out.print(to_terminal(trace, ascii_only=ascii_only, explanation=explanation))
-    elif attempt.source:
-        say(out, attempt.source, "bold", column=COLUMN + 2, ascii_only=ascii_only)
-    elif attempt.step:
-        words = f"{attempt.action} breaks it from this state, which may be unreachable:"
-        partly = ["Not every node of a large instance is shown."] * any(k > 3 for _, k in attempt.parameters)
-        print_section(out, "step", [*partly, words if attempt.action else "It may be broken in this state:"])
-        heads = ["", "before", "after" if attempt.action else ""]
-        table = Table(*heads, box=None, header_style="dim", pad_edge=False)
-        for k, (name, old, new) in enumerate(attempt.step):
-            if k < _SHOWN_ROWS or old != new:
-                table.add_row(Text(name), Text(old), Text(new * (old != new)), style="bold" * (old != new))
-        out.print(Padding(table, (0, 0, 0, COLUMN), expand=False))
+    def _print_theorem(self, scope: dict[str, str], results: list[PromiseProof]) -> None:
+        self._out.print()
+        names = [repr(result.promise.name) for result in results]
+        self._section("theorem", [f"No run breaks {enumerated(names, 'or')}."])
+        for lead, words in scope.items():
+            self._section(lead, [words])
+        if hints := list(dict.fromkeys(name for result in results for name in result.hints)):
+            is_supplied = any(result.are_hints_supplied for result in results)
+            origin = "supplied with the library, and proved now: " if is_supplied else ""
+            self._section("hints", [origin + "; ".join(hints)])
+        lemmas = list(dict.fromkeys(lemma for result in results for lemma in result.attempt.lemmas))
+        is_cut = not self._options.verbose and len(lemmas) > _SHOWN_LEMMAS + 1
+        for position, lemma in enumerate(lemmas[:_SHOWN_LEMMAS] if is_cut else lemmas):
+            lead = ("" if position else "lemmas").ljust(COLUMN)
+            self._line(lemma, lead=f"{lead}-", lead_style="dim", column=COLUMN + 2)
+        if is_cut:
+            self._section("", [f"and {len(lemmas) - _SHOWN_LEMMAS} more; --verbose prints all"])
+
+    def _print_failure(self, result: PromiseProof) -> None:
+        """Print the counterexample, the line that stopped the prover, or the step that could not be excluded."""
+        from everyway.counterexamples.terminal import to_terminal
+
+        self._out.print()
+        self._out.rule(style="dim", characters="-" if self._options.ascii else "─")
+        if result.outcome is ProofOutcome.UNKNOWN:
+            self._section("unproved", [result.promise.name, reason(result)])
+        if (report := result.violation) is not None:
+            trace = report.trace(report.verdicts[0])
+            explanation = report.explanation(report.verdicts[0], trace)
+            self._out.print(to_terminal(trace, ascii_only=self._options.ascii, explanation=explanation))
+        elif result.attempt.source:
+            self._line(result.attempt.source, "bold", column=COLUMN + 2)
+        elif result.attempt.step:
+            self._print_step(result.attempt)
+        self._section("try", advice(self._proof.protocol, result))
+
+    def _print_step(self, attempt: Attempt) -> None:
+        from rich.padding import Padding
+        from rich.table import Table
+        from rich.text import Text
+
+        lines = []
+        if any(value > _SHOWN_NODES for _, value in attempt.parameters):
+            lines.append("Not every node of a large instance is shown.")
+        if attempt.action:
+            lines.append(f"{attempt.action} breaks it from this state, which may be unreachable:")
+        else:
+            lines.append("It may be broken in this state:")
+        self._section("step", lines)
+        table = Table(
+            "", "before", "after" if attempt.action else "", box=None, header_style="dim", pad_edge=False
+        )
+        for position, (name, old, new) in enumerate(attempt.step):
+            if old != new:
+                table.add_row(Text(name), Text(old), Text(new), style="bold")
+            elif position < _SHOWN_ROWS:
+                table.add_row(Text(name), Text(old))
+        self._out.print(Padding(table, (0, 0, 0, COLUMN), expand=False))

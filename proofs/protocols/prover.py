@@ -2,37 +2,45 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+import linecache
+from collections.abc import Callable, Collection, Sequence
 from typing import Any
 
 from attrs import evolve, frozen
 
+from everyway.explorer.control.memory import MemoryBudget, format_size
 from everyway.invariants import Property
-from everyway.language import Faults, Protocol, System, Timeouts
-from everyway.support.errors import EverywayError
+from everyway.language import Protocol
 
-from .audit import Audit, Mismatch
+from .attempt import Attempt, Subject
+from .audit.campaign import Campaign, Uncompared, UnforeseenError
+from .audit.encoding import Mismatch
 from .saved import from_entry, to_entry
 from .search.atoms import sign_lemmas
 from .search.lemmas import Invariant, LemmaSearch, Stage, Stuck
 from .search.witness import step_in
+from .sizes import is_listed
 from .structure import Structure
 from .trusted.cells import Action
-from .trusted.faults import COVERED, Coverage
-from .trusted.induction import Induction
-from .trusted.paths import Refusal
+from .trusted.faults import Coverage
+from .trusted.induction import Gap, Induction
+from .trusted.paths import Refusal, format_line
 from .trusted.smt import Solver
-from .trusted.start import Range
 from .trusted.statements import UNFORESEEN
-from .trusted.terms import FALSE, Term
+from .trusted.terms import FALSE, TRUE, Term, subterms
 from .trusted.translation import Translation
 from .wording import Wording
 
 Promises = Sequence[Property]
-STAGES = (Stage(3, 256, 700, 400_000), Stage(3, 1536, 2400, 2_000_000), Stage(4, 1024, 1200, 500_000))
-_REACHABLE = "The prover's approximation of the model breaks it, but no small check found a real run."
-_NO_LEMMA = "No lemma was found that keeps it true <step>."
 
+STAGES = (
+    Stage(nodes=3, walks=256, turns=700, work=400_000),
+    Stage(nodes=3, walks=1536, turns=2400, work=2_000_000),
+    Stage(nodes=4, walks=1024, turns=1200, work=500_000),
+)
+"""The searches. One with more nodes follows only if the lemmas of a smaller one were false for other sizes."""
+TIMEOUT_FACTOR = 6
+"""A query about a protocol may take this many times the user's timeout, so that its limit on work comes first."""
 _MAX_ACTIONS_AT_FIRST = 30
 """The short runs of the first stage do not get far in a larger system."""
 
@@ -41,43 +49,24 @@ _MAX_ACTIONS_AT_FIRST = 30
 class Settings:
     """What is the same for all promises of a protocol."""
 
-    fixed: Collection[str] = ()  # the integer parameters that keep their values
-    effort: float = 1.0  # a factor on the limits on the search's work
-    timeout: float = 60.0  # seconds for a query of the final check, which its work normally ends first
+    fixed: Collection[str] = ()
+    """The integer parameters that keep their values."""
+    effort: float = 1.0
+    """A factor on the limits on the search's work."""
+    timeout: float = 60.0
+    """Seconds for a query of the final check, which its work normally ends first."""
     on_progress: Callable[[str], None] = lambda _: None
-    on_query: Callable[[tuple[str, str]], None] = lambda _: None  # gets a title and an SMT-LIB text
-    work: int = 450_000  # the limit on the work of reading the model
-
-
-@frozen
-class Attempt:
-    """The result for one promise. ``obstacle`` is empty if and only if it is proved."""
-
-    obstacle: str = "interrupt"  # or "unreadable", "reachable", "no lemmas", "undecided", "audit"
-    reason: str = "The proof was interrupted."
-    source: str = ""  # the line that could not be read
-    ranges: tuple[Range, ...] = ()
-    rejects_parameters: bool = False
-    unmodelled: tuple[str, ...] = ()  # what the translation replaced by arbitrary values
-    unlisted: tuple[str, ...] = ()  # the safety promises that the protocol lists only for other parameters
-    lemmas: tuple[str, ...] = ()
-    entry: Any = None  # the lemmas as they are saved
-    is_repeated: bool = False  # whether saved lemmas sufficed
-    action: str = ""
-    step: tuple[tuple[str, str, str], ...] = ()  # that was not excluded: each field, before and after
-    parameters: tuple[tuple[str, int], ...] = ()  # in that step, if they deserve a check
-
-    def sizes_to_check(self) -> list[dict[str, int]]:
-        """Return the step's parameters. If a field exceeds them all, also those with one raised above that field."""
-        own = dict(self.parameters)
-        largest = max((int(x) for _, *values in self.step for x in values if x.isdecimal()), default=0)
-        is_exceeded = all(value < largest for value in own.values())
-        return [own] * bool(own) + [own | {name: largest + 1} for name in own if is_exceeded]
+    on_query: Callable[[tuple[str, str]], None] = lambda _: None
+    """Gets the title and the SMT-LIB text of each query of a successful proof."""
+    work: int = 450_000
+    """The limit on the work of reading the model."""
+    max_memory: int | None = None
+    """The bytes that the process may use during a search; by default a share of what is available."""
 
 
 def read(protocol: Protocol, promises: Promises, coverage: Coverage, settings: Settings) -> Translation:
     """Translate a protocol. Raises ``Refusal`` if it cannot be read, or if nothing is left of the first promise."""
-    names = [one.name if _is_listed(one, protocol) else one for one in promises]
+    names = [promise.name if is_listed(promise, protocol) else promise for promise in promises]
     try:
         solver = Solver(settings.timeout)
         found = Translation(names, protocol, coverage, settings.fixed, solver, settings.work)
@@ -88,136 +77,199 @@ def read(protocol: Protocol, promises: Promises, coverage: Coverage, settings: S
     return found
 
 
-def _is_listed(promise: Property, protocol: Protocol) -> bool:
-    """Return whether a protocol lists a promise. ``promises()`` may make a new closure at each call."""
-
-    def code_of(one: Property) -> Any:
-        function = one.predicate
-        for wrapper in ("relation", "func", "__func__", "__code__"):
-            function = getattr(function, wrapper, function)
-        return one.name, one.kind, function
-
-    return code_of(promise) in map(code_of, protocol.promises())
-
-
-def resized(
-    protocol: Protocol, promises: Promises, ranges: Collection[Range], values: Mapping[str, int], extra: int
-) -> Iterator[tuple[Protocol, list[Property]]]:
-    """Yield the protocol and its promises with a number added to the varying parameters, if it accepts them."""
-    sizes = {x.name: max(x.least, values.get(x.name, getattr(protocol, x.name)) + extra) for x in ranges}
-    try:
-        other = evolve(protocol, **sizes | {x.name: min(sizes[x.name], x.most) for x in ranges if x.most})
-        other.nodes()
-    except (EverywayError, AssertionError, ValueError):
-        return
-    listed = {one.name: one for one in other.promises()}
-    if all(one.name in listed or not _is_listed(one, protocol) for one in promises):
-        yield other, [listed[one.name] if _is_listed(one, protocol) else one for one in promises]
-
-
 def attempt(
     protocol: Protocol, promises: Promises, faults: Coverage, settings: Settings, saved: Any
 ) -> Attempt:
-    """Try to prove a promise together with its hints."""
+    """Try to prove a promise together with its hints. ``saved`` is an entry of a file of lemmas, or None."""
     settings.on_progress("reading the model")
     try:
         return _Prover(read(protocol, promises, faults, settings), promises, settings).run(saved)
     except Refusal as refusal:
-        return Attempt("unreadable", f"The prover cannot read {refusal.args[0]}.", refusal.args[1])
+        what, source = refusal.args
+        return Attempt("unreadable", f"The prover cannot read {what}.", source)
 
 
 class _Prover:
     def __init__(self, translation: Translation, promises: Promises, settings: Settings) -> None:
-        self._translation, self._system, self._wording = translation, translation.system, Wording(translation)
-        self._promises, self._settings, self._queries = promises, settings, list[tuple[str, str]]()
+        self._translation, self._promises, self._settings = translation, promises, settings
+        self._system = translation.system
+        self._wording = Wording(translation)
+        self._queries: list[tuple[str, str]] = []
+        self._gap_of_hints: Attempt | None = (
+            None  # why the promise and its hints are not inductive by themselves
+        )
         self._induction = Induction(self._system, translation.solver, self._on_query, settings.effort)
-        scope = Attempt("", "", "", tuple(translation.ranges.values()), translation.rejects_parameters)
-        self._scope = evolve(scope, unmodelled=(*translation.doubts,), unlisted=(*translation.unlisted,))
+        restriction = translation.restriction
+        self._scope = Attempt(
+            obstacle="",
+            reason="",
+            ranges=tuple(translation.ranges.values()),
+            restriction="" if restriction is TRUE else self._wording.formula(restriction),
+            rejects_parameters=translation.may_reject,
+            unmodelled=tuple(translation.doubts),
+            unchecked=tuple(sorted(translation.unchecked_lines)),
+            hints_read_history=translation.hints_read_history,
+            unlisted=tuple(translation.unlisted),
+        )
 
     def _on_query(self, title: str, text: str) -> None:
         self._queries.append((title, text))
         self._settings.on_progress(f"checking the lemmas for any size: {len(self._queries)} queries")
 
-    def _on_lemmas(self, count: int) -> None:
-        self._settings.on_progress(f"searching for lemmas: {count} so far")
+    def _failure(self, invariant: Invariant) -> Gap | None:
+        has_hints = len(self._promises) > 1
+        return self._induction.failure(invariant, self._system.goals[0] if has_hints else None)
 
     def run(self, saved: Any) -> Attempt:
         """Check the saved lemmas, and then those from ever more expensive searches."""
-        if (old := from_entry(saved, self._translation)) and not self._induction.failure(old):
-            return evolve(self._proved(old), is_repeated=True)
-        defaults = {x.term.name: getattr(self._translation.protocol, x.name) for x in self._scope.ranges}
-        result = self._stopped("no lemmas", "The search reached its limit.", None, [])
+        old = from_entry(saved, self._translation)
+        if old is not None and self._failure(old) is None:
+            return evolve(self._audited(old), is_repeated=True)
+        is_constant = not self._system.actions  # nothing that the goals read ever changes
+        if is_constant or len(self._promises) > 1:  # hints may leave nothing to search for
+            # Counting makes a query hard, so each goal is first tried without the others that count.
+            plain = [
+                goal for goal in self._system.goals if all(term.op != "count" for term in subterms(goal))
+            ]
+            goals: Invariant = dict.fromkeys(self._system.goals, plain)
+            if (gap := self._failure(goals)) is None:
+                return self._audited(goals)
+            if is_constant:
+                return self._undecided(*gap)
+            self._gap_of_hints = self._undecided(*gap)
+        return self._search(list(old or ()))
+
+    def _search(self, suggested: list[Term]) -> Attempt:
+        reason = "The search for lemmas reached its limit on work."
+        result = evolve(self._gap_of_hints or evolve(self._scope, reason=reason), obstacle="no lemmas")
         is_large = len(self._system.actions) > _MAX_ACTIONS_AT_FIRST
-        for stage in STAGES[is_large and len(STAGES) > 1 :]:
-            if stage.nodes > STAGES[0].nodes and result.obstacle != "undecided":
+        memory = MemoryBudget(self._settings.max_memory)
+        for stage in STAGES[1:] if is_large and len(STAGES) > 1 else STAGES:
+            was_undecided = result.obstacle == "undecided"
+            if stage.nodes > STAGES[0].nodes and not was_undecided:
                 break
-            turns = max(int(stage.turns * min(effort := self._settings.effort, 2)), STAGES[0].turns)
-            limited = Stage(
-                stage.nodes, stage.walks, turns, stage.work * effort, result.obstacle != "undecided"
-            )
-            search = LemmaSearch(self._system, defaults, limited, self._on_lemmas)
-            if not isinstance(found := search.run(list(old or ())), Stuck):
-                whole, failure = self._with_signs({goal: [] for goal in self._system.goals} | found)
-                if failure is None:
-                    return self._proved(whole)
-                result = self._undecided(*failure)
+            try:
+                found = self._lemma_search(stage, was_undecided, memory).run(suggested)
+            except MemoryError:
+                reason = f"The search for lemmas reached the memory limit of {format_size(memory.limit)}."
+                return evolve(self._scope, obstacle="memory", reason=reason)
+            if not isinstance(found, Stuck):
+                invariant, gap = self._with_signs({goal: [] for goal in self._system.goals} | found)
+                if gap is None:
+                    return self._audited(invariant)
+                result = self._undecided(*gap)
             elif found.is_reached:
-                return self._stopped("reachable", _REACHABLE, found.action, found.states)
-            elif found.states and result.obstacle != "undecided":
-                result = self._stopped("no lemmas", _NO_LEMMA, found.action, found.states)
+                return self._stuck(found)
+            elif found.states and not was_undecided:
+                result = self._stuck(found)
         return result
 
-    def _with_signs(self, invariant: Invariant) -> tuple[Invariant, tuple[Term, Action | None] | None]:
+    def _lemma_search(self, stage: Stage, was_undecided: bool, memory: MemoryBudget) -> LemmaSearch:
+        effort, protocol = self._settings.effort, self._translation.protocol
+        limited = evolve(
+            stage,
+            turns=max(int(stage.turns * min(effort, 2)), STAGES[0].turns),
+            work=stage.work * effort,
+            assumes_goals=not was_undecided,
+        )
+
+        def on_progress(words: str) -> None:
+            if memory.left < 0:
+                raise MemoryError
+            self._settings.on_progress(f"search {STAGES.index(stage) + 1} of {len(STAGES)}: {words}")
+
+        defaults = {values.term.name: getattr(protocol, values.name) for values in self._scope.ranges}
+        return LemmaSearch(self._system, defaults, limited, on_progress)
+
+    def _with_signs(self, invariant: Invariant) -> tuple[Invariant, Gap | None]:
         """Check an invariant; if it fails, with as many lemmas as possible that numbers are not negative."""
         whole, signs = invariant, list(sign_lemmas(self._system))
-        while failure := self._induction.failure(whole):
-            if whole is not invariant and failure[0] in invariant:
+        while (gap := self._failure(whole)) is not None:
+            has_signs = whole is not invariant
+            if has_signs and gap[0] in invariant:
                 break
-            signs = [one for one in signs if one is not failure[0]]
-            whole = {one: [*invariant.get(one, invariant), *signs] for one in (*signs, *invariant)}
-        return {one: whole[one] for one in invariant | whole}, failure
+            signs = [sign for sign in signs if sign is not gap[0]]
+            whole = {
+                formula: [*invariant.get(formula, invariant), *signs] for formula in (*signs, *invariant)
+            }
+        return {formula: whole[formula] for formula in invariant | whole}, gap
 
-    def _proved(self, invariant: Invariant) -> Attempt:
+    def _audited(self, invariant: Invariant) -> Attempt:
+        """Return the proof by an invariant that has passed the final check, if the translation passes the audit."""
         assert all(goal in invariant for goal in self._system.goals)
-        self._settings.on_progress("comparing the translation with the explorer")
+        settings = self._settings
         try:
-            audit(self._translation, self._promises)
+            lines = Campaign(self._translation, self._promises[0], invariant, settings.on_progress).run(
+                settings.effort
+            )
         except Mismatch as mismatch:
-            reason = f"The translation differs from the explorer: {mismatch}. Please report this fault of everyway."
+            reason = f"The translation differs from the real code: {mismatch}. Please report this fault of everyway."
             return evolve(self._scope, obstacle="audit", reason=reason)
+        except UnforeseenError as error:
+            reason = f"The lemmas allow a state in which the model fails: {error}"
+            return evolve(self._scope, obstacle="raises", reason=reason, subject=Subject.EXCEPTION)
+        except Uncompared as gap:
+            reason = (
+                f"The translation is proved, but it could not be compared with the real code, because no test "
+                f"state got past {format_line(gap.line)}."
+            )
+            if gap.error is not None:
+                reason += f" In one, {gap.error}"
+            source = linecache.getline(*gap.line).strip()
+            return evolve(self._scope, obstacle="uncompared", reason=reason, source=source)
         for title, text in self._queries:
-            self._settings.on_query((f"{self._promises[0].name} {title}", text))
+            settings.on_query((f"{self._promises[0].name} {title}", text))
+        lemmas = [self._wording.lemma(formula) for formula in invariant if formula not in self._system.goals]
         entry = to_entry(invariant, self._translation)
-        return evolve(self._scope, lemmas=tuple(one["text"] for one in entry["lemmas"]), entry=entry)
+        return evolve(self._scope, lemmas=tuple(lemmas), entry=entry, compared_lines=lines)
+
+    def _describe(self, formula: Term | None) -> tuple[Subject, str]:
+        """Return what a formula stands for, and the statement that it holds."""
+        promised = self._system.goals[: len(self._promises)]
+        if formula is None or formula is promised[0]:
+            return Subject.PROMISE, "the promise holds"
+        if formula in promised:
+            return Subject.HINT, f"the hint '{self._promises[promised.index(formula)].name}' holds"
+        if (hazard := self._translation.hazards.get(formula)) is not None:
+            place = format_line(hazard.line)
+            return Subject.EXCEPTION, f"{hazard.step} cannot raise {hazard.exception} ({place})"
+        return Subject.LEMMA, f"the prover's own lemma `{self._wording.lemma(formula)}` holds"
+
+    def _stuck(self, found: Stuck) -> Attempt:
+        subject, statement = self._describe(found.goal)
+        if found.is_reached:
+            obstacle = "reachable"
+            reason = (
+                f"In the prover's approximation of the model, it is false that {statement}. No small check found a "
+                f"real run for that."
+            )
+        else:
+            obstacle = "no lemmas"
+            reason = f"No lemma was found that shows that {statement} {_when(found.action)}."
+        return self._with_step(
+            evolve(self._scope, obstacle=obstacle, reason=reason, subject=subject), found.action, found.states
+        )
 
     def _undecided(self, formula: Term, action: Action | None) -> Attempt:
-        goals = self._system.goals
-        if formula not in goals:
-            what = f"the lemma `{self._wording.lemma(formula)}`"
-        else:
-            what = f"the hint '{self._promises[k].name}'" if (k := goals.index(formula)) else "the promise"
-        reason = f"Lemmas were found for small sizes, but z3 could not show for all sizes that {what} holds <step>."
+        subject, statement = self._describe(formula)
+        reason = f"z3 could not show for all sizes that {statement} {_when(action)}."
         states = step_in(self._induction.satisfied, action, self._translation)
-        return self._stopped("undecided", reason, action, states)
+        return self._with_step(
+            evolve(self._scope, obstacle="undecided", reason=reason, subject=subject), action, states
+        )
 
-    def _stopped(self, obstacle: str, reason: str, action: Action | None, states: list[Structure]) -> Attempt:
-        before, after = (self._wording.rows(states[k]) if states else {} for k in (0, -1))
-        known = [x for x in self._scope.ranges if states and x.term.name in self._system.symbols]
-        sizes = tuple((x.name, states[0].value(x.term, {})) for x in known)
-        step = [(name, str(k), str(k)) for name, k in sizes]
+    def _with_step(self, result: Attempt, action: Action | None, states: list[Structure]) -> Attempt:
+        """Add the step that was not excluded: its first state, and its second if it has an action."""
+        result = evolve(result, action=action.name if action else "")
+        if not states:
+            return result
+        before, after = self._wording.rows(states[0]), self._wording.rows(states[-1])
+        known = [values for values in result.ranges if values.term.name in self._system.symbols]
+        sizes = tuple((values.name, states[0].value(values.term, {})) for values in known)
+        step = [(name, str(value), str(value)) for name, value in sizes]
         step += [(name, before.get(name, "-"), after.get(name, "-")) for name in before | after]
-        reason = reason.replace("<step>", f"after {action.name}" if action else "at the start")
-        found = evolve(self._scope, obstacle=obstacle, reason=reason, action=action.name if action else "")
-        return evolve(found, step=tuple(step), parameters=() if obstacle == "no lemmas" else sizes)
+        return evolve(result, step=tuple(step), parameters=() if result.obstacle == "no lemmas" else sizes)
 
 
-def audit(translation: Translation, promises: Promises) -> None:
-    """Compare a translation with the reference semantics at two sizes. Raises ``Mismatch`` if they differ."""
-    coverage, ranges = translation.coverage, translation.ranges.values()
-    budgets: Any = {kind: {"cuts": 1, "partitions": 0}.get(kind, 2) for kind in COVERED if coverage.has(kind)}
-    timeouts = Timeouts.NEVER if coverage.timeouts is Timeouts.NEVER else Timeouts.EARLY
-    if not (sizes := [one for k in (0, 1) for one in resized(translation.protocol, promises, ranges, {}, k)]):
-        raise Mismatch("no small instance could be built")
-    for protocol, own in sizes[: 1 + bool(ranges)]:
-        system = System(protocol, Faults(**budgets | {"premature": 0}), timeouts=timeouts)
-        Audit(translation, own, system).run()
+def _when(action: Action | None) -> str:
+    return f"after {action.name}" if action else "at the start"

@@ -51,7 +51,7 @@ def write_lemmas(path: Path, entries: Mapping[str, Any]) -> None:
 
 def to_entry(invariant: Invariant, translation: Translation) -> dict[str, Any]:
     """Return an invariant as JSON values. Formulas are numbered from the goals on, which are not stored."""
-    goals, wording = translation.system.goals, Wording(translation)
+    goals, wording = _promised(translation), Wording(translation)
     order = [*goals, *(one for one in invariant if one not in goals)]
 
     def plain(term: Term) -> list[Any]:
@@ -64,11 +64,19 @@ def to_entry(invariant: Invariant, translation: Translation) -> dict[str, Any]:
 def from_entry(entry: Any, translation: Translation) -> Invariant | None:
     """Return the invariant of an entry, or None if it does not fit the translation."""
     try:
-        order = [*translation.system.goals, *(_parse(one["formula"], translation) for one in entry["lemmas"])]
+        order = [*_promised(translation), *(_parse(one["formula"], translation) for one in entry["lemmas"])]
         found = {one: [order[k] for k in needs] for one, needs in zip(order, entry["needs"], strict=True)}
     except (LookupError, RecursionError, TypeError, ValueError):
         return None
-    return None if any(one.free or one.sort != BOOL for one in order) else found
+    if any(one.free or one.sort != BOOL for one in order):
+        return None
+    return found | {goal: list(found) for goal in translation.hazards if goal not in found}
+
+
+def _promised(translation: Translation) -> list[Term]:
+    """Return the goals of the promise and its hints. Those that exclude exceptions are saved like lemmas."""
+    goals = translation.system.goals
+    return list(goals[: len(goals) - len(translation.hazards)])
 
 
 def _parse(values: Any, translation: Translation) -> Term:

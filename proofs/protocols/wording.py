@@ -49,6 +49,10 @@ class Wording:
             words = f"if {self._formula(terms.conj(*premises), names)}, then {words}"
         return f"for each {declared}: {words}" if declared else words
 
+    def formula(self, formula: Term) -> str:
+        """Return a closed formula as a condition."""
+        return self._formula(formula, {})
+
     def _field(self, cell: Cell, at: Sequence[str], key: Shape | None = None) -> str:
         owner = at[0] if cell.own else cell.owner.removeprefix("<observer ").removesuffix(">")
         name = "no step has broken the promise" if cell.owner == GHOST else f"{owner}.{cell.name.strip('<>')}"
@@ -117,8 +121,8 @@ class Wording:
         sign = {"eq": ("!=", "=="), "lt": (">=", "<")}[formula.op][is_true]
         return f"{left} {sign} {self._term(last, names)}"
 
-    def rows(self, state: Structure) -> dict[str, str]:
-        """Return the value of each field, and the messages in flight."""
+    def rows(self, state: Structure, cells: Sequence[Cell] = ()) -> dict[str, str]:
+        """Return the value of each field, and the messages in flight; only those in ``cells`` if given."""
 
         def shown(term: Term, values: Mapping[Term, int]) -> str:
             value, family = state.value(term, values), self._translation.families.get(term.sort)
@@ -127,7 +131,7 @@ class Wording:
             return repr(str(family.first + value).join(family.parts)) if family else str(value)
 
         rows: dict[str, str] = {}
-        for cell in (one for one in self.cells if one.owner != GHOST):
+        for cell in (one for one in cells or self.cells if one.owner != GHOST):
             for me in state.solutions(self._translation.me(cell.owner), [], {}):
                 entries = {}
                 for key, shape in itertools.product(cell.keys, cell.shapes):

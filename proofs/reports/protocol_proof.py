@@ -10,16 +10,18 @@ import attrs
 from everyway.language import Protocol, Timeouts
 from everyway.language.faults import FAULTS
 from everyway.proofs.api import PromiseProof, ProofOutcome, ProtocolProof, faults_in
+from everyway.proofs.protocols.attempt import Attempt, Subject
 from everyway.proofs.protocols.trusted.faults import COVERED, UNCOVERED
+from everyway.proofs.protocols.trusted.paths import format_line
+from everyway.proofs.protocols.trusted.start import Range
 from everyway.reports.check_json import trace_as_json
 from everyway.reports.exit_codes import exit_code_of
 from everyway.support.naming import counted, enumerated, shown
 
 SCHEMA = "everyway-prove-protocol/1"
-_PREMISES = "The model is pure, and / does not round."
-_PREMISES += " A run ends where a handler raises an exception; that none does is not proved."
-_REASONS = ("a formatted value", "the method .join", "the order of a loop")
+_HARMLESS = ("a formatted value", "the method .join", "the order of a loop")
 """What is often not modelled, but seldom matters."""
+_MAX_SHOWN_LINES, _MAX_SHOWN_UNMODELLED = 3, 2
 
 
 def _faults(counts: Iterable[tuple[str, int]]) -> list[str]:
@@ -31,18 +33,40 @@ def _option(name: str, value: int) -> str:
 
 
 def _fixed(protocol: Protocol, result: PromiseProof) -> dict[str, str]:
-    varying, names = {one.name for one in result.attempt.ranges}, attrs.fields_dict(type(protocol))
+    varying = {values.name for values in result.attempt.ranges}
+    names = attrs.fields_dict(type(protocol))
     return {name: shown(getattr(protocol, name)) for name in names if name not in varying}
+
+
+def _range(values: Range) -> str:
+    if values.most is None:
+        return f"{values.name} ≥ {values.least}"
+    if values.most == values.least:
+        return f"{values.name} = {values.least}"
+    return f"{values.least} ≤ {values.name} ≤ {values.most}"
+
+
+def _restrictions(attempt: Attempt) -> str:
+    """Return the conditions on the parameters besides their ranges, as the end of a sentence."""
+    conditions = [attempt.restriction] if attempt.restriction else []
+    if attempt.rejects_parameters:
+        conditions.append("nodes() succeeds")
+    return f", where {' and '.join(conditions)}" if conditions else ""
 
 
 def headline(result: PromiseProof) -> str:
     """Return the answer for one promise in a few words."""
-    if result.outcome is ProofOutcome.PROVED:
-        number, noun = len(result.attempt.lemmas), "saved lemma" if result.attempt.is_repeated else "lemma"
-        lemmas = f"with {counted(number, noun)}" if number else "without lemmas"
-        sizes = enumerated([one.name for one in result.attempt.ranges if one.most is None])
-        return f"proved for {f'every value of {sizes}' if sizes else 'runs of any length'}, {lemmas}"
-    return reason(result) if result.outcome is ProofOutcome.VIOLATED else "not proved"
+    if result.outcome is not ProofOutcome.PROVED:
+        return reason(result) if result.outcome is ProofOutcome.VIOLATED else "not proved"
+    attempt = result.attempt
+    sizes = enumerated([_range(values) for values in attempt.ranges]) + _restrictions(attempt)
+    means = []
+    if result.hints:
+        means.append(counted(len(result.hints), "supplied hint" if result.are_hints_supplied else "hint"))
+    if attempt.lemmas:
+        means.append(counted(len(attempt.lemmas), "saved lemma" if attempt.is_repeated else "lemma"))
+    support = f"with {enumerated(means)}" if means else "without lemmas"
+    return f"proved for {sizes if attempt.ranges else 'runs of any length'}, {support}"
 
 
 def reason(result: PromiseProof) -> str:
@@ -50,7 +74,7 @@ def reason(result: PromiseProof) -> str:
     if (found := result.violation) is None:
         return result.attempt.reason
     faults = enumerated(_faults(faults_in(found).items()))
-    words = f"violated {f'with {faults}' if faults else 'without faults'}"
+    words = f"violated with {faults}" if faults else "violated without faults"
     if result.outcome is ProofOutcome.VIOLATED:
         return f"{words}: {found.system.protocol}"
     return f"The hint '{found.verdicts[0].property.name}' is {words}."
@@ -58,24 +82,42 @@ def reason(result: PromiseProof) -> str:
 
 def theorem(protocol: Protocol, result: PromiseProof) -> dict[str, str]:
     """Return the scope of a proved promise: its parameters, its faults, what it leaves out, and its premises."""
-    ranges, coverage = result.attempt.ranges, result.coverage
-    values = [
-        f"{x.least} ≤ {x.name} ≤ {x.most}" if x.most is not None else f"{x.name} ≥ {x.least}" for x in ranges
-    ]
-    values += [f"{name} = {value}" for name, value in _fixed(protocol, result).items()]
-    values += ["if the model accepts them"] * result.attempt.rejects_parameters
+    attempt, coverage = result.attempt, result.coverage
+    parameters = [_range(values) for values in attempt.ranges]
+    parameters += [f"{name} = {value}" for name, value in _fixed(protocol, result).items()]
     kinds = {kind: FAULTS[kind].plural for kind in COVERED if kind != "premature"}
-    faults = enumerated([words for kind, words in kinds.items() if coverage.has(kind)])
-    away = enumerated([kinds[kind] for kind, most in coverage.limits if not most and kind in kinds])
-    timing = "timeouts never fire" if coverage.timeouts is Timeouts.NEVER else "timeouts at any time"
-    missing = [f"{away} (assumed away)"] * bool(away) + [FAULTS[kind].plural for kind in UNCOVERED]
-    missing += [f"{x.name} = {k} (prove it with {_option(x.name, k)})" for x in ranges for k in x.excluded]
+    conditions = []
+    if faults := [words for kind, words in kinds.items() if coverage.has(kind)]:
+        conditions.append(f"any number of {enumerated(faults)}")
+    conditions.append("messages in any order")
+    conditions.append(
+        "timeouts never fire" if coverage.timeouts is Timeouts.NEVER else "timeouts at any time"
+    )
+    missing = []
+    if assumed_away := [kinds[kind] for kind, most in coverage.limits if not most and kind in kinds]:
+        missing.append(f"{enumerated(assumed_away)} (assumed away)")
+    missing += [FAULTS[kind].plural for kind in UNCOVERED]
+    for values in attempt.ranges:
+        missing += [f"{values.name} = {k} (prove it with {_option(values.name, k)})" for k in values.excluded]
     return {
-        "for": ", ".join(values) or "the model has no parameters",
-        "under": f"any number of {faults}; " * bool(faults) + f"messages in any order; {timing}",
+        "for": ", ".join(parameters) + _restrictions(attempt) or "the model has no parameters",
+        "under": "; ".join(conditions),
         "not for": "; ".join(missing),
-        "premises": _PREMISES,
+        "premises": f"The model is pure, and / does not round. {_exceptions(attempt)}",
     }
+
+
+def _exceptions(attempt: Attempt) -> str:
+    """Return what the theorem says about exceptions."""
+    if not attempt.unchecked:
+        return "That no step raises an exception is proved too."
+    places = [format_line(line) for line in attempt.unchecked[:_MAX_SHOWN_LINES]]
+    if len(attempt.unchecked) > _MAX_SHOWN_LINES:
+        places.append(f"{len(attempt.unchecked) - _MAX_SHOWN_LINES} more")
+    return (
+        f"Operations that the prover does not model may raise an exception ({'; '.join(places)}). The proof does "
+        f"not rely on that, and no other step raises one."
+    )
 
 
 def unlisted_reason(proof: ProtocolProof) -> str:
@@ -86,29 +128,67 @@ def unlisted_reason(proof: ProtocolProof) -> str:
 
 def advice(protocol: Protocol, result: PromiseProof) -> list[str]:
     """Return what the user can try about a promise that is violated or not proved."""
-    attempt, coverage = result.attempt, result.coverage
     if result.violation is not None:
-        words = "If it need not survive {0}, declare `assumes = (assume({1}=0),)`, or pass --without {1}."
-        found = [words.format(FAULTS[k].plural, k) for k in faults_in(result.violation) if k != "restarts"]
-        return found if result.outcome is ProofOutcome.VIOLATED else ["Correct the hint, or leave it out."]
-    if attempt.obstacle == "unreadable":
-        return ["`everyway learn proofs` lists the Python that it reads. `everyway check` reads all."]
-    if attempt.obstacle in ("", "interrupt", "audit"):
-        return []
-    unmodelled = [why for why in attempt.unmodelled if not why.startswith(_REASONS)]
-    found = [f"The prover does not model {why}, and allows any value there." for why in unmodelled[:2]]
-    ignored = [f"at most {one}" for one in _faults(x for x in coverage.limits if x[1] and x[0] in COVERED)]
-    ignored += ["the order of messages"] * any(one.is_ordered for one in coverage.networks)
-    ignored += ["late timeouts"] * (coverage.timeouts is Timeouts.LATE and not coverage.has("premature"))
-    ignored += ["within_boundary"] * hasattr(protocol, "within_boundary")
-    found += [f"A proof cannot rely on {enumerated(ignored, 'or')}."] * bool(ignored)
-    options = [" ".join(_option(*pair) for pair in one.items()) for one in attempt.sizes_to_check()]
-    where = f"with {enumerated(options, 'or')}, and at larger sizes" if options else "at other sizes"
-    where += ", with the model's other options as here" * bool(_fixed(protocol, result))
-    found.append(f"The promise may be false. Try `everyway check --climb` {where}.")
-    words = "The hints are not proved either. If you know more of" if result.hints else "If you know"
-    words += " why the promise holds, write that as an @always and pass --hint NAME. Or raise --effort."
-    return found + [words] * (attempt.obstacle != "reachable")
+        if result.outcome is not ProofOutcome.VIOLATED:
+            return ["Correct the hint, or leave it out."]
+        return [
+            f"If it need not survive {FAULTS[kind].plural}, declare `assumes = (assume({kind}=0),)`, or pass "
+            f"--without {kind}."
+            for kind in faults_in(result.violation)
+            if kind != "restarts"
+        ]
+    match result.attempt.obstacle:
+        case "" | "interrupt" | "audit":
+            return []
+        case "unreadable":
+            return ["`everyway learn proofs` lists the Python that it reads. `everyway check` reads all."]
+        case "memory":
+            return ["Raise --memory, or shorten the search: write why the promise holds as a --hint."]
+        case "uncompared":
+            return ["Raise --effort, which tries more states. If the line can never run, remove it."]
+        case "raises":
+            return ["If that state is reachable, the model has a bug. If not, exclude it with a --hint."]
+    return [*_approximations(protocol, result), *_next_steps(protocol, result)]
+
+
+def _approximations(protocol: Protocol, result: PromiseProof) -> list[str]:
+    """Return what the translation allows although the model does not."""
+    coverage = result.coverage
+    unmodelled = [why for why in result.attempt.unmodelled if not why.startswith(_HARMLESS)]
+    found = [
+        f"The prover does not model {why}, and allows any value there."
+        for why in unmodelled[:_MAX_SHOWN_UNMODELLED]
+    ]
+    limits = [(kind, most) for kind, most in coverage.limits if most and kind in COVERED]
+    ignored = [f"at most {words}" for words in _faults(limits)]
+    if any(network.is_ordered for network in coverage.networks):
+        ignored.append("the order of messages")
+    if coverage.timeouts is Timeouts.LATE and not coverage.has("premature"):
+        ignored.append("late timeouts")
+    if hasattr(protocol, "within_boundary"):
+        ignored.append("within_boundary")
+    if ignored:
+        found.append(f"A proof cannot rely on {enumerated(ignored, 'or')}.")
+    return found
+
+
+def _next_steps(protocol: Protocol, result: PromiseProof) -> list[str]:
+    """Return what the failure says about the model, and what may help."""
+    attempt = result.attempt
+    sizes = [" ".join(_option(*pair) for pair in values.items()) for values in attempt.sizes_to_check()]
+    where = f"with {enumerated(sizes, 'or')}, and at larger sizes" if sizes else "at other sizes"
+    if _fixed(protocol, result):
+        where += ", with the model's other options as here"
+    why = "why this step cannot raise" if attempt.subject is Subject.EXCEPTION else "why the promise holds"
+    hint = f"If you know {why}, write that as an @always and pass --hint NAME. Or raise --effort."
+    if attempt.subject is Subject.LEMMA:
+        return ["The lemma was a guess from small sizes, so this says nothing against the promise.", hint]
+    if attempt.obstacle == "reachable":
+        return [f"No lemma can help. To look for a real run, try `everyway check --climb` {where}."]
+    found = ["The promise is proved only together with its hints."] if attempt.subject is Subject.HINT else []
+    if attempt.obstacle == "undecided" and attempt.step:
+        found.append(f"If that state is reachable, `everyway check --climb` may find it {where}.")
+    return [*found, hint]
 
 
 def as_json(proof: ProtocolProof) -> dict[str, Any]:
@@ -119,7 +199,7 @@ def as_json(proof: ProtocolProof) -> dict[str, Any]:
         "outcome": proof.outcome.value,
         "exit_code": exit_code_of(proof.outcome, is_interrupted=proof.is_interrupted),
         "interrupted": proof.is_interrupted,
-        "promises": [_promise(proof.protocol, one) for one in proof.promises],
+        "promises": [_promise(proof.protocol, result) for result in proof.promises],
         "skipped": list(proof.skipped),
         "unlisted": list(proof.unlisted),
     }
@@ -128,9 +208,12 @@ def as_json(proof: ProtocolProof) -> dict[str, Any]:
 def _promise(protocol: Protocol, result: PromiseProof) -> dict[str, Any]:
     attempt, found = result.attempt, result.violation
     scope = {
-        "ranges": [{"name": one.name, "least": one.least, "most": one.most} for one in attempt.ranges],
+        "ranges": [{"name": each.name, "least": each.least, "most": each.most} for each in attempt.ranges],
         "fixed": [{"name": name, "value": value} for name, value in _fixed(protocol, result).items()],
+        "restriction": _restrictions(attempt).removeprefix(", where ") or None,
         "faults": [kind for kind in COVERED if result.coverage.has(kind)],
+        "may_raise": [format_line(line) for line in attempt.unchecked],
+        "compared_lines": attempt.compared_lines,
         "text": [f"{lead}: {words}" for lead, words in theorem(protocol, result).items()],
     }
     step = [{"name": name, "before": before, "after": after} for name, before, after in attempt.step]
@@ -141,8 +224,10 @@ def _promise(protocol: Protocol, result: PromiseProof) -> dict[str, Any]:
         "theorem": scope if result.outcome is ProofOutcome.PROVED else None,
         "lemmas": list(attempt.lemmas),
         "hints": list(result.hints),
+        "hints_supplied": result.are_hints_supplied,
         "from_saved_lemmas": attempt.is_repeated,
         "reason": reason(result) if result.outcome is ProofOutcome.UNKNOWN else None,
+        "failed": attempt.subject.value if attempt.action or attempt.step else None,
         "advice": advice(protocol, result),
         "step": {"action": attempt.action or None, "values": step} if step and not found else None,
         "faults_taken": faults_in(found) if found else None,

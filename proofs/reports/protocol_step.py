@@ -9,7 +9,7 @@ import graphviz
 from everyway.counterexamples.drawing.converters import graphviz_svg, svg_to_png
 from everyway.counterexamples.drawing.digraph import escaped
 from everyway.counterexamples.drawing.theme import Theme
-from everyway.proofs.protocols.prover import Attempt
+from everyway.proofs.protocols.attempt import Attempt
 from everyway.proofs.reports.picture import validate_suffix
 from everyway.support.output_files import write_file
 

@@ -5,19 +5,16 @@ import typing
 from dataclasses import InitVar, dataclass
 from enum import StrEnum
 from pathlib import Path
-from typing import ClassVar, runtime_checkable
+from typing import runtime_checkable
 
 import pytest
 from attrs import evolve, field, frozen
+from party import Guest, Hello, Host, Party, attempt, party, whole, with_host
 
 from everyway import (
     Map,
-    Message,
-    Node,
-    Protocol,
     always,
     assume,
-    choice,
     durable,
     every_step,
     on,
@@ -29,77 +26,15 @@ from everyway.cli.target import find_target
 from everyway.invariants.quantified import every
 from everyway.language import Network, Observer, UsageError, suspect
 from everyway.proofs.api import ProofOutcome, faults_in, prove_protocol
+from everyway.proofs.hints.paxos import HINTS
 from everyway.proofs.protocols import prover
-from everyway.proofs.protocols.prover import Settings
+from everyway.proofs.protocols.attempt import Attempt
 from everyway.proofs.protocols.trusted import terms
 from everyway.proofs.protocols.trusted.translation import Translation
-from everyway.testing import CounterexampleFound, assert_proved
+from everyway.proofs.reports.protocol_proof import headline
+from everyway.testing import NotProved, PromiseViolated, assert_proved
 
 HERE = Path(__file__).parent
-
-
-class Hello(Message):
-    pass
-
-
-@frozen
-class Guest(Node):
-    has_greeted: bool = durable(False)
-
-    @choice
-    def greet(self):
-        if not self.has_greeted:
-            return self.become(has_greeted=True).send("host", Hello())
-
-
-@frozen
-class Host(Node):
-    guests: frozenset[str]
-    seen: frozenset[str] = durable(frozenset())
-    is_broken: bool = durable(False)
-
-    @on(Hello)
-    def count(self, _, guest):
-        return self.become(seen=self.seen | {guest}, is_broken=self.breaks(self.seen | {guest}, guest))
-
-    def breaks(self, seen, guest):
-        return len(seen) > len(self.guests)
-
-
-@always
-def whole(world):
-    return not world["host"].is_broken
-
-
-@frozen
-class Party(Protocol):
-    host_class: ClassVar[type] = Host
-    guest_class: ClassVar[type] = Guest
-    guests: int = parameter(2, at_least=1)
-
-    def nodes(self):
-        names = [f"g{k}" for k in range(self.guests)]
-        return {"host": self.host(names)} | {name: self.guest_class() for name in names}
-
-    def host(self, names):
-        return self.host_class(frozenset(names))
-
-    def promises(self):
-        return [whole]
-
-
-def party(**members):
-    return type("Party", (Party,), {"__slots__": (), **members})()
-
-
-def with_host(**members):
-    return party(host_class=type("Host", (Host,), {"__slots__": (), **members}))
-
-
-def attempt(protocol, *properties, **options):
-    """Return the attempt at the only promise, without any help from the explorer."""
-    proof = prove_protocol(protocol, properties, checks_first=False, settings=Settings(effort=0.1), **options)
-    return proof.promises[0].attempt
 
 
 @pytest.fixture(autouse=True)
@@ -254,7 +189,7 @@ def test_a_bug_of_a_large_size_is_also_checked_with_faults():
 
 
 def test_a_parameter_is_raised_to_the_numbers_in_the_step():
-    found = prover.Attempt(step=(("n", "1", "1"), ("P.seq", "15", "16")), parameters=(("n", 1), ("k", 2)))
+    found = Attempt(step=(("n", "1", "1"), ("P.seq", "15", "16")), parameters=(("n", 1), ("k", 2)))
     assert found.sizes_to_check() == [{"n": 1, "k": 2}, {"n": 17, "k": 2}, {"n": 1, "k": 17}]
 
 
@@ -265,7 +200,7 @@ def test_a_hint_that_is_not_proved_is_named():
 
 def test_a_promise_that_is_listed_only_at_large_sizes_is_not_proved():
     protocol = party(promises=lambda self: [whole, nobody_greets] if self.guests > 12 else [whole])
-    with pytest.raises(AssertionError, match="lists 'nobody greets' only for other parameters"):
+    with pytest.raises(NotProved, match="lists 'nobody greets' only for other parameters"):
         assert_proved(protocol)
     assert assert_proved(protocol, "whole").outcome is ProofOutcome.PROVED
 
@@ -471,10 +406,10 @@ def test_a_size_without_nodes_of_a_class_is_not_claimed():
 
 
 def test_assert_proved_raises_with_the_counterexample():
-    with pytest.raises(CounterexampleFound, match="'whole' is violated with 1 duplicate") as failure:
+    with pytest.raises(PromiseViolated, match="'whole' is violated with 1 duplicate") as failure:
         assert_proved(party(host_class=Counting))
     assert len(failure.value.trace.steps) == 4
-    with pytest.raises(CounterexampleFound, match="'nobody greets' is violated"):
+    with pytest.raises(PromiseViolated, match="'nobody greets' is violated"):
         assert_proved(Party, "nobody-greets", without="crashes")
     with pytest.raises(UsageError, match="lists another promise called 'whole'"):
         assert_proved(Party, false)
@@ -508,3 +443,50 @@ def test_rafts_election_safety_is_proved_from_saved_lemmas(monkeypatch):
     monkeypatch.setattr(prover, "STAGES", ())
     proof = assert_proved(find_target("raft"), "election safety", lemmas=HERE / "raft_lemmas.json")
     assert proof.promises[0].attempt.is_repeated
+
+
+@pytest.mark.slow
+def test_paxos_agrees_with_the_supplied_hints(monkeypatch):
+    monkeypatch.setattr(prover, "STAGES", ())
+    (result,) = assert_proved(find_target("paxos"), "agreement").promises
+    assert (
+        headline(result) == "proved for acceptors ≥ 1, proposers ≥ 1 and learners ≥ 1, with 10 supplied hints"
+    )
+
+
+@pytest.mark.slow
+def test_the_hints_of_paxos_do_not_prove_a_wrong_variant(monkeypatch):
+    monkeypatch.setattr(prover, "STAGES", ())
+    found = attempt(find_target("paxos", "promise-not-stored")(), "agreement", hints=HINTS["agreement"])
+    assert found.reason.endswith("the hint 'promises are kept' holds after CarelessAcceptor.promise.")
+
+
+@always
+def greeting_was_sent(world):
+    senders = {sent.sender for sent in world.in_flight(Hello)}
+    return all(guest.id in senders for guest in world.nodes(Guest) if guest.has_greeted)
+
+
+@frozen
+class Choosy(Guest):
+    def greet(self):
+        return self.become(has_greeted=True).send([name for name in ["host"] if len(self.id) < 3], Hello())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("network", "guest", "without", "is_proved"),
+    [
+        (Network.SET, Guest, ["crashes"], True),
+        (Network.SET, Guest, [], False),
+        (Network.SET, Choosy, ["crashes"], False),
+        (Network.BAG, Guest, ["crashes", "losses"], False),
+    ],
+)
+def test_a_promise_can_require_a_message_only_where_none_is_lost(network, guest, without, is_proved):
+    protocol = party(network=network, guest_class=guest)
+    assert (attempt(protocol, greeting_was_sent, without=without).obstacle == "") == is_proved
+
+
+def test_in_a_hint_every_message_that_was_sent_is_in_flight():
+    assert attempt(Party(), hints=[greeting_was_sent]).obstacle == ""

@@ -78,7 +78,7 @@ def test_a_proof_states_its_theorem_and_is_repeated_without_a_search(everyway, m
     assert result.exit_code == 0
     assert max(map(len, result.stdout.splitlines())) <= 80
     for words in (
-        "honest proved for every value of clients, with 1 lemma",
+        "honest proved for clients ≥ 1, with 1 lemma",
         "for clients ≥ 1 under any number of losses, duplicates, crashes, restarts",
         "not for wipes",
         "for each Client c1: if Ping() from c1 to server was sent, then c1.is_done",
@@ -133,6 +133,12 @@ def test_a_hint_replaces_the_search_and_a_false_one_is_refuted(everyway, model, 
     result = everyway("prove", model(), "--hint", "deaf")
     assert result.exit_code == 3
     assert "The hint 'deaf' is violated without faults." in result.stdout
+
+
+def test_the_search_stops_at_the_memory_limit(everyway, model):
+    result = everyway("prove", model(), "--memory", "1M")
+    assert result.exit_code == 3
+    assert "The search for lemmas reached the memory limit of" in squeezed(result.stdout)
 
 
 def test_ctrl_c_proves_nothing(everyway, model, monkeypatch):

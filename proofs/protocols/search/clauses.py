@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 import itertools
 import operator
-from collections.abc import Sequence, Set
+from collections.abc import Callable, Sequence, Set
 
 import numpy as np
 
@@ -57,8 +57,9 @@ class Samples:
 class Clauses:
     """Chooses clauses. Raises ``OutOfWork`` when this and the instances together have reached a limit."""
 
-    def __init__(self, atoms: Atoms, work: float) -> None:
-        self.atoms, self.samples, self._work_left = atoms, list[Samples](), work
+    def __init__(self, atoms: Atoms, work: float, on_progress: Callable[[], None]) -> None:
+        self.atoms, self.samples, self._on_progress = atoms, list[Samples](), on_progress
+        self._limit, self._work, self.share_of_work = work, 0, 0.0
 
     def cheapest(self, found: Counterexample, vocabulary: Set[str], most: int) -> Term | None:
         """Return the cheapest clause with at most this many variables that excludes a counterexample's first state."""
@@ -67,8 +68,11 @@ class Clauses:
         best, limit = None, FORBIDDEN
         choices = (itertools.combinations_with_replacement(sorts, k) for k in range(most + 1))
         for kinds in itertools.chain.from_iterable(choices):
-            if self._work_left < sum(one.checker.work + one.instance.work for one in self.samples):
+            work = self._work + sum(one.checker.work + one.instance.work for one in self.samples)
+            if work > self._limit:
                 raise OutOfWork
+            self.share_of_work = work / self._limit
+            self._on_progress()
             room = min(limit - _COST_PER_VARIABLE * len(kinds), _MAX_COST)
             is_affordable = room > 1 + (len(kinds) > 1)
             if is_affordable and (clause := self._clause(instance, tables, kinds, vocabulary, room)):
@@ -97,7 +101,7 @@ class Clauses:
         for row in dict.fromkeys(map(tuple, values.reshape(len(atoms), -1).T[is_ordered].tolist())):
             costs = [one[2] if value else one[1] for one, value in zip(atoms, row, strict=True)]
             chosen, rounds = _cheapest_empty(list(map(operator.getitem, sets, row)), costs, room)
-            self._work_left -= rounds * len(atoms) * (1 + len(data) // 4000) // 30
+            self._work += rounds * len(atoms) * (1 + len(data) // 4000) // 30
             if chosen:
                 literals = [atoms[k][0] if row[k] else ~atoms[k][0] for k in sorted(chosen)]
                 # The instance has no negative numbers, so the clause must not speak of them.

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import itertools
 import operator
-from collections.abc import Callable, Iterable, KeysView, Sequence
+from collections.abc import Callable, ItemsView, Iterable, KeysView, Sequence
 from enum import Enum
 from typing import Any
 
 from attrs import evolve
 
-from everyway.language import Message
+from everyway.language import Map, Message
 
 from . import terms, values
 from .comparisons import Comparisons
@@ -99,11 +99,15 @@ class Bags(Comparisons):
         if type(value) in (tuple, list, str) or (isinstance(value, type) and issubclass(value, Enum)):
             return listed(value)
         if kind in (type(None), bool, int):
-            self.fail()
+            self.fail("TypeError")
         if not isinstance(value, Bag):
-            found = self.unknown("iteration over such a value", value)
+            found = self.unmodelled("iteration over such a value", value)
             return unordered([Generator((), terms.maybe(found.why), found)])
-        bag = Bag(list, value.generators) if kind in (set, frozenset) else evolve(value, kind=list)
+        bag = (
+            Bag(list, value.generators)
+            if kind in (set, frozenset)
+            else evolve(value, kind=list, default=None)
+        )
         bag = bag.each(operator.itemgetter(0)) if kind in values.MAPS else bag
         return bag if bag.length is not None or bag.fixed is None else listed(bag.fixed)
 
@@ -213,8 +217,8 @@ class Bags(Comparisons):
         return unordered(pairs) if bag.is_keyed and bag.length is None else None
 
     def pairs(self, mapping: Bag) -> Bag:
-        """Return ``mapping.items()``."""
-        return Bag(KeysView, mapping.generators, mapping.length)
+        """Return ``mapping.items()``. Those of a ``Map`` are no set: ``in`` also finds each key with the default."""
+        return Bag(ItemsView if mapping.kind is Map else KeysView, mapping.generators, mapping.length)
 
     def the(self, value: Any, why: str = "") -> Any:
         """Return the only member of a collection that is not empty; an arbitrary one if there is a reason ``why``."""

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from functools import cache
 from typing import Any
 
-from attrs import Factory, define, evolve, frozen
+from attrs import Factory, define, evolve, field, frozen
 
 from . import terms
 from .terms import BOOL, INT, TRUE, Term
@@ -16,6 +16,11 @@ from .values import NOTHING, Shape
 NETWORK, GHOST, UP = "<network>", "<step promises>", "<up>"
 Updates = dict[str, Term]
 """The new value of each changed symbol, in terms of its ``parameters`` and the state before."""
+
+
+def observer_name(owner: str) -> str:
+    """Return the name of the observer that an owner stands for, or else the owner."""
+    return owner.removeprefix("<observer ").removesuffix(">")
 
 
 @cache
@@ -39,13 +44,17 @@ class Cell:
     default: Any = None
     keys: list[Shape] = Factory(list)
     shapes: list[Shape] = Factory(list)
+    _symbols: dict[Any, Symbol] = field(factory=dict, init=False)
 
     def symbol(self, role: str, key: Shape = NOTHING, shape: Shape = NOTHING, hole: int = 0) -> Symbol:
         """Return the "length", the "member" relation, the "tag", or a "hole"."""
+        if (known := self._symbols.get((role, key, shape, hole))) is not None:
+            return known
         place = f"{role} {self.owner!r}.{self.name}[{label(key)}]"
         name = f"{place} {label(shape)}.{hole}" if role == "hole" else place
         result = shape.sorts[hole] if role == "hole" else BOOL if role == "member" else INT
-        return Symbol(name, self.own + key.sorts, result, role, self, key, shape, hole)
+        symbol = Symbol(name, self.own + key.sorts, result, role, self, key, shape, hole)
+        return self._symbols.setdefault((role, key, shape, hole), symbol)
 
     def symbols(self) -> Iterator[Symbol]:
         """Yield all its symbols."""

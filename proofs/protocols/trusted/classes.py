@@ -63,7 +63,10 @@ def check_class(cls: Any) -> None:
 def _is_plain(field: Any) -> bool:
     if isinstance(field, dataclasses.Field):
         return field.compare and field.init
-    is_checked = field.validator and not field.validator.__module__.startswith(("attr", "everyway."))
+    is_type_check = type(field.validator) is type(attrs.validators.instance_of(object))
+    is_checked = (
+        field.validator and not is_type_check and not field.validator.__module__.startswith("everyway.")
+    )
     is_changed = field.converter or field.eq_key or field.alias != field.name
     return bool(field.eq and field.init and not is_checked and not is_changed)
 

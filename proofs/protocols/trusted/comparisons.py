@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, ValuesView
+from collections.abc import Callable, ItemsView, ValuesView
 from functools import cache
 from typing import Any
 
@@ -65,6 +65,8 @@ class Comparisons(Paths):
             return terms.equal(_difference(a, b), ZERO)
         if first is None or second is None:
             return TRUE if type(a) is values.Stored and a == b else self.maybe("a field's old value", a, b)
+        if ItemsView in (first, second):
+            return self.maybe("a comparison with the items of a Map")
         if group_of(first) != group_of(second):
             return FALSE
         if issubclass(first, str):
@@ -122,6 +124,8 @@ class Comparisons(Paths):
         if isinstance(a, Scalar) and isinstance(b, Scalar) and a.term.sort == b.term.sort in self.families:
             family = self.families[a.term.sort]  # "n10" < "n2", so any total order is allowed
             return family.number(a.term, "rank") < family.number(b.term, "rank")
+        if not (kind_of(a) is kind_of(b) is str):
+            self.visits.unchecked.add(self.line)
         return self.maybe("the order of such values", a, b)
 
     def formula(self, value: Any) -> Term:
@@ -131,13 +135,21 @@ class Comparisons(Paths):
             return terms.constant(bool(value))
         if kind in (bool, int, float):
             return value.term if kind is bool else ~terms.equal(value.term, ZERO)
-        if kind in (*SETS, *MAPS, *SEQUENCES, ValuesView):
+        if kind in (*SETS, *MAPS, *SEQUENCES, ItemsView, ValuesView):
             return any_of(value.generators) if value.length is None else value.length > ZERO
         return self.maybe("", value) if kind is None else terms.constant(kind is not Broken)
 
     def truth(self, value: Any) -> bool:
         """Return whether a value is true, on one path each."""
         return self.holds(self.formula(value))
+
+    def require(self, condition: Any, exception: str) -> None:
+        """Raise an exception of the model where a condition is false, and continue wherever it may be true."""
+        formula = self.formula(condition)
+        if formula.doubt:
+            self.visits.unchecked.add(self.line)
+        if not self.holds(terms.upper(formula), asks=True):
+            self.fail(exception)
 
     def enumerated(self, bag: Bag) -> Bag:
         """Return the pairs of a position and a member."""

@@ -19,13 +19,16 @@ from everyway.language import Model, Step, World
 
 from . import prelude
 from .classes import CHECKS, fields_of, is_record
-from .operators import METHODS, OPERATORS, Operators
+from .operators import OPERATORS, Operators
 from .paths import Raised, remembered
+from .prelude import METHODS
 from .source import Definition, definition_of
 from .terms import Term
 from .values import Bag, Growing, Record, Stored, Unknown, is_concrete, kind_of, listed, scalar
 
 _PURE_METHODS = {*dir(str), *(name for _, name in METHODS)}
+_TOTAL_METHODS = ("join", "lower", "upper", "title", "strip", "startswith", "endswith", "replace")
+"""The methods of strings that raise no exception, given arguments of the right types."""
 _COLLECTIONS = {ast.Tuple: tuple, ast.List: list, ast.Set: set}
 _COMPREHENSIONS = {ast.ListComp: list, ast.SetComp: set, ast.GeneratorExp: Iterator}
 _signature = cache(inspect.signature)
@@ -75,7 +78,7 @@ class Expressions(Operators):
         if isinstance(value, Growing) and value.kind is Step and name == "send":
             return partial(lambda to, message: self.grown(value, name, [(to, message)]))
         if kind is None:
-            return Unknown(value.why)
+            return self.unmodelled("", value)
         if (kind, name) in METHODS or (isinstance(value, Bag) and name == "default"):
             return value.default if name == "default" else partial(self.call, METHODS[kind, name], value)
         if kind is str and hasattr(str, name):
@@ -88,7 +91,7 @@ class Expressions(Operators):
         """Raise the model's exception, unless the record stands in for a class of everyway that has more fields."""
         if record.cls.__module__ == prelude.__name__:
             self.refuse(f"the attribute .{name}")
-        self.fail()
+        self.fail("AttributeError")
 
     def _bound(self, member: Any, record: Record, name: str) -> Any:
         if type(member) is property:
@@ -106,7 +109,8 @@ class Expressions(Operators):
             return self.natively(getattr(value, name), *arguments, **named)
         if kind_of(value) is None and Callable in map(kind_of, given):
             self.refuse(f"a call that depends on {value.why}")
-        return self.unknown(f"the method .{name}", value)
+        is_total = kind_of(value) is str and name in _TOTAL_METHODS
+        return (self.unknown if is_total else self.unmodelled)(f"the method .{name}", value)
 
     def has_attribute(self, value: Any, name: Any) -> Any:
         """Return ``hasattr(value, name)``."""
@@ -138,7 +142,7 @@ class Expressions(Operators):
             return self.run(closure, arguments, named)
         if isinstance(function, EnumType):
             is_known = is_concrete(arguments) and not named
-            return self.natively(function, *arguments) if is_known else self.unknown("a member")
+            return self.natively(function, *arguments) if is_known else self.unmodelled("a member")
         if isinstance(function, type) and is_record(function):
             return self._construct(function, arguments, named)
         if isinstance(function, Unknown):
@@ -171,7 +175,7 @@ class Expressions(Operators):
     def evolved(self, record: Any, /, **changes: Any) -> Any:
         """Return a record with other values in some fields, and run its checks, which cannot assign anything."""
         if not isinstance(record, Record):
-            return self.unknown("a copy of such a value", record)
+            return self.unmodelled("a copy of such a value", record)
         for name in sorted(changes.keys() - record.fields.keys()):
             self._missing(record, name)
         made = Record(record.cls, record.fields | changes)
@@ -208,6 +212,11 @@ class Expressions(Operators):
         self.spend(1)
         if not frame.function.__module__.startswith(("everyway.language", "everyway.proofs")):
             self.line = (frame.function.__code__.co_filename, node.lineno)
+            self.visits.conditions.setdefault(self.line, {})[self.path.outer, self.path.guard] = None
+            if isinstance(node, (ast.Call, ast.Subscript, ast.BinOp)):
+                point = (self.line[0], node.end_lineno or 0, node.end_col_offset or 0)
+                self.visits.conditions.setdefault(point, {})[self.path.outer, self.path.guard] = None
+            self.visits.codes.add(frame.function.__code__)
 
     def _stored(self, node: ast.expr, frame: Frame) -> Any:
         return self.storable(self.value(node, frame))
@@ -250,7 +259,7 @@ class Expressions(Operators):
             case ast.BinOp(first, op, second) if type(op) in OPERATORS:
                 return self.binary(OPERATORS[type(op)], of(first), of(second))
             case ast.JoinedStr(parts):
-                return reduce(partial(self.binary, "__add__"), map(of, parts), "")
+                return reduce(self._concatenated, map(of, parts), "")
             case ast.FormattedValue(inner, conversion, form):
                 found, is_plain = of(inner), of(form) is None and conversion == -1
                 return self.string(found) if is_plain else self.unknown("a formatted value")
@@ -273,6 +282,10 @@ class Expressions(Operators):
             case ast.ListComp(inner) | ast.SetComp(inner) | ast.GeneratorExp(inner):
                 return self.collected(_COMPREHENSIONS[type(node)], self._comprehension(node, frame, inner))
         self.refuse(f"the expression `{ast.unparse(node)[:50]}`")
+
+    def _concatenated(self, a: Any, b: Any) -> Any:
+        is_known = kind_of(a) is not None and kind_of(b) is not None
+        return self.binary("__add__", a, b) if is_known else self.unknown("", a, b)
 
     def _spread(self, parts: list[ast.expr], frame: Frame, value: Callable[[Any, Frame], Any]) -> Bag:
         def items(x: ast.expr) -> Any:

@@ -6,7 +6,7 @@ import ast
 import functools
 import math
 import operator
-from collections.abc import Callable, KeysView
+from collections.abc import Callable, ItemsView, KeysView
 from enum import Enum, EnumType
 from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
 from typing import Any
@@ -20,12 +20,12 @@ from everyway.support.naming import order_key
 from . import prelude, terms, values
 from .bags import Bags
 from .classes import check_class, fields_of, is_record
+from .prelude import METHODS
 from .terms import INT, ZERO, Term
 from .values import Bag, Growing, Record, Text, is_concrete, is_number, kind_of, listed, scalar, term_of
 
 MAX_UNROLLED = 64
 """The most members of a constant range that are listed one by one."""
-METHODS = {(kind, one): f for kinds, names, f in prelude.METHODS for kind in kinds for one in names.split()}
 _NAMES = {ast.Add: "add", ast.Sub: "sub", ast.Mult: "mul", ast.Div: "truediv", ast.FloorDiv: "floordiv"}
 _NAMES |= {ast.Mod: "mod", ast.Pow: "pow", ast.BitOr: "or", ast.BitAnd: "and", ast.BitXor: "xor"}
 OPERATORS: dict[type, str] = {op: f"__{name}__" for op, name in _NAMES.items()}
@@ -70,8 +70,8 @@ class Operators(Bags):
         """Apply a pure function to concrete values."""
         try:
             result = function(*arguments, **named)
-        except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError):
-            self.fail()
+        except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
+            self.fail(type(error).__name__)
         return self.lift(result)
 
     def compare(self, op: type, a: Any, b: Any) -> Term:
@@ -87,12 +87,17 @@ class Operators(Bags):
             same = terms.FALSE if len(kinds - {None}) > 1 else self.equal(a, b)
             return same if is_unique else same & self.maybe("'is' between such values", a, b)
         if op is ast.In and kind_of(b) is not None and issubclass(kind_of(b), (str, type)):
-            found = self.natively(operator.contains, b, a) if is_concrete(a, b) else self.unknown("this test")
-            return self.formula(found)
+            if is_concrete(a, b):
+                return self.formula(self.natively(operator.contains, b, a))
+            return self.formula(self.unmodelled("this test"))
+        if op is ast.In and kind_of(b) is ItemsView:
+            return self.contains(self.members(b), a) | self.maybe("'in' with the items of a Map")
         if op is ast.In:
             return self.contains(self.members(b), a)
         a, b = (b, a) if op in (ast.Gt, ast.GtE) else (a, b)
         is_strict = op in (ast.Lt, ast.Gt)
+        if a is None or b is None:
+            self.fail("TypeError")
         if is_concrete(a, b):
             return self.formula(self.natively(operator.lt if is_strict else operator.le, a, b))
         if kind_of(a) in values.SETS and kind_of(b) in values.SETS:
@@ -119,11 +124,15 @@ class Operators(Bags):
         if name == "__add__" and kind_of(a) is kind_of(b) is str:
             a, b = (Text((one,), ()) if type(one) is str else self.as_text(one) for one in (a, b))
             return values.text((*a.parts[:-1], a.parts[-1] + b.parts[0], *b.parts[1:]), [*a.holes, *b.holes])
+        if ItemsView in (kind_of(a), kind_of(b)):
+            return self.unmodelled("an operator on the items of a Map")
+        if (a is None or b is None) and (is_number(a) or is_number(b)):
+            self.fail("TypeError")
         if KeysView in (kind_of(a), kind_of(b)) and kind_of(a) in values.SETS:
             a = evolve(a, kind=set)
         if (kind_of(a := values.as_tuple(a)), name) in METHODS and kind_of(b) is not None:
             return self.call(METHODS[kind_of(a), name], a, b)
-        return self.unknown("this operator", a, b)
+        return self.unmodelled("this operator", a, b)
 
     def _arithmetic(self, name: str, x: Term, y: Term) -> Any:
         if name in ("__add__", "__sub__"):
@@ -137,23 +146,27 @@ class Operators(Bags):
         if name == "__mod__" and self.holds(terms.within(x + y, 3 * y), asks=True):
             turns = self.holds(x < 0, asks=True) or -self.holds(x >= y, asks=True)
             return scalar(x + int(turns) * y)
-        return self.unknown("this arithmetic")
+        if name in ("__truediv__", "__floordiv__", "__mod__"):
+            self.require(scalar(y), "ZeroDivisionError")
+        return self.unmodelled("this power") if name == "__pow__" else self.unknown("this arithmetic")
 
     def subscript(self, value: Any, index: Any) -> Any:
         """Return ``value[index]``."""
         value, bounds = values.as_tuple(value), [index.start, index.stop] if isinstance(index, slice) else []
         if isinstance(value, Record) and "__getitem__" in value.fields:
             return value.fields["__getitem__"](index)
+        if value is None:
+            self.fail("TypeError")
         if value in (frozenset, set, tuple, list, dict, Map):  # such as frozenset[int]
             return value
         if type(value) in (str, tuple) and is_concrete(*([*bounds, index.step] if bounds else [index])):
             try:
                 return value[index]
-            except (IndexError, TypeError, ValueError):
-                self.fail()
+            except (IndexError, TypeError, ValueError) as error:
+                self.fail(type(error).__name__)
         found = METHODS.get((kind_of(value), "slice" if bounds else "__getitem__"))
         if found is None or (bounds and index.step is not None):
-            return self.unknown("this subscript", value)
+            return self.unmodelled("this subscript", value)
         return self.call(found, value, *(bounds or [index]))
 
     def string(self, value: Any) -> Any:
@@ -168,7 +181,7 @@ class Operators(Bags):
         """Return ``range(*bounds)``."""
         low, high, step = (0, *bounds, 1) if len(bounds) == 1 else (*bounds, 1)[:3]
         if not is_number(low) or not is_number(high) or type(step) is not int or not step:
-            return self.unknown("this range", *bounds)
+            return self.unmodelled("this range", *bounds)
         if is_concrete(low, high) and not range(low, high, step)[MAX_UNROLLED:]:
             return evolve(listed(range(low, high, step)), kind=range)
         index, extent = self.variable(INT), step // abs(step) * (term_of(high) - term_of(low))
@@ -182,7 +195,7 @@ class Operators(Bags):
         if is_concrete(value) or is_number(value):
             return self.natively(how, value) if is_concrete(value) else scalar(term_of(value))
         if not isinstance(value, values.Ratio):
-            return self.unknown(f"{how.__name__}() of such a value", value)
+            return self.unmodelled(f"{how.__name__}() of such a value", value)
         is_up = how is math.ceil or (how is int and self.holds(value.term < 0, asks=True))
         return scalar((value.term + (value.divisor - 1) * is_up) // value.divisor)
 

@@ -6,9 +6,10 @@ import inspect
 import linecache
 import os
 from collections.abc import Callable, Iterable
+from types import CodeType
 from typing import Any, NoReturn, TypeVar
 
-from attrs import Factory, define
+from attrs import Factory, define, frozen
 
 from . import terms
 from .smt import Query, Solver
@@ -38,6 +39,37 @@ class Infeasible(Exception):
 
 class Raised(Exception):
     """The model raises an exception on this path."""
+
+
+Line = tuple[str, int]
+"""The path of a source file, and a line number."""
+Point = Line | tuple[str, int, int]
+"""A line, or an operation within one: a call, a subscript or a binary operator, by the line and column of its end."""
+
+
+def format_line(line: Line) -> str:
+    """Return a line's position as "model.py, line 12"."""
+    return f"{os.path.basename(line[0])}, line {line[1]}"
+
+
+@frozen(eq=False)
+class Failure:
+    """An exception of the model, with the condition under which it may be raised."""
+
+    condition: Term
+    exception: str
+    line: Line
+
+
+@define(eq=False)
+class Visits:
+    """What an exploration has evaluated of the model's code."""
+
+    conditions: dict[Point, dict[tuple[Term, Term], None]] = Factory(dict)
+    """For each point, the conditions of the enclosing runs and of the path at each visit."""
+    codes: set[CodeType] = Factory(set)
+    unchecked: set[Line] = Factory(set)
+    """The lines with an operation that is not modelled, and may raise an exception."""
 
 
 @define(eq=False)
@@ -74,14 +106,15 @@ class Paths:
         self.solver, self.work_left = solver, work
         self.path, self.line, self.variable_count = Path([], [], TRUE), ("", 0), 0
         self.facts: list[Term] = []  # what holds in every state
-        self.failures: list[Term] = []  # the conditions under which an exception was raised
+        self.failures: list[Failure] = []
+        self.visits = Visits()
         self.is_declaring = False  # whether declarations are read, with z3 asked at each branch
         self._answers: dict[Term, bool] = {}
 
     def located(self, what: str) -> str:
         """Return some words with the current file and line, unless they name a line."""
         is_placed = ", line " in what or not self.line[1]
-        return what if is_placed else f"{what} ({os.path.basename(self.line[0])}, line {self.line[1]})"
+        return what if is_placed else f"{what} ({format_line(self.line)})"
 
     def point_to(self, function: Any) -> None:
         """Let messages name the first line of a function."""
@@ -106,9 +139,14 @@ class Paths:
         """Like ``unknown``, for a condition."""
         return terms.maybe(self.unknown(what, *causes).why)
 
-    def fail(self) -> NoReturn:
+    def unmodelled(self, what: str, *causes: Any) -> Unknown:
+        """Like ``unknown``, for the result of an operation that may also raise an exception."""
+        self.visits.unchecked.add(self.line)
+        return self.unknown(what, *causes)
+
+    def fail(self, exception: str) -> NoReturn:
         """End the path with an exception of the model."""
-        self.failures.append(self.path.outer & self.path.guard)
+        self.failures.append(Failure(self.path.outer & self.path.guard, exception, self.line))
         raise Raised
 
     def explore(self, run: Callable[..., Any], *arguments: Any, given: Term = TRUE) -> list[Generator]:

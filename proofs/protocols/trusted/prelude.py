@@ -1,7 +1,7 @@
 """The builtins, the methods of collections and a few functions of everyway, as Python for the interpreter to run.
 
 ``kernel`` is the interpreter, and a string names one of its methods. An iterator arrives here as a list. A function
-may return a value where the original raises an exception, but not the reverse.
+raises where the original does so for some values of the right types. The audit notices arguments of wrong types.
 """
 
 from __future__ import annotations
@@ -30,8 +30,10 @@ kernel: Any = object()
 
 def _extreme(beats: Any, values: Any, key: Any = None, default: Any = ValueError) -> Any:
     xs, measure = tuple(values[0] if len(values) == 1 else values), key or (lambda x: x)
-    if not xs:
-        return kernel.fail() if default is ValueError else default
+    if default is ValueError:
+        kernel.require(xs, "ValueError")
+    elif not xs:
+        return default
     if kernel.is_fixed(xs):
         best = xs[0]
         for x in xs[1:]:
@@ -46,14 +48,38 @@ def _sum(xs: Any, start: Any = 0) -> Any:
         for x in xs:
             start = start + x
         return start
+    if type(start) not in (int, bool):
+        return kernel.unmodelled("a sum of such values")
     is_count = all(type(x) in (int, bool) and 0 <= x <= 1 for x in xs)
     return start + len([0 for x in xs if x]) if is_count else kernel.unknown("a sum of many numbers")
 
 
 def _at(xs: Any, index: Any) -> Any:
     k = index + len(xs) if kernel.decides(index < 0) else index
-    is_inside = kernel.decides(k >= 0) and kernel.decides(k < len(xs))
-    return kernel.the([x for i, x in enumerate(xs) if i == k]) if is_inside else kernel.fail()
+    kernel.require(k >= 0, "IndexError")
+    kernel.require(k < len(xs), "IndexError")
+    return kernel.the([x for i, x in enumerate(xs) if i == k])
+
+
+def _replaced(xs: Any, index: Any, x: Any) -> Any:
+    kernel.require(index >= -len(xs), "IndexError")
+    kernel.require(index < len(xs), "IndexError")
+    return [*xs[:index], x, *xs[index:][1:]]
+
+
+def _removed(xs: Any, x: Any) -> Any:
+    kernel.require(x in xs, "KeyError")
+    return xs - {x}
+
+
+def _value_of(table: Any, key: Any) -> Any:
+    kernel.require(key in table, "KeyError")
+    return _get(table, key)
+
+
+def _without(table: Any, key: Any) -> Any:
+    kernel.require(key in table, "KeyError")
+    return {other: value for other, value in table.items() if other != key}
 
 
 def _slice(xs: Any, start: Any, stop: Any) -> Any:
@@ -70,6 +96,8 @@ def _zip(xs: Any, ys: Any, *, strict: bool = False) -> Any:
     left, right = kernel.keyed(kernel.items(xs)), kernel.keyed(kernel.items(ys))
     if left is not None and right is not None and {k for k, _ in left} == {k for k, _ in right}:
         return ((x, y) for i, x in left for j, y in right if i == j)
+    if strict:
+        kernel.require(len(xs) == len(ys), "ValueError")
     pairs = [(i, (x, y)) for i, x in enumerate(xs) for j, y in enumerate(ys) if i == j]
     return iter(kernel.ordered(pairs, min(len(xs), len(ys))))
 
@@ -172,7 +200,7 @@ FUNCTIONS: dict[Any, Any] = {
     **{cls: lambda xs=(), *, cls=cls: kernel.collected(cls, xs) for cls in (tuple, list, set, frozenset)},
     **{how: lambda x, *, how=how: kernel.rounded(how, x) for how in (int, math.floor, math.ceil)},
     **dict.fromkeys([repr, format, enumerated], lambda *_, **__: kernel.unknown("a formatted value")),
-    round: lambda *_: kernel.unknown("round()"),
+    round: lambda *_: kernel.unmodelled("round()"),
     print: lambda *_, **__: None,
     typing.cast: lambda _, value: value,
     getattr: lambda x, name, *other: (
@@ -189,7 +217,7 @@ FUNCTIONS: dict[Any, Any] = {
         kernel.items(xs), key and list(map(key, xs)), reverse
     ),
     iter: lambda xs: kernel.collected(Iterator, xs),
-    next: lambda xs, *default: _at(list(xs), 0) if xs or not default else default[0],
+    next: lambda xs, *default: default[0] if default and not xs else _at(list(xs), 0),
     enumerate: lambda xs, start=0: ((i + start, x) for i, x in kernel.enumerated(kernel.items(xs))),
     reversed: lambda xs: iter(kernel.ordered([(len(xs) - 1 - i, x) for i, x in enumerate(xs)], len(xs))),
     zip: _zip,
@@ -218,7 +246,7 @@ FUNCTIONS: dict[Any, Any] = {
 }
 
 _SETS, _LISTS = (set, frozenset), (tuple, list)
-METHODS: list[tuple[tuple[Any, ...], str, Any]] = [
+_METHODS: list[tuple[tuple[Any, ...], str, Any]] = [
     (_LISTS, "__add__", lambda xs, ys: kernel.collected(type(xs), kernel.joined((xs, kernel.items(ys))))),
     (_LISTS, "__mul__", lambda xs, n: type(xs)(x for _ in range(n) for x in xs)),
     (_LISTS, "slice", _slice),
@@ -237,7 +265,7 @@ METHODS: list[tuple[tuple[Any, ...], str, Any]] = [
     (MAPS, "keys", lambda table: kernel.collected(KeysView, table)),
     (MAPS, "values", lambda table: kernel.collected(ValuesView, [value for _, value in table.items()])),
     (MAPS, "get", _get),
-    ((dict,), "__getitem__", lambda table, key: _get(table, key) if key in table else kernel.fail()),
+    ((dict,), "__getitem__", _value_of),
     ((dict,), "__or__", lambda old, new: kernel.merged(old, _dict(new))),
     ((Map, Counter), "__getitem__", lambda table, key: _get(table, key, table.default)),
     ((Map,), "put", lambda table, key, value: table.merged({key: value})),
@@ -249,16 +277,22 @@ METHODS: list[tuple[tuple[Any, ...], str, Any]] = [
     ),
 ]
 
+METHODS = {
+    (kind, name): method for kinds, names, method in _METHODS for kind in kinds for name in names.split()
+}
+"""The methods of collections, by the type and the name."""
+
 CHANGES: dict[tuple[type, str], Any] = {
     (list, "append"): lambda xs, x: xs + [x],  # noqa: RUF005
     (list, "extend"): lambda xs, ys: xs + list(ys),
-    (list, "__setitem__"): lambda xs, k, x: [*xs[:k], x, *xs[k:][1:]],
+    (list, "__setitem__"): _replaced,
     (set, "add"): lambda xs, x: xs | {x},
     (set, "update"): lambda xs, ys: xs | set(ys),
-    **dict.fromkeys([(set, "discard"), (set, "remove")], lambda xs, x: xs - {x}),
+    (set, "discard"): lambda xs, x: xs - {x},
+    (set, "remove"): _removed,
     (dict, "update"): lambda table, other: table | dict(other),
     (dict, "__setitem__"): lambda table, key, value: table | {key: value},
-    (dict, "__delitem__"): lambda table, key: {k: v for k, v in table.items() if k != key},
+    (dict, "__delitem__"): _without,
 }
 """For each method that changes a collection in place, a function that returns the new collection."""
 

@@ -9,7 +9,7 @@ from attrs import evolve
 
 from everyway.invariants import Property, PropertyKind
 from everyway.invariants.quantified import Quantified
-from everyway.language import Envelope, Node, World
+from everyway.language import Envelope, Network, Node, World
 
 from . import prelude, terms
 from .cells import NETWORK, UP, Cell
@@ -39,6 +39,10 @@ class Promises(State):
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)
         self.reads: list[str] = []  # what promises read besides fields: ``UP``, ``NETWORK`` and observers
+        self.doubtful_messages: list[
+            Any
+        ] = []  # the shapes of those that may be in flight only in the translation
+        self.is_in_hint, self.hints_read_history = False, False
         self.unlisted: dict[str, None] = {}  # the safety promises that exist only for other parameters
         self.doubts: dict[str, None] = {}  # what the promises and the steps depend on that is not modelled
         try:
@@ -82,7 +86,9 @@ class Promises(State):
         """Return the condition that a promise is broken or raises an exception."""
         known, outer = len(self.failures), {*self.path.outer.free, *self.path.guard.free, *self.path.fresh}
         paths = self.explore(lambda: self.call(prelude.Claim.is_broken, self.pick(claims), *arguments))
-        raising = (terms.exists([v for v in x.free if v not in outer], x) for x in self.failures[known:])
+        conditions = [failure.condition for failure in self.failures[known:]]
+        raising = (terms.exists([v for v in x.free if v not in outer], x) for x in conditions)
+        del self.failures[known:]
         return terms.disj(any_of(one.where(self.formula(one.value)) for one in paths), *raising)
 
     def network(self) -> tuple[Cell, Cell]:
@@ -110,13 +116,13 @@ class Promises(State):
     def locate(self, name: Any) -> tuple[str, tuple[Term, ...]]:
         """Return the owner and the variable of the node with a name; of any node, if the name is not known."""
         if isinstance(name := self.as_node(name), Unknown):
-            name = self.the(self.everybody(), name.why)
+            name = self.the(self.everybody(), self.unmodelled("", name).why)
         if isinstance(name, str) and name in self.singles:
             return self.singles[self.singles.index(name)], ()
         if kind_of(name) not in (str, int, bool, type(None)):
             self.refuse("such a value as the name of a node")
         is_node = isinstance(name, Scalar) and name.term.sort in self.families
-        return (name.term.sort, (name.term,)) if is_node else self.fail()
+        return (name.term.sort, (name.term,)) if is_node else self.fail("an error for an unknown node")
 
     def world(self, is_after: bool = False, changed: Any = None, is_up: bool | None = None) -> Record:
         """Return the current world, or the one after a step that may have changed a node, and whether it is up."""
@@ -154,7 +160,14 @@ class Promises(State):
         for key, one in zip(once.keys, entries := self.entries(once, ()), strict=True):
             if issubclass(one.value[0][2].cls, message):
                 twins = (self.equal(one.value[0], other.value[0]) for other in entries if other is not one)
-                is_counted = not self.may_repeat(*one.value[0][:2]) and terms.disj(*twins) is terms.FALSE
-                several = twice.has(key, None, *one.variables) if is_counted else TRUE
+                may_repeat = self.may_repeat(*one.value[0][:2])
+                is_exact = terms.disj(*twins) is terms.FALSE and key not in self.doubtful_messages
+                is_whole = not self.coverage.has("crashes") and self.coverage.networks == {Network.SET}
+                if may_repeat and self.is_in_hint:
+                    several, self.hints_read_history = terms.FALSE, True
+                elif may_repeat:
+                    several = terms.constant(not (is_exact and is_whole and not key.doubt))
+                else:
+                    several = twice.has(key, None, *one.variables) if is_exact else TRUE
                 found.append(evolve(one.where(~several | doubt), value=envelope_of(*one.value[0])))
         return Bag(tuple, tuple(found))

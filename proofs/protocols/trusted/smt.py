@@ -52,6 +52,7 @@ class Query:
             for fact in self._facts(one, other, is_wanted, is_thorough):
                 text = self._text(fact)
                 found.append(f"(forall {self._variables(fact.free)} {text})" if fact.free else text)
+        self.has_counts = bool(self._sets)
         self.text = "\n".join([*self._lines, *(f"(assert {one})" for one in found)])
 
     def _closed(self, formula: Term) -> str:

@@ -53,6 +53,12 @@ class Start(Statements):
     def __init__(self, protocol: Protocol, coverage: Coverage, fixed: Collection[str], *rest: Any) -> None:
         super().__init__(*rest)
         self.protocol, self.coverage, self.ranges = protocol, coverage, ranges_of(protocol, fixed)
+        for field in attrs.fields(type(protocol)) if self.ranges else ():
+            if getattr(field.default, "takes_self", False) and field.name not in self.ranges:
+                self.point_to(field.default.factory)
+                self.refuse(
+                    f"{field.name}, whose default is computed from the parameters; make it a property"
+                )
         for one in self.ranges.values():
             self.facts += [one.term >= one.least, TRUE if one.most is None else one.term < one.most + 1]
         fields = {name: self.lift(getattr(protocol, name)) for name in fields_of(type(protocol))}
@@ -61,11 +67,39 @@ class Start(Statements):
         self.classes: dict[str, Any] = {}  # of each owner
         self.initial: dict[str, list[Generator]] = {}  # each owner's initial value, in terms of ``me(owner)``
         starts = self.declared("nodes", self._one_start)
-        self.rejects_parameters = bool(self.failures)
+        self.may_reject = bool(self.visits.unchecked)  # whether nodes() may fail where the prover cannot tell
+        self.restriction = self._restriction()  # on the parameters, besides their ranges
         self.facts.append(any_of(starts))
         self.is_declaring = True
         self._read_nodes(self.mapped(unordered(starts), self.pairs))
         self.is_declaring = False
+
+    def _restriction(self) -> Term:
+        """Narrow the ranges to the parameters for which ``nodes()`` succeeds. Return what ranges cannot express."""
+        self.is_declaring = True
+        closed = [terms.exists(one.condition.free, one.condition) for one in self.failures]
+        fails = terms.disj(
+            *(
+                terms.conj(*(x for x in terms.operands(one, "and") if not self.is_implied(x)))
+                for one in closed
+            )
+        )
+        self.is_declaring = False
+        self.may_reject |= bool(fails.doubt)
+        succeeds = terms.upper(~fails)
+        if succeeds is TRUE:
+            return TRUE
+        self.is_declaring, candidates = True, terms.thresholds(succeeds)
+        for name, old in self.ranges.items():
+            inside = [k for k in candidates if k >= old.least and (old.most is None or k <= old.most)]
+            lower = [k for k in inside if self.is_excluded(succeeds & (old.term < k))]
+            upper = [k for k in inside if self.is_excluded(succeeds & (old.term >= k + 1))]
+            new = evolve(old, least=max(lower, default=old.least), most=min(upper, default=old.most))
+            self.ranges[name] = new
+            self.facts += [new.term >= new.least, TRUE if new.most is None else new.term < new.most + 1]
+        is_expressed, self.is_declaring = self.is_implied(succeeds), False
+        self.facts.append(TRUE if is_expressed else succeeds)
+        return TRUE if is_expressed else succeeds
 
     def me(self, owner: str) -> tuple[Term, ...]:
         """Return the variable for a family's node, or nothing for another owner."""

@@ -121,6 +121,11 @@ class Statements(Expressions):
         if not isinstance(target, (ast.Tuple, ast.List)):
             self.refuse(f"an assignment to {ast.unparse(target)}")
         items, shift = self.collected(tuple, value), 0
+        is_starred = any(isinstance(one, ast.Starred) for one in target.elts)
+        test = ast.GtE if is_starred else ast.Eq
+        self.require(
+            scalar(self.compare(test, self.size(items), len(target.elts) - is_starred)), "ValueError"
+        )
         for k, one in enumerate(target.elts):
             if isinstance(one, ast.Starred):
                 shift = len(target.elts)
@@ -157,11 +162,11 @@ class Statements(Expressions):
                 raise Jump(ast.Return, returned and self.value(returned, frame))
             case ast.Break() | ast.Continue():
                 raise Jump(type(node), None)
-            case ast.Raise():
-                self.fail()
+            case ast.Raise(raised):
+                self.fail(ast.unparse(getattr(raised, "func", raised)) if raised else "an exception")
             case ast.Assert(test):
                 if __debug__ and not self.truth(self.value(test, frame)):
-                    self.fail()
+                    self.fail("AssertionError")
             case ast.If(test, then, otherwise):
                 self._block(then if self.truth(self.value(test, frame)) else otherwise, frame)
             case ast.Assign(value=inner) | ast.AnnAssign(value=ast.expr() as inner):
@@ -234,7 +239,7 @@ class Statements(Expressions):
             key, empty, member = map(self.storable, operands)
             return self._accumulated(old, empty.kind.__name__, listed([(key, member)]))
         found = prelude.CHANGES.get((kind, method))
-        return self.call(found, old, *operands) if found else self.unknown(f"the method .{method}", old)
+        return self.call(found, old, *operands) if found else self.unmodelled(f"the method .{method}", old)
 
     def _accumulated(self, old: Any, operation: str, operands: Bag) -> Any:
         if isinstance(old, Growing):

@@ -39,7 +39,8 @@ class Steps(Promises):
     def _is_watched(self) -> bool:
         return bool(self.step_promises or self.initial.keys() & self.reads)
 
-    def _can_crash(self, owner: str) -> bool:
+    def can_crash(self, owner: str) -> bool:
+        """Return whether the theorem covers crashes of an owner's nodes."""
         return self.coverage.has("crashes") and not is_exempt(self.classes[owner], "crashes")
 
     def _tracks_up(self, owner: str) -> bool:
@@ -47,7 +48,7 @@ class Steps(Promises):
         is_detected = any(handlers_for(cls, Occasion.SUSPICION) for cls in self.classes.values())
         is_read = UP in self.reads or (is_detected and not self.coverage.has("suspicions"))
         is_plain = self.coverage.has("restarts") and not handlers_for(self.classes[owner], Occasion.RESTART)
-        return self._can_crash(owner) and (is_read or not is_plain)
+        return self.can_crash(owner) and (is_read or not is_plain)
 
     def node_step(self, owner: str, event: Any) -> Updates:
         """Return the effect of a ``Handler``, or of the ``Kind`` of a delivery, crash or restart without one."""
@@ -55,7 +56,7 @@ class Steps(Promises):
         kind = KINDS[event.trigger.occasion] if handler else event
         is_delivery_seen = self._is_watched or NETWORK in self.reads
         if (
-            (kind in (Kind.CRASH, Kind.RESTART) and not self._can_crash(owner))
+            (kind in (Kind.CRASH, Kind.RESTART) and not self.can_crash(owner))
             or (kind is Kind.RESTART and not self.coverage.has("restarts"))
             or (kind is Kind.TIMEOUT and self.coverage.timeouts is Timeouts.NEVER)
             or (event is Kind.RESTART and handlers_for(cls, Occasion.RESTART))
@@ -75,7 +76,7 @@ class Steps(Promises):
         step = (found or self.call(Step, node)).fields
         after, writes_last = Record(cls, step["state"].fields | {"id": name}), self.truth(step["writes_last"])
         # Unless it is watched or loses the write, a crash within a step is like one after it, with messages lost.
-        may_cut = self._can_crash(owner) and step["sends"] != () and (self._is_watched or writes_last)
+        may_cut = self.can_crash(owner) and step["sends"] != () and (self._is_watched or writes_last)
         is_cut = bool(may_cut and self.choose(2))
         is_up = False if is_cut or kind is Kind.CRASH else True if kind is Kind.RESTART else None
         after = self._crashed(owner, me, node if writes_last else after) if is_up is False else after
@@ -109,7 +110,11 @@ class Steps(Promises):
         state = found.fields["state"] if kind_of(found) is Step else node if found is None else found
         if not isinstance(state, Record):
             self.refuse(f"the result of {handler.full_name}, which is {self.unknown('no step', state).why}")
-        return found if state.cls is node.cls and state is not found else self.fail()
+        return (
+            found
+            if state.cls is node.cls and state is not found
+            else self.fail("an error for a result that is no step")
+        )
 
     def _crashed(self, owner: str, me: tuple[terms.Term, ...], node: Record) -> Any:
         changed = {name for other, name in (*self.cells, *self.forgotten) if other == owner}
@@ -163,6 +168,8 @@ class Steps(Promises):
         for key in (key for key in sent | gone if self.is_known(once.keys, key)):
             present, several = once.symbol("member", key), twice.symbol("member", key)
             at, copies = present.parameters, sent.get(key, [])
+            if NETWORK in self.reads and any(copy.guard.doubt for copy in copies):
+                self.is_known(self.doubtful_messages, key)
             is_sent, is_left = self.upper(produces(copies, at)), present(*at)
             if not self.may_repeat(*key.filled(iter(at))[:2]):
                 is_left &= ~conj(*map(equal, at, gone[key]), ~several(*at)) if key in gone else terms.TRUE

@@ -15,6 +15,7 @@ from weakref import WeakValueDictionary
 
 BOOL, INT = "Bool", "Int"
 BINDERS = ("exists", "count")
+CONNECTIVES = ("and", "or", "not")
 MAX_WITNESSES = 3
 """A count is compared with a constant up to this one by naming that many members."""
 _cached = lru_cache(1 << 14, typed=True)
@@ -328,6 +329,18 @@ def upper(formula: Term, is_positive: bool = True) -> Term:
     if formula.op == "exists":
         return exists(formula.args[:-1], upper(formula.args[-1], is_positive))
     return rewrite(formula, upper, is_positive)
+
+
+def thresholds(*formulas: Term) -> list[int]:
+    """Return the numbers, in ascending order, at or next to which a comparison in some formulas may change."""
+    found = set()
+    for term in subterms(*formulas):
+        if term.op == "div":
+            found.add(term.name)
+        elif term.op in ("eq", "lt") and term.args[0].sort == INT:
+            offset, factors = linear(term.args[0] - term.args[1])
+            found.update(-offset // factor for factor in factors.values())
+    return sorted({number + step for number in found for step in (-1, 0, 1)})
 
 
 def subterms(*roots: Term) -> Iterator[Term]:

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
 
-from attrs import evolve
+from attrs import evolve, frozen
 
 from everyway.invariants import Property, PropertyKind
 from everyway.language import Kind
@@ -16,15 +16,25 @@ from everyway.language.handler import handlers_of
 from . import terms
 from .cells import GHOST, NETWORK, Action, Cell, Symbol, TransitionSystem, Updates, label
 from .classes import fields_of
-from .paths import Infeasible
+from .paths import Failure, Infeasible, Line, Visits
+from .smt import Query
 from .steps import Steps
 from .terms import TRUE, Term, for_all
 from .values import Generator, Record, Stored, any_of
 
-_WORK_PER_STEP = 10_000
+_WORK_PER_STEP, _EFFORT_PER_QUERY = 10_000, 200_000
 _UNHANDLED = {Kind.DELIVERY: "ignore", Kind.CRASH: "crash", Kind.RESTART: "restart"}
 _UNSUPPORTED = {"variables": "shared variables", "in_flight": "messages in flight at the start"}
 _RIGID = ("parameter:", "size:", "index:", "rank:", "place:", "start")
+
+
+@frozen
+class Hazard:
+    """An exception that a step may raise."""
+
+    step: str
+    exception: str
+    line: Line
 
 
 class Translation(Steps):
@@ -41,6 +51,8 @@ class Translation(Steps):
             if getattr(self.protocol, name)() or any(x.value for x in self.declared(name, self.truth)):
                 self.refuse(what)
         self._claims = {str(k): self.claims(promise) for k, promise in enumerate(promises)}
+        self._failures: dict[Any, tuple[str, list[Failure]]] = {}  # of each step, with its name
+        self.all_visits: dict[Any, Visits] = {}  # of the promises and of each step
         self._promised: set[tuple[str, str]] = set()  # the fields that the promises read
         self.initial[GHOST], self.step_promises = [Generator((), TRUE, Record(object, {}))], {}
         steps = [partial(self._paths, "network", None, None)]
@@ -52,7 +64,36 @@ class Translation(Steps):
                 self._results([*steps] * (not self.step_promises))  # finds the vocabulary at less cost
                 self.step_promises[name] = claims
         initial, goals, *paths = self._results([self._goals, *steps])
-        self.system = self._sliced(initial, goals, [path for own in paths for path in own])
+        self.hazards = (
+            self._hazards()
+        )  # by the goal that excludes each; these follow the goals of the promises
+        self.system = self._sliced(initial, [*goals, *self.hazards], [path for own in paths for path in own])
+
+    @property
+    def unchecked_lines(self) -> set[Line]:
+        """The lines that may raise an exception for which there is no goal."""
+        return {line for visits in self.all_visits.values() for line in visits.unchecked}
+
+    def _hazards(self) -> dict[Term, Hazard]:
+        conditions: dict[Hazard, list[Term]] = {}
+        for step, failures in self._failures.values():
+            for failure in failures:
+                condition = self.upper(failure.condition)
+                own = conditions.setdefault(Hazard(step, failure.exception, failure.line), [])
+                own.append(terms.exists(condition.free, condition))
+        goals = {~terms.disj(*own): hazard for hazard, own in conditions.items()}
+        return {goal: hazard for goal, hazard in goals.items() if not self.is_impossible(~goal)}
+
+    def is_impossible(self, condition: Term, premises: Sequence[Term] = ()) -> bool:
+        """Return whether z3 shows that a condition is false in all states that satisfy some premises."""
+        used = condition.symbols.union(*(premise.symbols for premise in premises))
+        symbols = [symbol for cell in self.cells.values() for symbol in cell.symbols() if symbol.name in used]
+        for sort in self.families:
+            numberings = [f"{how}:{sort}" for how in ("index", "rank", "place")]
+            symbols += [Symbol(name, (sort,), terms.INT) for name in numberings if name in used]
+        facts = [for_all(fact.free, fact) for symbol in symbols for fact in symbol.facts()]
+        query = Query([condition], [*self.facts, *facts, *premises])
+        return self.solver.refutes(query.text, _EFFORT_PER_QUERY) is True
 
     def _results(self, tasks: Sequence[Callable[[], Any]]) -> list[Any]:
         """Return the initial conditions and the results of some tasks, once none of them changes the vocabulary."""
@@ -71,16 +112,21 @@ class Translation(Steps):
         return [results[one] for one in (self._start, *tasks)]
 
     def _start(self) -> dict[Cell, Term]:
+        self.visits = Visits()
         return {one: self.initial_condition(one) for one in [*self.cells.values()] if one.owner != NETWORK}
 
     def _goals(self) -> list[Term]:
         found, self.touched = [], set()
         for name, claims in self._claims.items():
+            self.visits = Visits()
+            if name == "0":  # the others are hints, and no theorem depends on what those mean
+                self.all_visits["promise"] = self.visits
+            self.is_in_hint = name != "0"
             if name in self.step_promises:
                 found.append(any_of(x for x in self.explore(self.read, Stored(GHOST, name, ())) if x.value))
             else:
                 found.append(~self.upper(self.violation(claims, self.world())))
-        self._promised = set(self.touched)
+        self._promised, self.is_in_hint = set(self.touched), False
         return found
 
     def _paths(self, name: str, owner: str | None, event: Any) -> list[tuple[str, Generator]]:
@@ -96,7 +142,10 @@ class Translation(Steps):
                 raise Infeasible  # the result is void anyway
             return self.network_step() if owner is None else self.node_step(owner, event)
 
-        return [(name, one) for one in self.explore(step)]
+        self.failures, self.visits = [], Visits()
+        paths = self.explore(step)
+        self._failures[owner, event], self.all_visits[owner, event] = (name, self.failures), self.visits
+        return [(name, one) for one in paths]
 
     def _sliced(self, initial: dict[Cell, Term], goals: list[Term], paths: list[Any]) -> TransitionSystem:
         """Return the system without the symbols that cannot influence the goals."""

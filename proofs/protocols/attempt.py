@@ -1,0 +1,79 @@
+"""The result of an attempt to prove one promise."""
+
+from __future__ import annotations
+
+from enum import Enum
+from typing import Any, Literal
+
+from attrs import frozen
+
+from .trusted.paths import Line
+from .trusted.start import Range
+
+Obstacle = Literal[
+    "",  # none: the promise is proved
+    "interrupt",
+    "unreadable",  # the interpreter refuses a line
+    "reachable",  # a run of the translation breaks a goal
+    "no lemmas",  # the search found none that exclude a step
+    "memory",  # the search reached the memory limit
+    "undecided",  # the lemmas of small sizes failed the final check
+    "audit",  # the translation differs from the real code
+    "raises",  # the real code raises an exception that the translation lacks
+    "uncompared",  # the audit could not run a line
+]
+
+
+class Subject(Enum):
+    """What was not shown."""
+
+    PROMISE = "promise"
+    HINT = "hint"
+    EXCEPTION = "exception"
+    LEMMA = "lemma"
+
+
+@frozen
+class Attempt:
+    """The result for one promise. ``obstacle`` is empty if and only if it is proved."""
+
+    obstacle: Obstacle = "interrupt"
+    reason: str = "The proof was interrupted."
+    source: str = ""
+    """The line that could not be read or compared."""
+    subject: Subject = Subject.PROMISE
+    ranges: tuple[Range, ...] = ()
+    restriction: str = ""
+    """A condition on the parameters, besides their ranges, without which ``nodes()`` fails."""
+    rejects_parameters: bool = False
+    """Whether ``nodes()`` may also fail for other parameters, in an operation that is not modelled."""
+    unmodelled: tuple[str, ...] = ()
+    """What the translation replaced by arbitrary values."""
+    unchecked: tuple[Line, ...] = ()
+    """The lines with an operation that is not modelled, and may raise an exception."""
+    unlisted: tuple[str, ...] = ()
+    """The safety promises that the protocol lists only for other parameters."""
+    hints_read_history: bool = False
+    """Whether a hint speaks of all messages that were ever sent, which a check does not keep."""
+    lemmas: tuple[str, ...] = ()
+    entry: Any = None
+    """The lemmas as they are saved."""
+    is_repeated: bool = False
+    """Whether saved lemmas sufficed."""
+    compared_lines: int = 0
+    action: str = ""
+    step: tuple[tuple[str, str, str], ...] = ()
+    """The step that was not excluded: each field, with its values before and after."""
+    parameters: tuple[tuple[str, int], ...] = ()
+    """The parameters in that step, if they deserve a check."""
+
+    def sizes_to_check(self) -> list[dict[str, int]]:
+        """Return the step's parameters. If a field exceeds them all, also those with one raised above that field."""
+        parameters = dict(self.parameters)
+        if not parameters:
+            return []
+        numbers = [int(value) for _, *values in self.step for value in values if value.isdecimal()]
+        largest = max(numbers, default=0)
+        if any(value >= largest for value in parameters.values()):
+            return [parameters]
+        return [parameters, *(parameters | {name: largest + 1} for name in parameters)]
