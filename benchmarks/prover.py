@@ -27,7 +27,7 @@ from everyway.proofs.api import ProofOutcome, find_violation, prove_protocol
 from everyway.proofs.protocols.prover import Settings, read
 from everyway.proofs.protocols.trusted.faults import Coverage
 from everyway.proofs.protocols.trusted.paths import Refusal
-from everyway.proofs.protocols.trusted.promises import SAFETY
+from everyway.proofs.protocols.trusted.translation.promises import SAFETY
 from everyway.proofs.reports.protocol_proof import headline, reason
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -61,7 +61,7 @@ def try_reading(protocol: Protocol) -> Iterator[tuple[str, str]]:
             if refusals.count(refusals[-1]) > 1:
                 break
             continue
-        forgotten = ", ".join(dict.fromkeys(name for _, name in found.forgotten))
+        forgotten = ", ".join(dict.fromkeys(name for _, name in found.state.forgotten))
         yield "read", promise.name + f"; arbitrary: {forgotten}" * bool(forgotten)
         return
     yield "refused", refusals[0]

@@ -24,8 +24,8 @@ from everyway.proofs.protocols.prover import Promises, Settings, attempt, read
 from everyway.proofs.protocols.sizes import resized
 from everyway.proofs.protocols.trusted.faults import COVERED, Coverage
 from everyway.proofs.protocols.trusted.paths import Refusal
-from everyway.proofs.protocols.trusted.promises import SAFETY
-from everyway.proofs.protocols.trusted.start import ranges_of
+from everyway.proofs.protocols.trusted.translation.declarations import ranges_of
+from everyway.proofs.protocols.trusted.translation.promises import SAFETY
 from everyway.support.errors import UsageError, did_you_mean
 
 Budgets = Mapping[str, int]

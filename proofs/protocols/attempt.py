@@ -8,7 +8,7 @@ from typing import Any, Literal
 from attrs import frozen
 
 from .trusted.paths import Line
-from .trusted.start import Range
+from .trusted.translation.declarations import Range
 
 Obstacle = Literal[
     "",  # none: the promise is proved

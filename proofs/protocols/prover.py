@@ -24,11 +24,11 @@ from .structure import Structure
 from .trusted.cells import Action
 from .trusted.faults import Coverage
 from .trusted.induction import Gap, Induction
+from .trusted.interpreter.statements import UNFORESEEN
 from .trusted.paths import Refusal, format_line
 from .trusted.smt import Solver
-from .trusted.statements import UNFORESEEN
 from .trusted.terms import FALSE, TRUE, Term, subterms
-from .trusted.translation import Translation
+from .trusted.translation.translation import Translation
 from .wording import Wording
 
 Promises = Sequence[Property]
@@ -72,8 +72,8 @@ def read(protocol: Protocol, promises: Promises, coverage: Coverage, settings: S
         found = Translation(names, protocol, coverage, settings.fixed, solver, settings.work)
     except (*UNFORESEEN, RecursionError) as error:
         raise Refusal(f"this model, which gave a {type(error).__name__} in the translation", "") from error
-    if found.system.goals[0] is FALSE and found.doubts:
-        raise Refusal(f"the promise, which depends on {next(iter(found.doubts))}", "")
+    if found.system.goals[0] is FALSE and found.state.doubts:
+        raise Refusal(f"the promise, which depends on {next(iter(found.state.doubts))}", "")
     return found
 
 
@@ -99,17 +99,17 @@ class _Prover:
             None  # why the promise and its hints are not inductive by themselves
         )
         self._induction = Induction(self._system, translation.solver, self._on_query, settings.effort)
-        restriction = translation.restriction
+        restriction = translation.declarations.restriction
         self._scope = Attempt(
             obstacle="",
             reason="",
-            ranges=tuple(translation.ranges.values()),
+            ranges=tuple(translation.declarations.ranges.values()),
             restriction="" if restriction is TRUE else self._wording.formula(restriction),
-            rejects_parameters=translation.may_reject,
-            unmodelled=tuple(translation.doubts),
+            rejects_parameters=translation.declarations.may_reject,
+            unmodelled=tuple(translation.state.doubts),
             unchecked=tuple(sorted(translation.unchecked_lines)),
-            hints_read_history=translation.hints_read_history,
-            unlisted=tuple(translation.unlisted),
+            hints_read_history=translation.messages.hints_read_history,
+            unlisted=tuple(translation.promises.unlisted),
         )
 
     def _on_query(self, title: str, text: str) -> None:

@@ -14,7 +14,7 @@ from everyway.support.output_files import has_content, write_file
 from .search.lemmas import Invariant
 from .trusted import terms
 from .trusted.terms import BOOL, INT, Term
-from .trusted.translation import Translation
+from .trusted.translation.translation import Translation
 from .wording import Wording
 
 FORMAT, VERSION = "everyway lemmas", 1
@@ -50,27 +50,28 @@ def write_lemmas(path: Path, entries: Mapping[str, Any]) -> None:
 
 
 def to_entry(invariant: Invariant, translation: Translation) -> dict[str, Any]:
-    """Return an invariant as JSON values. Formulas are numbered from the goals on, which are not stored."""
-    goals, wording = _promised(translation), Wording(translation)
-    order = [*goals, *(one for one in invariant if one not in goals)]
-
-    def plain(term: Term) -> list[Any]:
-        return [term.op, term.name, term.sort, *map(plain, term.args)]
-
-    lemmas = [{"text": wording.lemma(one), "formula": plain(one)} for one in order[len(goals) :]]
-    return {"needs": [list(map(order.index, invariant[one])) for one in order], "lemmas": lemmas}
+    """Return an invariant as JSON values. Formulas are numbered from the promises on, which are not stored."""
+    promised, wording = _promised(translation), Wording(translation)
+    lemmas = [formula for formula in invariant if formula not in promised]
+    order = [*promised, *lemmas]
+    return {
+        "needs": [[order.index(premise) for premise in invariant[formula]] for formula in order],
+        "lemmas": [{"text": wording.lemma(lemma), "formula": _plain(lemma)} for lemma in lemmas],
+    }
 
 
 def from_entry(entry: Any, translation: Translation) -> Invariant | None:
     """Return the invariant of an entry, or None if it does not fit the translation."""
     try:
-        order = [*_promised(translation), *(_parse(one["formula"], translation) for one in entry["lemmas"])]
-        found = {one: [order[k] for k in needs] for one, needs in zip(order, entry["needs"], strict=True)}
+        lemmas = [_parse(lemma["formula"], translation) for lemma in entry["lemmas"]]
+        order = [*_promised(translation), *lemmas]
+        pairs = zip(order, entry["needs"], strict=True)
+        invariant = {formula: [order[number] for number in needs] for formula, needs in pairs}
     except (LookupError, RecursionError, TypeError, ValueError):
         return None
-    if any(one.free or one.sort != BOOL for one in order):
+    if any(lemma.free or lemma.sort != BOOL for lemma in lemmas):
         return None
-    return found | {goal: list(found) for goal in translation.hazards if goal not in found}
+    return invariant | {goal: list(invariant) for goal in translation.hazards if goal not in invariant}
 
 
 def _promised(translation: Translation) -> list[Term]:
@@ -79,23 +80,48 @@ def _promised(translation: Translation) -> list[Term]:
     return list(goals[: len(goals) - len(translation.hazards)])
 
 
+def _plain(term: Term) -> list[Any]:
+    return [term.op, term.name, term.sort, *map(_plain, term.args)]
+
+
 def _parse(values: Any, translation: Translation) -> Term:
+    """Return the term of some JSON values. Raises one of the errors that ``from_entry`` catches if there is none."""
     op, name, sort, *rest = values
-    parts = [_parse(one, translation) for one in rest]
-    sorts, own = tuple(one.sort for one in parts), parts[:-1]
-    if (op, type(name)) == ("const", int) or (op == "var" and sort in (INT, *translation.families)):
-        return terms.variable(f"saved{name}", sort) if op == "var" else terms.constant(name)
-    if op == "app":
-        symbol = translation.system.symbols[name]
-        is_valid = (sorts, sort) == (symbol.sorts, symbol.result)
-    elif op in terms.BINDERS:
-        is_finite = all(one.sort != INT or (parts[-1].op == "app" and one in parts[-1].args) for one in own)
-        is_valid = sorts[-1] == BOOL and all(one.op == "var" for one in own) and (op == "exists" or is_finite)
-    elif op in ("sum", "div"):
-        is_valid = {*sorts} == {INT} and {*map(type, name if op == "sum" else [name > 0 and name])} == {int}
-    else:
-        expected = {"not": (BOOL,), "lt": (INT, INT), "eq": sorts[:1] * 2, "ite": (BOOL, *sorts[-1:] * 2)}
-        is_valid = {*sorts} == {BOOL} if op in ("and", "or") else sorts == expected[op]
-    if not is_valid:
+    parts = [_parse(part, translation) for part in rest]
+    if op == "const" and type(name) is int:
+        return terms.constant(name)
+    if op == "var" and sort in (INT, *translation.nodes.families):
+        return terms.variable(f"saved{name}", sort)
+    if not _is_well_formed(op, name, sort, parts, translation):
         raise ValueError(op)
     return terms.rebuild(op, name, sort, parts)
+
+
+def _is_well_formed(op: Any, name: Any, sort: Any, parts: list[Term], translation: Translation) -> bool:
+    sorts = tuple(part.sort for part in parts)
+    match op:
+        case "app":
+            symbol = translation.system.symbols[name]
+            return bool((sorts, sort) == (symbol.sorts, symbol.result))
+        case "exists" | "count":
+            *variables, body = parts
+            # The facts about counting hold only for finite sets. Every relation of a state is finite.
+            numbers = [variable for variable in variables if variable.sort == INT]
+            is_finite = all(body.op == "app" and number in body.args for number in numbers)
+            are_variables = all(variable.op == "var" for variable in variables)
+            return body.sort == BOOL and are_variables and (op == "exists" or is_finite)
+        case "sum":
+            return set(sorts) == {INT} and all(type(factor) is int for factor in name)
+        case "div":
+            return sorts == (INT,) and type(name) is int and name > 0
+        case "and" | "or":
+            return set(sorts) == {BOOL}
+        case "not":
+            return sorts == (BOOL,)
+        case "lt":
+            return sorts == (INT, INT)
+        case "eq":
+            return len(sorts) == 2 and sorts[0] == sorts[1]
+        case "ite":
+            return len(sorts) == 3 and sorts[0] == BOOL and sorts[1] == sorts[2]
+    return False

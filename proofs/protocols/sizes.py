@@ -10,7 +10,7 @@ from attrs import evolve, frozen
 from everyway.invariants import Property
 from everyway.language import Protocol
 
-from .trusted.start import Range
+from .trusted.translation.declarations import Range
 
 
 @frozen

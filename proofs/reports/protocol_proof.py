@@ -13,7 +13,7 @@ from everyway.proofs.api import PromiseProof, ProofOutcome, ProtocolProof, fault
 from everyway.proofs.protocols.attempt import Attempt, Subject
 from everyway.proofs.protocols.trusted.faults import COVERED, UNCOVERED
 from everyway.proofs.protocols.trusted.paths import format_line
-from everyway.proofs.protocols.trusted.start import Range
+from everyway.proofs.protocols.trusted.translation.declarations import Range
 from everyway.reports.check_json import trace_as_json
 from everyway.reports.exit_codes import exit_code_of
 from everyway.support.naming import counted, enumerated, shown

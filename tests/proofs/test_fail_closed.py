@@ -11,8 +11,9 @@ from everyway.proofs.protocols import prover
 from everyway.proofs.protocols.attempt import Subject
 from everyway.proofs.protocols.audit.encoding import Mismatch
 from everyway.proofs.protocols.prover import Settings
-from everyway.proofs.protocols.trusted import prelude, terms
-from everyway.proofs.protocols.trusted.prelude import kernel
+from everyway.proofs.protocols.trusted import terms
+from everyway.proofs.protocols.trusted.interpreter import prelude
+from everyway.proofs.protocols.trusted.interpreter.prelude import kernel
 from everyway.proofs.reports.protocol_proof import advice, headline
 
 

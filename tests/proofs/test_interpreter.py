@@ -10,10 +10,10 @@ from everyway.api.loading import file_module
 from everyway.language import Map
 from everyway.proofs.protocols.structure import Structure
 from everyway.proofs.protocols.trusted import terms
-from everyway.proofs.protocols.trusted.comparisons import Family
-from everyway.proofs.protocols.trusted.paths import Refusal
+from everyway.proofs.protocols.trusted.interpreter.interpreter import Interpreter
+from everyway.proofs.protocols.trusted.interpreter.node_names import Family
+from everyway.proofs.protocols.trusted.paths import Paths, Refusal
 from everyway.proofs.protocols.trusted.smt import Solver
-from everyway.proofs.protocols.trusted.statements import Statements
 from everyway.proofs.protocols.trusted.terms import BOOL, INT
 from everyway.proofs.protocols.trusted.values import Bag, Generator, Scalar
 
@@ -59,11 +59,12 @@ def load(bodies, path):
 
 def interpret(function, solver):
     """Return the machine, and the paths through a function for all arguments."""
-    machine = Statements(solver, 12_000)
-    machine.families["N"] = Family("N", ("n", ""), 8)
-    x, k, v = machine.variable("N"), machine.variable(INT), machine.variable(INT)
+    paths = Paths(solver, 12_000)
+    machine = Interpreter(paths)
+    machine.names.families["N"] = Family("N", ("n", ""), 8)
+    x, k, v = paths.variable("N"), paths.variable(INT), paths.variable(INT)
     length = terms.apply("length", INT)
-    machine.facts.append(length >= 0)
+    paths.facts.append(length >= 0)
     arguments = [
         *(Scalar(terms.apply(name, sort)) for name, sort in (("a", INT), ("b", INT), ("me", "N"))),
         Bag(frozenset, (Generator((x,), terms.apply("nodes", BOOL, x), Scalar(x)),)),
@@ -71,7 +72,7 @@ def interpret(function, solver):
         Bag(tuple, (Generator((k, v), terms.apply("log", BOOL, k, v), Scalar(v), k),), length),
         Bag(Map, (Generator((k, v), terms.apply("table", BOOL, k, v), (Scalar(k), Scalar(v))),), default=0),
     ]
-    return machine, machine.explore(machine.call, function, *arguments)
+    return machine, paths.explore(machine.call, function, *arguments)
 
 
 def inputs(chance):
@@ -101,7 +102,7 @@ def inputs(chance):
 def verdicts(machine, paths, structure, expected):
     """Yield for each path that the input may take whether it must, and whether it may and must give a value."""
     for path in paths:
-        same = machine.equal(path.value, machine.lift(expected))
+        same = machine.comparisons.equal(path.value, machine.objects.lift(expected))
         for values in structure.solutions(path.variables, [terms.upper(path.guard)], {}):
             conditions = (~terms.upper(~path.guard), terms.upper(same), ~terms.upper(~same))
             yield [structure.value(one, values) for one in conditions]
@@ -109,11 +110,11 @@ def verdicts(machine, paths, structure, expected):
 
 def may_raise(machine, structure):
     """Return whether the interpreter foresees an exception for an input, or says that it cannot tell."""
-    conditions = [terms.upper(failure.condition) for failure in machine.failures]
+    conditions = [terms.upper(failure.condition) for failure in machine.paths.failures]
     is_foreseen = any(
         structure.value(terms.exists(condition.free, condition), {}) for condition in conditions
     )
-    return is_foreseen or bool(machine.visits.unchecked)
+    return is_foreseen or bool(machine.paths.visits.unchecked)
 
 
 def compare(body, function, solver, chance):

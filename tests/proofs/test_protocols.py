@@ -30,7 +30,7 @@ from everyway.proofs.hints.paxos import HINTS
 from everyway.proofs.protocols import prover
 from everyway.proofs.protocols.attempt import Attempt
 from everyway.proofs.protocols.trusted import terms
-from everyway.proofs.protocols.trusted.translation import Translation
+from everyway.proofs.protocols.trusted.translation.messages import Messages
 from everyway.proofs.reports.protocol_proof import headline
 from everyway.testing import NotProved, PromiseViolated, assert_proved
 
@@ -373,7 +373,7 @@ def test_classes_that_change_how_values_behave_are_refused():
 
 
 def test_a_wrong_translation_is_caught_by_the_explorer(monkeypatch):
-    monkeypatch.setattr(Translation, "_transmit", lambda *_: {})
+    monkeypatch.setattr(Messages, "transmit", lambda *_: {})
     assert attempt(party(host_class=Counting)).obstacle == "audit"
 
 

@@ -12,7 +12,7 @@ from attrs import evolve, frozen
 from everyway.language import Envelope, Map, NodeId, System, World
 from everyway.proofs.protocols.trusted.cells import NETWORK, UP, Cell, observer_name
 from everyway.proofs.protocols.trusted.terms import INT
-from everyway.proofs.protocols.trusted.translation import Translation
+from everyway.proofs.protocols.trusted.translation.translation import Translation
 from everyway.proofs.protocols.trusted.values import Shape
 
 _SMALL = (0, 1, 2, 3)
@@ -54,11 +54,11 @@ class ArbitraryWorlds:
         self._starts = list(system.initial())
         self._owners = {name: owner for owner, own in names.items() for name in own}
         self._fields: dict[str, list[Cell]] = {}
-        for cell in translation.cells.values():
+        for cell in translation.state.cells.values():
             if cell.owner != NETWORK and cell.name != UP and cell.shapes:
                 self._fields.setdefault(cell.owner, []).append(cell)
         self._observers = [owner for owner in self._fields if observer_name(owner) in system.roster.observers]
-        self._message_shapes = translation.network()[0].keys
+        self._message_shapes = translation.messages.cells()[0].keys
         self._real_values: dict[tuple[str, str], list[Any]] = {}
         """Values that the real code has put into the fields that the translation has forgotten."""
         constants = {len(own) for own in names.values()}
@@ -72,7 +72,7 @@ class ArbitraryWorlds:
         envelopes = world.in_flight()
         holders = {(self._owners[node.id], node) for node in world}
         holders |= {(repr(type(envelope.message)), envelope.message) for envelope in envelopes}
-        for owner, name in self._translation.forgotten:
+        for owner, name in self._translation.state.forgotten:
             known = self._real_values.setdefault((owner, name), [])
             found = {getattr(holder, name) for key, holder in holders if key == owner}
             known += sorted(found.difference(known), key=repr)
@@ -111,7 +111,7 @@ class ArbitraryWorlds:
         elif kind == "forgotten" and forgotten:
             field = self._chance.choice(forgotten)
             world = _with_value(world, name, field[1], self._real_value(field))
-        elif kind == "up" and self._translation.can_crash(owner):
+        elif kind == "up" and self._translation.steps.can_crash(owner):
             flags = [is_up != (node.id == name) for node, is_up in zip(world, world.up, strict=True)]
             world = evolve(world, up=tuple(flags))
         elif kind == "observer" and self._observers:

@@ -23,7 +23,7 @@ from everyway.proofs.protocols.trusted import terms
 from everyway.proofs.protocols.trusted.faults import COVERED
 from everyway.proofs.protocols.trusted.paths import Line, Point
 from everyway.proofs.protocols.trusted.terms import Term
-from everyway.proofs.protocols.trusted.translation import Translation
+from everyway.proofs.protocols.trusted.translation.translation import Translation
 
 from .arbitrary import ArbitraryWorlds, Sample
 from .comparison import Comparison
@@ -134,7 +134,7 @@ class Campaign:
 
     def _usual_sizes(self) -> list[dict[str, int]]:
         """Return the given parameters, the next larger and the least ones, and some where the code tests a size."""
-        protocol, ranges = self.translation.protocol, self.translation.ranges
+        protocol, ranges = self.translation.protocol, self.translation.declarations.ranges
         sizes = [{}, {name: getattr(protocol, name) + 1 for name in ranges}]
         sizes.append({name: values.least for name, values in ranges.items()})
         tests = [term for term in terms.subterms(*self._formulas(self._conditions)) if _tests_a_size(term)]
@@ -145,14 +145,14 @@ class Campaign:
 
     def _sizes_near(self, thresholds: Sequence[int]) -> Iterator[dict[str, int]]:
         """Yield parameters that have one of these values, all together and one at a time."""
-        names = list(self.translation.ranges)
+        names = list(self.translation.declarations.ranges)
         for number in sorted({number for number in (5, *thresholds) if number > 0}, reverse=True):
             yield dict.fromkeys(names, number)
             yield from ({name: number} for name in names)
 
     def _instances(self, sizes: Sequence[Mapping[str, int]], numbers: Sequence[int]) -> Iterator[_Instance]:
         """Yield an instance for each of some parameters that are different, affordable and accepted."""
-        protocol, ranges = self.translation.protocol, self.translation.ranges.values()
+        protocol, ranges = self.translation.protocol, self.translation.declarations.ranges.values()
         limits = {
             values.name: _MAX_NODES_PARAMETER if changes_nodes(protocol, values) else _MAX_OTHER_PARAMETER
             for values in ranges
@@ -267,7 +267,7 @@ class _Instance:
             _effect(world, action, after, is_broken) for action, after, is_broken in steps
         )
         if not self._is_worth_comparing(executed):
-            if steps and self._campaign.missing and self._campaign.translation.forgotten:
+            if steps and self._campaign.missing and self._campaign.translation.state.forgotten:
                 # Only the real code makes new values for the forgotten fields.
                 action, after, _ = self._chance.choice(steps)
                 self._corpus.insert(0, self._worlds.adopt(sample.start, after, None))
@@ -288,7 +288,7 @@ class _Instance:
         for outcome in system.outcomes_of(world, name):
             if not outcome.action.is_false or translation.coverage.has("suspicions"):
                 yield from system.taken(world, outcome)
-        if translation.can_crash(self._owners[name]):
+        if translation.steps.can_crash(self._owners[name]):
             yield system.crash(world, name)
 
     def _some_of(self, steps: list[Step]) -> Iterator[Step]:
@@ -350,7 +350,7 @@ def _effect(world: World, action: Action, after: World, is_broken: bool) -> Hash
 def _conditions_by_point(translation: Translation) -> dict[Point, list[Term]]:
     """Return the conditions under which the translation evaluates each point that has an instruction."""
     found: dict[Point, list[Term]] = {}
-    for visits in translation.all_visits.values():
+    for visits in translation.visits:
         executable: set[Any] = set()
         for code in (inner for outermost in visits.codes for inner in nested_codes(outermost)):
             executable.update(

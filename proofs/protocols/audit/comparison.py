@@ -9,7 +9,7 @@ from everyway.language import Action, System, World
 from everyway.proofs.protocols.structure import Structure
 from everyway.proofs.protocols.trusted.cells import GHOST, NETWORK
 from everyway.proofs.protocols.trusted.terms import Term
-from everyway.proofs.protocols.trusted.translation import Translation
+from everyway.proofs.protocols.trusted.translation.translation import Translation
 from everyway.proofs.protocols.wording import Wording
 
 from .encoding import Encoder, Mismatch

@@ -12,7 +12,7 @@ from everyway.language import Action, System, World
 from everyway.proofs.protocols.structure import Structure, Table
 from everyway.proofs.protocols.trusted.cells import GHOST, NETWORK, UP, Cell, observer_name
 from everyway.proofs.protocols.trusted.terms import INT
-from everyway.proofs.protocols.trusted.translation import Translation
+from everyway.proofs.protocols.trusted.translation.translation import Translation
 from everyway.proofs.protocols.trusted.values import Shape, numbers_in
 
 Holes = tuple[int, ...]
@@ -32,18 +32,18 @@ class Encoder:
         self._symbols = translation.system.symbols
         self._cells = list(dict.fromkeys(symbol.cell for symbol in self._symbols.values() if symbol.cell))
         self._reliable = {name for name, node in system.start.items() if node.can_fail is False}
-        self.names: dict[str, list[str]] = {name: [name] for name in translation.singles}
+        self.names: dict[str, list[str]] = {name: [name] for name in translation.nodes.singles}
         """The nodes of each owner."""
         self._rigid: dict[str, Table] = {}
-        for name, values in translation.ranges.items():
+        for name, values in translation.declarations.ranges.items():
             self._rigid[values.term.name] = {(): getattr(system.protocol, name)}
-        for sort in translation.families:
+        for sort in translation.nodes.families:
             self._add_family(sort, system)
         if sorted(name for names in self.names.values() for name in names) != sorted(system.start):
             raise Mismatch(f"the nodes of {system.protocol} differ")
 
     def _add_family(self, sort: str, system: System) -> None:
-        family, cls = self._translation.families[sort], self._translation.classes[sort]
+        family, cls = self._translation.nodes.families[sort], self._translation.nodes.classes[sort]
         real = [name for name, node in system.start.items() if type(node) is cls]
         real = [name for name in real if numbers_in(family.parts, name)]
         names = [str(family.first + index).join(family.parts) for index in range(len(real))]
@@ -62,7 +62,7 @@ class Encoder:
             for table in tables.values():
                 numbers.update(*table.keys(), table.values())
         domains: dict[str, Sequence[int]] = {INT: sorted(numbers, key=abs)}
-        domains |= {sort: range(len(self.names[sort])) for sort in self._translation.families}
+        domains |= {sort: range(len(self.names[sort])) for sort in self._translation.nodes.families}
         return [Structure(tables, domains) for tables in all_tables]
 
     def check_foreseen(self, start: World, action: Action, after: World) -> None:
@@ -71,18 +71,18 @@ class Encoder:
         A field that the translation takes for a constant has no symbol, so no comparison of states would notice it.
         """
         for envelope in action.sent:
-            network = self._translation.network()[0]
+            network = self._translation.messages.cells()[0]
             self._split(network, network.keys, (envelope.sender, envelope.to, envelope.message))
         if action.node is None:
             return
         owner = next(owner for owner, names in self.names.items() if action.node in names)
         for name in attrs.fields_dict(type(after[action.node])):
             value = getattr(after[action.node], name)
-            if (cell := self._translation.cells.get((owner, name))) is not None:
+            if (cell := self._translation.state.cells.get((owner, name))) is not None:
                 for key, item in self._entries(cell, action.node, after):
                     self._split(cell, cell.keys, key)
                     self._split(cell, cell.shapes, item)
-            elif (owner, name) not in self._translation.forgotten and value != getattr(
+            elif (owner, name) not in self._translation.state.forgotten and value != getattr(
                 start[action.node], name
             ):
                 raise Mismatch(f"the value {value!r} of {owner}.{name} was not foreseen")

@@ -5,18 +5,39 @@ from __future__ import annotations
 import itertools
 from collections.abc import Iterator, Sequence, Set
 from functools import cache
-from typing import Any
+from typing import NamedTuple
 
 from everyway.proofs.protocols.trusted import terms
-from everyway.proofs.protocols.trusted.cells import Symbol, TransitionSystem
-from everyway.proofs.protocols.trusted.terms import INT, TRUE, ZERO, Term, constant, count, equal
+from everyway.proofs.protocols.trusted.cells import Role, Symbol, TransitionSystem
+from everyway.proofs.protocols.trusted.terms import FALSE, INT, TRUE, ZERO, Term, constant, count, equal
 
 from .types import Types
 
 FORBIDDEN = 99.0
-Atom = tuple[Term, float, float]
-"""A formula, with its cost as a conclusion and as a premise."""
+"""A cost that no clause can afford."""
+_COST_OF_A_FIELD_AS_ARGUMENT = 0.1
+_MAX_VARIABLES_IN_A_TEST = 2
 Variables = Sequence[Term]
+
+
+class Atom(NamedTuple):
+    """A formula, with its costs in a lemma of the form "if premises, then one of the conclusions"."""
+
+    formula: Term
+    as_conclusion: float
+    as_premise: float
+
+    def is_within(self, vocabulary: Set[str]) -> bool:
+        """Return whether it says something, and uses only these symbols."""
+        return self.formula.op != "const" and self.formula.symbols <= vocabulary
+
+
+class _Application(NamedTuple):
+    """A function of the state, applied to variables."""
+
+    symbol: Symbol
+    is_defined: Term
+    value: Term
 
 
 def _is_majority(node: Term, body: Term) -> Term:
@@ -25,8 +46,11 @@ def _is_majority(node: Term, body: Term) -> Term:
 
 def variables_of(types: Sequence[str]) -> tuple[Term, ...]:
     """Return a variable of each type. Its name has the type."""
-    sorts = [INT if one.startswith(f"{INT}:") else one for one in types]
-    return tuple(terms.variable(f"{types[:k].count(one)}={one}", sorts[k]) for k, one in enumerate(types))
+    variables = []
+    for position, name in enumerate(types):
+        sort = INT if name.startswith(f"{INT}:") else name
+        variables.append(terms.variable(f"{types[:position].count(name)}={name}", sort))
+    return tuple(variables)
 
 
 class Atoms:
@@ -34,110 +58,180 @@ class Atoms:
 
     def __init__(self, system: TransitionSystem) -> None:
         self._symbols, self._signature = system.symbols, cache(Types(system).signature)
-        self.over = cache(lambda variables: list({x[0]: x for x in self._generate(variables)}.values()))
-        tests = list(terms.subterms(*system.goals, *(one.guard for one in system.actions)))
-        self.counted = sorted({v.sort for one in tests if one.op == "count" for v in one.args[:-1]} - {INT})
-        self._tests = [one for one in tests if one.op in ("eq", "lt") and self._is_special(one)]
-        self._tests += [x.args[1] < x.args[0] for x in self._tests if x.args[0].sort == INT and x.height]
+        self._known: dict[tuple[Term, ...], list[Atom]] = {}
+        parts = list(terms.subterms(*system.goals, *(action.guard for action in system.actions)))
+        counts = [term for term in parts if term.op == "count"]
+        self.counted = sorted({variable.sort for term in counts for variable in term.args[:-1]} - {INT})
+        """The sorts of the nodes that the protocol counts."""
+        self._tests = [term for term in parts if term.op in ("eq", "lt") and self._is_special(term)]
+        with_counts = [test.args for test in self._tests if test.args[0].sort == INT and test.height]
+        self._tests += [right < left for left, right in with_counts]
 
     def _is_special(self, test: Term) -> bool:
         """Return whether a comparison in the protocol says more than that of two fields does."""
+
+        def is_plain(side: Term) -> bool:
+            return (
+                side is ZERO or side.op == "var" or (side.op == "app" and bool(self._symbols[side.name].cell))
+            )
+
         roles = {self._symbols[name].role for name in test.symbols}
-        fields = [one for one in test.args if one.op == "app" and self._symbols[one.name].cell]
-        is_plain = all(one is ZERO or one.op == "var" or one in fields for one in test.args)
-        is_tag = "tag" in roles and not test.height
-        return len(test.free) < 3 and not is_tag and not is_plain and bool(roles - {"rigid"} or test.free)
+        is_about_a_tag = "tag" in roles and not test.height
+        is_constant = roles <= {"rigid"} and not test.free
+        is_ordinary = all(map(is_plain, test.args)) or is_about_a_tag or is_constant
+        return len(test.free) <= _MAX_VARIABLES_IN_A_TEST and not is_ordinary
 
     def types_in(self, vocabulary: Set[str]) -> list[str]:
         """Return the types that some symbols use."""
-        own = [one for name, one in self._symbols.items() if name in vocabulary and one.cell]
-        values = {self._signature(one)[-1] for one in own if one.role in ("hole", "length")}
-        return sorted(values.union(*(self._signature(one)[:-1] for one in own)))
+        types = set()
+        for name, symbol in self._symbols.items():
+            if name in vocabulary and symbol.cell:
+                *arguments, result = self._signature(symbol)
+                types.update(arguments)
+                if symbol.role in ("hole", "length"):
+                    types.add(result)
+        return sorted(types)
 
-    def _type(self, term: Term) -> Any:
-        return (
-            term.name.partition("=")[2] if term.op == "var" else self._signature(self._symbols[term.name])[-1]
-        )
+    def over(self, variables: tuple[Term, ...]) -> list[Atom]:
+        """Return the atoms over some variables."""
+        if variables not in self._known:
+            self._known[variables] = list({atom.formula: atom for atom in self._generate(variables)}.values())
+        return self._known[variables]
 
-    def _arguments(self, symbol: Symbol, variables: Variables, may_hide: bool = False) -> Iterator[Variables]:
-        """Yield the ways to apply a symbol to variables, and perhaps to its parameters, which stand for ``_``."""
-        pairs = zip(symbol.parameters, self._signature(symbol), strict=False)
-        choices = [[v for v in variables if self._type(v) == own] + [x] * may_hide for x, own in pairs]
+    def _type(self, term: Term) -> str:
+        if term.op == "var":
+            return str(term.name).partition("=")[2]
+        return self._signature(self._symbols[term.name])[-1]
+
+    def _arguments(
+        self, symbol: Symbol, candidates: Variables, may_hide: bool = False
+    ) -> Iterator[Variables]:
+        """Yield the ways to apply a symbol to some terms, and perhaps to its parameters, which stand for ``_``."""
+        choices = []
+        for parameter, wanted in zip(symbol.parameters, self._signature(symbol), strict=False):
+            fitting = [term for term in candidates if self._type(term) == wanted]
+            choices.append([*fitting, parameter] if may_hide else fitting)
         return itertools.product(*choices)
 
-    def _values(self, variables: Variables, *roles: str) -> Iterator[tuple[Symbol, Term, Term]]:
-        """Yield some functions of the state, applied to variables, each with the condition that it has a meaning."""
-        for one in (one for one in self._symbols.values() if one.role in roles and (one.cell or one.sorts)):
-            yield from ((one, one.is_defined(*at), one(*at)) for at in self._arguments(one, variables))
-
-    def _tags(self, variables: Variables) -> Iterator[Term]:
-        for symbol, condition, tag in self._values(variables, "tag"):
-            number = 1 if len(symbol.cell.shapes) == 2 and condition is TRUE else len(symbol.cell.shapes)
-            yield from (condition & equal(tag, constant(k)) for k in range(number))
+    def _applications(self, variables: Variables, *roles: Role) -> Iterator[_Application]:
+        for symbol in self._symbols.values():
+            if symbol.role in roles and (symbol.cell or symbol.sorts):
+                for place in self._arguments(symbol, variables):
+                    yield _Application(symbol, symbol.is_defined(*place), symbol(*place))
 
     def _generate(self, variables: Variables) -> Iterator[Atom]:
         for test in self._tests:
-            for own in itertools.product(*([v for v in variables if v.sort == x.sort] for x in test.free)):
-                yield terms.substitute(test, dict(zip(test.free, own, strict=True))), 1.6, 1.9
-        yield from ((one, 1, 1) for one in self._tags(variables))
+            choices = (
+                [variable for variable in variables if variable.sort == free.sort] for free in test.free
+            )
+            for chosen in itertools.product(*choices):
+                yield Atom(terms.substitute(test, dict(zip(test.free, chosen, strict=True))), 1.6, 1.9)
+        for has_shape in self._shapes(variables):
+            yield Atom(has_shape, 1, 1)
         yield from self._comparisons(variables)
-        fields = [x for _, g, x in self._values(variables, "hole") if g is TRUE and x.sort == INT]
-        for symbol in (one for one in self._symbols.values() if one.cell and one.cell.kind):
-            for at in self._arguments(symbol, [*variables, *fields], may_hide=True):
-                if (used := sum(one in fields for one in at)) < 2 and symbol.role == "member":
-                    yield from (
-                        (x, a + used / 10, b + used / 10) for x, a, b in self._memberships(symbol, at)
-                    )
-                elif not used:
-                    yield from self._occurrences(symbol, at, variables)
-        for node in (terms.variable(f"node={sort}", sort) for sort in self.counted):
-            for tag in (one for one in self._tags([node]) if one.free):
-                yield _is_majority(node, tag), 1.5, FORBIDDEN
-                yield ~_is_majority(node, ~tag), 1.4, FORBIDDEN
+        yield from self._about_collections(variables)
+        for sort in self.counted:
+            node = terms.variable(f"node={sort}", sort)
+            for has_shape in self._shapes([node]):
+                if has_shape.free:
+                    yield Atom(_is_majority(node, has_shape), 1.5, FORBIDDEN)
+                    yield Atom(~_is_majority(node, ~has_shape), 1.4, FORBIDDEN)
+
+    def _shapes(self, variables: Variables) -> Iterator[Term]:
+        """Yield the conditions that a field has some shape, such as that of one member of an enum."""
+        for symbol, is_defined, tag in self._applications(variables, "tag"):
+            is_flag = len(symbol.cell.shapes) == 2 and is_defined is TRUE  # its second shape is the negation
+            for number in range(1 if is_flag else len(symbol.cell.shapes)):
+                yield is_defined & equal(tag, constant(number))
 
     def _comparisons(self, variables: Variables) -> Iterator[Atom]:
         """Yield comparisons of values. The fields of two nodes are mostly compared through a variable."""
-        values = [(TRUE, one) for one in variables]
-        values += [one[1:] for one in self._values(variables, "hole", "length", "rigid")]
-        yield from ((g & equal(a, ZERO), 1.3, 1) for g, a in values if a.sort == INT)
-        for (g, a), (h, b) in itertools.combinations(values, 2):
+        values = [(TRUE, variable) for variable in variables]
+        values += [
+            (use.is_defined, use.value) for use in self._applications(variables, "hole", "length", "rigid")
+        ]
+        for is_defined, value in values:
+            if value.sort == INT:
+                yield Atom(is_defined & equal(value, ZERO), 1.3, 1)
+        for (has_a, a), (has_b, b) in itertools.combinations(values, 2):
             is_near = a in variables or a.name == b.name or {*a.free} <= {*b.free} or {*b.free} <= {*a.free}
-            if is_near and self._type(a) == self._type(b):
-                same, less = (0.2, 1.3) if b in variables else (0.5, 1) if a in variables else (1, 1)
-                yield g & h & equal(a, b), same, same
-                yield from ((g & h & (x < y), less, less) for x, y in ((a, b), (b, a)) if a.sort == INT)
+            if not is_near or self._type(a) != self._type(b):
+                continue
+            if b in variables:  # then so is a
+                cost_of_equal, cost_of_less = 0.2, 1.3
+            else:
+                cost_of_equal, cost_of_less = 0.5 if a in variables else 1, 1
+            yield Atom(has_a & has_b & equal(a, b), cost_of_equal, cost_of_equal)
+            if a.sort == INT:
+                yield Atom(has_a & has_b & (a < b), cost_of_less, cost_of_less)
+                yield Atom(has_a & has_b & (b < a), cost_of_less, cost_of_less)
 
-    def _occurrences(self, symbol: Symbol, at: Variables, variables: Variables) -> Iterator[Atom]:
-        """Yield the atoms that a value occurs in a tuple or a map."""
-        values = [one for one in variables if self._type(one) == self._signature(symbol)[-1]]
-        values = list(map(constant, range(len(symbol.cell.shapes)))) if symbol.role == "tag" else values
-        if (keys := symbol.parameters[len(symbol.cell.own) :]) == tuple(x for x in at if x not in variables):
-            for value in values if keys else ():
-                yield terms.exists(keys, symbol.is_defined(*at) & equal(symbol(*at), value)), 1.2, 1.1
+    def _about_collections(self, variables: Variables) -> Iterator[Atom]:
+        """Yield the atoms about sets, maps, tuples and messages. One argument of a relation may be a field."""
+        uses = self._applications(variables, "hole")
+        fields = [use.value for use in uses if use.is_defined is TRUE and use.value.sort == INT]
+        for symbol in self._symbols.values():
+            if not symbol.cell or not symbol.cell.kind:
+                continue
+            for place in self._arguments(symbol, [*variables, *fields], may_hide=True):
+                field_count = sum(argument in fields for argument in place)
+                if symbol.role == "member" and field_count <= 1:
+                    extra = field_count * _COST_OF_A_FIELD_AS_ARGUMENT
+                    for atom in self._memberships(symbol, place):
+                        yield Atom(atom.formula, atom.as_conclusion + extra, atom.as_premise + extra)
+                elif not field_count:
+                    yield from self._occurrences(symbol, place, variables)
 
-    def _memberships(self, symbol: Symbol, at: Variables) -> Iterator[Atom]:
+    def _occurrences(self, symbol: Symbol, place: Variables, variables: Variables) -> Iterator[Atom]:
+        """Yield the atoms that a value occurs in a tuple or a map, under any key."""
+        keys = symbol.parameters[len(symbol.cell.own) :]
+        if not keys or keys != tuple(argument for argument in place if argument not in variables):
+            return
+        if symbol.role == "tag":
+            values = [constant(number) for number in range(len(symbol.cell.shapes))]
+        else:
+            values = [
+                variable for variable in variables if self._type(variable) == self._signature(symbol)[-1]
+            ]
+        for value in values:
+            yield Atom(terms.exists(keys, symbol.is_defined(*place) & equal(symbol(*place), value)), 1.2, 1.1)
+
+    def _memberships(self, symbol: Symbol, place: Variables) -> Iterator[Atom]:
         """Yield the atoms that a set has a member, as many members as a counter says, or a majority."""
-        hidden = [one for one in at if one in symbol.parameters]
-        known = tuple(one for one in at if one not in hidden)
-        cost = 1.6 if any(one.sort == INT for one in known) else 1.3  # z3 decides less with such conclusions
-        yield (terms.exists(hidden, symbol(*at)), cost, 1.1) if hidden else (symbol(*at), 1, 1)
-        is_whole = hidden and known == at[: len(symbol.cell.own)]
-        for other, g, x in self._values(known, "hole") if is_whole else ():
-            if other.cell.owner == symbol.cell.owner and x.args == known and x.sort == INT:
-                yield g & equal(x, count(hidden, symbol(*at))), 1.6, FORBIDDEN
+        hidden = [argument for argument in place if argument in symbol.parameters]
+        known = tuple(argument for argument in place if argument not in hidden)
+        if not hidden:
+            yield Atom(symbol(*place), 1, 1)
+            return
+        has_numbers = any(argument.sort == INT for argument in known)  # z3 decides less with such conclusions
+        yield Atom(terms.exists(hidden, symbol(*place)), 1.6 if has_numbers else 1.3, 1.1)
+        if known == place[: len(symbol.cell.own)]:  # the whole set
+            for other, is_defined, counter in self._applications(known, "hole"):
+                if other.cell.owner == symbol.cell.owner and counter.args == known and counter.sort == INT:
+                    yield Atom(is_defined & equal(counter, count(hidden, symbol(*place))), 1.6, FORBIDDEN)
         if len(hidden) == 1 and hidden[0].sort in self.counted:
             node = terms.variable(f"node={hidden[0].sort}", hidden[0].sort)
-            member = terms.substitute(symbol(*at), {hidden[0]: node})
-            for more in (terms.FALSE, *(equal(node, one) for one in known if one.sort == node.sort)):
-                yield _is_majority(node, member | more), 1.3, FORBIDDEN
-            for (_, g, x), number in itertools.product(self._values([node], "hole"), known):
-                if x.free and x.sort == INT and self._type(x) == self._type(number):  # those behind may join
-                    yield _is_majority(node, member | (g & (x <= number))), FORBIDDEN, 0.4
+            yield from self._majorities(node, terms.substitute(symbol(*place), {hidden[0]: node}), known)
+
+    def _majorities(self, node: Term, is_member: Term, known: Variables) -> Iterator[Atom]:
+        """Yield the atoms that a set is a majority: alone, with one more node, or with those that may still join."""
+        for is_extra in (FALSE, *(equal(node, other) for other in known if other.sort == node.sort)):
+            yield Atom(_is_majority(node, is_member | is_extra), 1.3, FORBIDDEN)
+        for (_, is_defined, field), number in itertools.product(self._applications([node], "hole"), known):
+            if field.free and field.sort == INT and self._type(field) == self._type(number):
+                yield Atom(_is_majority(node, is_member | (is_defined & (number >= field))), FORBIDDEN, 0.4)
 
 
 def sign_lemmas(system: TransitionSystem) -> Iterator[Term]:
     """Yield the candidates that a number is not negative, which a small instance takes for granted."""
-    for one in (one for one in system.symbols.values() if one.role in ("member", "hole")):
-        at, is_member = one.parameters, one.role == "member"
-        for number in (x for x in (at if is_member else [one(*at)]) if x.sort == INT):
-            yield terms.for_all(at, ~(one(*at) if is_member else one.is_defined(*at)) | (number >= 0))
+    for symbol in system.symbols.values():
+        place = symbol.parameters
+        if symbol.role == "member":
+            is_present, numbers = symbol(*place), place
+        elif symbol.role == "hole":
+            is_present, numbers = symbol.is_defined(*place), (symbol(*place),)
+        else:
+            continue
+        for number in numbers:
+            if number.sort == INT:
+                yield terms.for_all(place, ~is_present | (number >= 0))

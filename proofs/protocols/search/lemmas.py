@@ -22,6 +22,7 @@ from .atoms import Atoms
 from .bounded import BoundedChecker, Counterexample, OutOfWork
 from .clauses import Clauses, Samples
 from .instance import MAX_CONSTANT, Instance, States
+from .walks import Walks
 
 Invariant = dict[Term, list[Term]]
 """Goals and lemmas, each with those that keep it true."""
@@ -115,7 +116,7 @@ class LemmaSearch:
             if not (starts := self._starts(checker)):
                 continue
             share = _SHARE_OF_OTHER_SIZES if all_samples else 1
-            states = instance.sample(np.hstack(starts), self._stage.walks, self._stage.turns // share)
+            states = Walks(instance, self._stage.walks).sample(np.hstack(starts), self._stage.turns // share)
             all_samples.append(Samples(checker, states, _GUIDING_STATES // share))
             for goal in self._system.goals:
                 broken = states[:, ~instance.holds(goal, states)]

@@ -5,17 +5,28 @@ from __future__ import annotations
 import itertools
 from collections.abc import Iterator, Sequence
 from functools import cache
-from typing import Any
+from typing import Any, Literal
 
 from attrs import Factory, define, evolve, field, frozen
 
 from . import terms
 from .terms import BOOL, INT, TRUE, Term
-from .values import NOTHING, Shape
+from .values import NOTHING, Shape, Value
 
-NETWORK, GHOST, UP = "<network>", "<step promises>", "<up>"
+NETWORK = "<network>"
+"""The owner of the cells "once" (the messages in flight) and "twice" (those of which there may be several copies)."""
+GHOST = "<step promises>"
+"""The owner of a flag for each promise about steps, which stays True until a step breaks it."""
+UP = "<up>"
+"""The name of the field that says whether a node is up."""
 Updates = dict[str, Term]
 """The new value of each changed symbol, in terms of its ``parameters`` and the state before."""
+Role = Literal["length", "member", "tag", "hole", "rigid"]
+
+
+def observer_owner(name: Value) -> str:
+    """Return the owner of an observer's fields."""
+    return f"<observer {name}>"
 
 
 def observer_name(owner: str) -> str:
@@ -39,52 +50,67 @@ class Cell:
 
     owner: str
     name: str
-    kind: Any  # frozenset, Map, tuple, or None for a single value
-    own: tuple[str, ...] = ()  # the sort of the owner, if it is a family
-    default: Any = None
+    kind: Any
+    """``frozenset``, ``Map``, ``tuple``, or None for a single value."""
+    own: tuple[str, ...] = ()
+    """The sort of the owner, if it is a family. It is the first argument of every symbol."""
+    default: Value = None
     keys: list[Shape] = Factory(list)
     shapes: list[Shape] = Factory(list)
-    _symbols: dict[Any, Symbol] = field(factory=dict, init=False)
+    """The shapes of the values. A tag is a position in this list."""
+    _symbols: dict[tuple[Role, Shape, Shape, int], Symbol] = field(factory=dict, init=False)
 
-    def symbol(self, role: str, key: Shape = NOTHING, shape: Shape = NOTHING, hole: int = 0) -> Symbol:
-        """Return the "length", the "member" relation, the "tag", or a "hole"."""
-        if (known := self._symbols.get((role, key, shape, hole))) is not None:
-            return known
-        place = f"{role} {self.owner!r}.{self.name}[{label(key)}]"
-        name = f"{place} {label(shape)}.{hole}" if role == "hole" else place
-        result = shape.sorts[hole] if role == "hole" else BOOL if role == "member" else INT
-        symbol = Symbol(name, self.own + key.sorts, result, role, self, key, shape, hole)
-        return self._symbols.setdefault((role, key, shape, hole), symbol)
+    def symbol(self, role: Role, key: Shape = NOTHING, shape: Shape = NOTHING, hole: int = 0) -> Symbol:
+        """Return the length, the relation of members, the tag, or the function for a hole of a shape."""
+        if (role, key, shape, hole) not in self._symbols:
+            name = f"{role} {self.owner!r}.{self.name}[{label(key)}]"
+            result = BOOL if role == "member" else INT
+            if role == "hole":
+                name, result = f"{name} {label(shape)}.{hole}", shape.sorts[hole]
+            symbol = Symbol(name, self.own + key.sorts, result, role, self, key, shape, hole)
+            self._symbols[role, key, shape, hole] = symbol
+        return self._symbols[role, key, shape, hole]
 
     def symbols(self) -> Iterator[Symbol]:
         """Yield all its symbols."""
-        yield from [self.symbol("length")] * (self.kind is tuple)
+        if self.kind is tuple:
+            yield self.symbol("length")
         for key in self.keys:
-            yield from [self.symbol("member", key)] * (self.kind not in (None, tuple))
-            yield from [self.symbol("tag", key)] * (len(self.shapes) > 1)
-            yield from (self.symbol("hole", key, x, k) for x in self.shapes for k in range(len(x.sorts)))
+            if self.kind not in (None, tuple):
+                yield self.symbol("member", key)
+            if len(self.shapes) > 1:
+                yield self.symbol("tag", key)
+            for shape in self.shapes:
+                for hole in range(len(shape.sorts)):
+                    yield self.symbol("hole", key, shape, hole)
 
-    def has(self, key: Shape, shape: Shape | None, *at: Term) -> Term:
+    def has(self, key: Shape, shape: Shape | None, *place: Term) -> Term:
         """Return the condition that a node has a key, perhaps with a value of some shape."""
-        found = TRUE if self.kind in (None, tuple) else self.symbol("member", key)(*at)
-        found = terms.within(at[-1], self.symbol("length")(*at[:-1])) if self.kind is tuple else found
+        if self.kind is None:
+            is_present = TRUE
+        elif self.kind is tuple:
+            *me, index = place
+            is_present = terms.within(index, self.symbol("length")(*me))
+        else:
+            is_present = self.symbol("member", key)(*place)
         if shape is None or len(self.shapes) == 1:
-            return found
-        return found & terms.equal(self.symbol("tag", key)(*at), terms.constant(self.shapes.index(shape)))
+            return is_present
+        tag = self.symbol("tag", key)(*place)
+        return is_present & terms.equal(tag, terms.constant(self.shapes.index(shape)))
 
-    def holes(self, key: Shape, shape: Shape, *at: Term) -> Iterator[Term]:
+    def holes(self, key: Shape, shape: Shape, *place: Term) -> Iterator[Term]:
         """Yield the terms in the holes of a key's value."""
-        return (self.symbol("hole", key, shape, k)(*at) for k in itertools.count())
+        return (self.symbol("hole", key, shape, hole)(*place) for hole in itertools.count())
 
 
 @frozen(eq=False)
 class Symbol:
-    """A function or relation. One without a cell is a parameter, a size or a numbering, and never changes."""
+    """A function or relation. One without a cell is *rigid*: a parameter, a size or a numbering of nodes."""
 
     name: str
     sorts: tuple[str, ...]
     result: str
-    role: str = "rigid"
+    role: Role = "rigid"
     cell: Any = None
     key: Shape = NOTHING
     shape: Shape = NOTHING
@@ -93,26 +119,32 @@ class Symbol:
     @property
     def parameters(self) -> tuple[Term, ...]:
         """The variables in terms of which its updates are given."""
-        return tuple(terms.variable(f"p{k}", sort) for k, sort in enumerate(self.sorts))
+        return tuple(terms.variable(f"p{number}", sort) for number, sort in enumerate(self.sorts))
 
     def __call__(self, *arguments: Term) -> Term:
         """Return its application."""
         return terms.apply(self.name, self.result, *arguments)
 
-    def is_defined(self, *at: Term) -> Term:
+    def is_defined(self, *place: Term) -> Term:
         """Return the condition that its value represents a part of the state."""
-        shape = self.shape if self.role == "hole" else None
-        return self.cell.has(self.key, shape, *at) if self.role in ("tag", "hole") else TRUE
+        if self.role not in ("tag", "hole"):
+            return TRUE
+        cell: Cell = self.cell
+        return cell.has(self.key, self.shape if self.role == "hole" else None, *place)
 
     def facts(self) -> list[Term]:
-        """Return what holds in every state because of what it represents, for all values of the free variables."""
-        at, value = self.parameters, self(*self.parameters)
-        if self.role == "rigid" and at:  # a numbering
-            other = terms.variable("other", at[0].sort)
-            is_apart = terms.equal(at[0], other) | (value < self(other)) | (self(other) < value)
-            return [terms.within(value, terms.size(other.sort)), is_apart, terms.exists(at, value < 1)]
+        """Return what holds in every state because of what it represents."""
+        return [terms.for_all(fact.free, fact) for fact in self._open_facts()]
+
+    def _open_facts(self) -> list[Term]:
+        place = self.parameters
+        value = self(*place)
+        if self.role == "rigid" and place:  # a numbering gives the nodes different numbers, from 0
+            other = terms.variable("other", place[0].sort)
+            is_apart = terms.equal(place[0], other) | (value < self(other)) | (self(other) < value)
+            return [terms.within(value, terms.size(other.sort)), is_apart, terms.exists(place, value < 1)]
         if self.role == "member" and (self.cell.owner, self.cell.name) == (NETWORK, "twice"):
-            return [~value | evolve(self.cell, name="once").has(self.key, None, *at)]
+            return [~value | evolve(self.cell, name="once").has(self.key, None, *place)]
         if self.role == "tag":
             return [terms.within(value, terms.constant(len(self.cell.shapes)))]
         return [value >= 0] if self.role == "length" else []
@@ -130,7 +162,10 @@ class Action:
 
 @frozen(eq=False)
 class TransitionSystem:
-    """The part of a translation on which the goals depend. Each goal implies one promise."""
+    """The part of a translation on which the goals depend.
+
+    The goals imply the promise, then each hint, and then that no step raises an exception.
+    """
 
     symbols: dict[str, Symbol]
     facts: Sequence[Term]

@@ -28,9 +28,9 @@ class Coverage:
         """Return the faults that a promise must survive: all but those assumed away, and those in ``without``."""
         limits = dict.fromkeys(without, 0)
         for assumption in protocol.assumes:
-            is_relevant = not assumption.promises or promise in assumption.promises
-            for kind, most in assumption.at_most if is_relevant else ():
-                limits[kind] = min(most, limits.get(kind, most))
+            if not assumption.promises or promise in assumption.promises:
+                for kind, most in assumption.at_most:
+                    limits[kind] = min(most, limits.get(kind, most))
         networks = frozenset(map(Network, (protocol.network, *protocol.links.values())))
         return cls(tuple(limits.items()), networks, Timeouts(protocol.timeouts))
 

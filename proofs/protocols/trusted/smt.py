@@ -1,7 +1,7 @@
 """Decides formulas with z3, for finite sorts of any size and unbounded integers.
 
-A cardinality becomes an uninterpreted function, constrained by a few facts about finite sets. z3 may therefore find
-a model that does not exist, but "unsat" is always right.
+A cardinality becomes an uninterpreted function, constrained by a few facts about finite sets. Every real state
+satisfies those facts, so "unsat" is always right. They are not complete, so z3 may find a model that does not exist.
 """
 
 from __future__ import annotations
@@ -9,22 +9,37 @@ from __future__ import annotations
 import itertools
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cache
-from typing import Any
+from typing import Any, NamedTuple
 
-from everyway.proofs.solver import Answer, SolverLimits, check, new_context, new_solver
+from everyway.proofs.solver import Answer, SolverLimits, answer_of, new_context, new_solver
 
 from . import terms
 from .terms import BOOL, INT, Term, at_least, equal, exists
 
-_HEADS = {"eq": "=", "lt": "<"} | {op: op for op in ("div", "ite", "and", "or", "not")}
-_Set = tuple[tuple[Term, ...], tuple[Term, ...], Term]
-"""The parameters, the variables and the body of a count."""
+_HEADS = {"eq": "=", "lt": "<", "ite": "ite", "and": "and", "or": "or", "not": "not"}
+_MAX_SETS_COMPARED_PAIRWISE = 7
+
+
+class _Set(NamedTuple):
+    """The set that a count measures, with canonical names for its variables."""
+
+    parameters: tuple[Term, ...]
+    variables: tuple[Term, ...]
+    body: Term
+
+    @property
+    def is_of_nodes(self) -> bool:
+        """Whether it is a subset of one sort, whose size then bounds it."""
+        return len(self.variables) == 1 and self.variables[0].sort != INT
 
 
 @cache
 def quote(name: str) -> str:
     """Return a name as an SMT-LIB symbol. Different names give different symbols."""
-    return "|" + "".join(c if " " <= c <= "~" and c not in "|\\%" else f"%{ord(c):x};" for c in name) + "|"
+    letters = (
+        letter if " " <= letter <= "~" and letter not in "|\\%" else f"%{ord(letter):x};" for letter in name
+    )
+    return f"|{''.join(letters)}|"
 
 
 def _sort(sort: str) -> str:
@@ -32,39 +47,55 @@ def _sort(sort: str) -> str:
 
 
 def _call(head: str, arguments: Iterable[str]) -> str:
-    return f"({head} {joined})" if (joined := " ".join(arguments)) else head
+    joined = " ".join(arguments)
+    return f"({head} {joined})" if joined else head
 
 
 class Query:
-    """An SMT-LIB script. The cardinalities of ``focus`` are compared with all others, which ``premises`` may add."""
+    """An SMT-LIB script that asserts some formulas. Their free variables become constants.
+
+    Args:
+        focus: the formulas whose cardinalities are compared with all others.
+        premises: the other formulas.
+        is_thorough: whether to add more facts about cardinalities, which costs time.
+    """
 
     def __init__(
         self, focus: Sequence[Term], premises: Sequence[Term] = (), is_thorough: bool = False
     ) -> None:
-        self._lines: dict[str, None] = {}
-        self._sets: dict[_Set, str] = {}
+        self._is_thorough = is_thorough
+        self._declarations: dict[str, None] = {}
+        self._sets: dict[_Set, str] = {}  # with the name of the function that gives the size
         self._text = cache(self._translate)
-        found = [self._closed(one) for one in focus]
-        main = list(self._sets)
-        found += [self._closed(one) for one in premises]
-        for one, other in itertools.product(list(self._sets), repeat=2):
-            is_wanted = one in main or other in main or (is_thorough and len(self._sets) < 8)
-            for fact in self._facts(one, other, is_wanted, is_thorough):
-                text = self._text(fact)
-                found.append(f"(forall {self._variables(fact.free)} {text})" if fact.free else text)
+        assertions = [self._closed(formula) for formula in focus]
+        in_focus = list(self._sets)
+        assertions += [self._closed(formula) for formula in premises]
+        for first, second in itertools.product(list(self._sets), repeat=2):
+            facts = list(self._facts_about(first)) if first is second else []
+            is_affordable = is_thorough and len(self._sets) <= _MAX_SETS_COMPARED_PAIRWISE
+            if first in in_focus or second in in_focus or is_affordable:
+                facts += self._facts_between(first, second)
+            assertions += [self._universal(fact) for fact in facts]
         self.has_counts = bool(self._sets)
-        self.text = "\n".join([*self._lines, *(f"(assert {one})" for one in found)])
+        self.text = "\n".join([*self._declarations, *(f"(assert {assertion})" for assertion in assertions)])
 
     def _closed(self, formula: Term) -> str:
-        names = {one: terms.apply(f"!{one.name}:{one.sort}", one.sort) for one in formula.free}
-        return self._text(terms.substitute(formula, names))
+        constants = {free: terms.apply(f"!{free.name}:{free.sort}", free.sort) for free in formula.free}
+        return self._text(terms.substitute(formula, constants))
+
+    def _universal(self, formula: Term) -> str:
+        body = self._text(formula)
+        return f"(forall {self._variables(formula.free)} {body})" if formula.free else body
 
     def _variables(self, variables: Sequence[Term]) -> str:
-        return "(" + " ".join(f"({self._text(one)} {_sort(one.sort)})" for one in variables) + ")"
+        return (
+            "(" + " ".join(f"({self._text(variable)} {_sort(variable.sort)})" for variable in variables) + ")"
+        )
 
     def _translate(self, term: Term) -> str:
+        """Return a term's text. The prefixes "$", "?" and "." keep sorts, variables and symbols apart."""
         if term.sort not in (INT, BOOL):
-            self._lines[f"(declare-sort {_sort(term.sort)} 0)"] = None
+            self._declarations[f"(declare-sort {_sort(term.sort)} 0)"] = None
         match term.op:
             case "const":
                 return str(term.name).lower() if term.name >= 0 else f"(- {-term.name})"
@@ -73,58 +104,78 @@ class Query:
             case "exists":
                 return _call("exists", [self._variables(term.args[:-1]), self._text(term.args[-1])])
             case "count":
-                old = (*term.args[:-1], *term.free)
-                new = tuple(terms.variable(f"c{k}", one.sort) for k, one in enumerate(old))
-                body = terms.substitute(term.args[-1], dict(zip(old, new, strict=True)))
-                k = len(term.args) - 1
-                name = self._sets.setdefault((new[k:], new[:k], body), f"count{len(self._sets)}")
-                return self._text(terms.apply(name, INT, *term.free))
-        parts = list(map(self._text, term.args))
-        if term.op == "app":
-            domain = " ".join(_sort(one.sort) for one in term.args)
-            self._lines[f"(declare-fun {quote('.' + term.name)} ({domain}) {_sort(term.sort)})"] = None
-            return _call(quote(f".{term.name}"), parts)
-        if term.op == "sum":
-            factors = [self._text(terms.constant(k)) for k in term.name]
-            return _call("+", map("(* {} {})".format, factors, ["1", *parts]))
-        return _call(_HEADS[term.op], [*parts, str(term.name)] if term.op == "div" else parts)
+                return self._text(terms.apply(self._name_of_count(term), INT, *term.free))
+        parts = [self._text(part) for part in term.args]
+        match term.op:
+            case "app":
+                symbol, domain = quote(f".{term.name}"), " ".join(_sort(part.sort) for part in term.args)
+                self._declarations[f"(declare-fun {symbol} ({domain}) {_sort(term.sort)})"] = None
+                return _call(symbol, parts)
+            case "sum":
+                factors = [self._text(terms.constant(factor)) for factor in term.name]
+                return _call("+", map("(* {} {})".format, factors, ["1", *parts]))
+            case "div":
+                return _call("div", [*parts, str(term.name)])
+        return _call(_HEADS[term.op], parts)  # a "maybe" has no head, so it can never reach z3
 
-    def _instance(self, key: _Set, prefix: str) -> tuple[Term, Term]:
-        own = {one: terms.variable(prefix + one.name, one.sort) for one in key[0]}
-        return terms.apply(self._sets[key], INT, *own.values()), terms.substitute(key[2], own)
+    def _name_of_count(self, term: Term) -> str:
+        """Return the function that stands for a count. Counts that differ only in their variables share one."""
+        *bound, body = term.args
+        old = (*bound, *term.free)
+        new = tuple(terms.variable(f"c{number}", variable.sort) for number, variable in enumerate(old))
+        canonical = terms.substitute(body, dict(zip(old, new, strict=True)))
+        counted = _Set(parameters=new[len(bound) :], variables=new[: len(bound)], body=canonical)
+        return self._sets.setdefault(counted, f"count{len(self._sets)}")
 
-    def _facts(self, one: _Set, other: _Set, is_wanted: bool, is_thorough: bool) -> Iterator[Term]:
-        """Yield facts about the sizes ``a`` and ``b`` of two finite sets: all that a proof knows about counting."""
-        (a, in_a), (b, in_b), xs = self._instance(one, "a"), self._instance(other, "b"), one[1]
-        is_of_nodes, total = len(xs) == 1 and xs[0].sort != INT, terms.size(xs[0].sort)
-        if one is other:
-            yield a >= 0
-            yield from (equal(a >= k, at_least([(*xs, in_a)], k)) for k in range(1, 2 + is_thorough))
-        if one is other and is_of_nodes:
-            yield a <= total
-            yield from (equal(a + k <= total, at_least([(*xs, ~in_a)], k)) for k in (1, 2))
-        if xs == other[1] and is_wanted and a is not b and (one is not other or one[0]):
-            yield exists(xs, in_a & ~in_b) | (a < b) | (equal(a, b) & ~exists(xs, in_b & ~in_a))
-            yield from [(a + b <= total) | exists(xs, in_a & in_b)] * is_of_nodes
-            yield from [(a <= b + 1) | at_least([(*xs, in_a & ~in_b)], 2)] * is_thorough
+    def _instance(self, counted: _Set, prefix: str) -> tuple[Term, Term]:
+        """Return the size of a set and the condition for being a member, with a prefix on the parameters."""
+        names = {old: terms.variable(prefix + old.name, old.sort) for old in counted.parameters}
+        return terms.apply(self._sets[counted], INT, *names.values()), terms.substitute(counted.body, names)
+
+    # The next two methods are all that a proof knows about counting.
+
+    def _facts_about(self, counted: _Set) -> Iterator[Term]:
+        """Yield facts about the size of a finite set."""
+        size, is_member = self._instance(counted, "a")
+        yield size >= 0
+        for number in (1, 2) if self._is_thorough else (1,):
+            yield equal(size >= number, at_least([(*counted.variables, is_member)], number))
+        if counted.is_of_nodes:
+            total = terms.size(counted.variables[0].sort)
+            yield size <= total
+            for number in (1, 2):  # of nodes outside the set
+                yield equal(size + number <= total, at_least([(*counted.variables, ~is_member)], number))
+
+    def _facts_between(self, first: _Set, second: _Set) -> Iterator[Term]:
+        """Yield facts about the sizes of two finite sets A and B, which may be one set with other parameters."""
+        size_a, in_a = self._instance(first, "a")
+        size_b, in_b = self._instance(second, "b")
+        members = first.variables
+        if members != second.variables or size_a is size_b:
+            return
+        # If A is a subset of B, it is smaller, or it has the same size and is B.
+        is_same = equal(size_a, size_b) & ~exists(members, in_b & ~in_a)
+        yield exists(members, in_a & ~in_b) | (size_a < size_b) | is_same
+        if first.is_of_nodes:  # if together they have more members than there are nodes, they intersect
+            yield (size_a + size_b <= terms.size(members[0].sort)) | exists(members, in_a & in_b)
+        if self._is_thorough:  # if A is larger by two, it has two members that B lacks
+            yield (size_a <= size_b + 1) | at_least([(*members, in_a & ~in_b)], 2)
 
 
 class Solver:
     """Asks z3 with limits on its work, so that the answers are the same on every machine."""
 
     def __init__(self, timeout: float = 60.0) -> None:
-        import z3  # imported lazily because it is slow to load
-
-        self.z3: Any = z3
-        self.context, self._timeout = new_context(), timeout
+        self._context, self._timeout = new_context(), timeout
 
     def load(self, query: str, effort: int, attempt: int = 0) -> Any:
         """Return a z3 solver with a query. Each attempt uses other heuristics."""
-        solver = new_solver(self.context, SolverLimits(self._timeout, effort), seed=attempt)
+        solver = new_solver(self._context, SolverLimits(self._timeout, effort), seed=attempt)
         solver.set("smt.ematching", attempt % 2 == 0)
         solver.from_string(query)
         return solver
 
     def refutes(self, query: str, effort: int, attempt: int = 0) -> bool | None:
         """Return whether a query is unsatisfiable; None if z3 cannot tell."""
-        return {Answer.UNSAT: True, Answer.SAT: False}.get(check(self.load(query, effort, attempt)).answer)
+        answer = answer_of(self.load(query, effort, attempt))
+        return None if answer is Answer.UNKNOWN else answer is Answer.UNSAT

@@ -1,7 +1,7 @@
 """The symbolic values of the interpreter. No value is ever changed in place.
 
-Besides the classes here, a value may be an atom (see ``is_atom``), a tuple of values, a function or a module. A
-``functools.partial`` is a function that the prover implements.
+A value stands for one Python value for each assignment to the symbols and variables in its terms. ``Unknown`` stands
+for any value, and a ``maybe`` in a collection for any number of members.
 """
 
 from __future__ import annotations
@@ -10,27 +10,40 @@ import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, KeysView, Mapping
 from enum import Enum
-from types import FunctionType
-from typing import Any
+from types import FunctionType, ModuleType
+from typing import Any, Literal, TypeAlias, TypeVar
 
 from attrs import evolve, frozen
 
+from everyway.invariants import Property
 from everyway.language import Map
 
 from . import terms
-from .terms import BOOL, INT, TRUE, Term
+from .terms import BOOL, FALSE, INT, TRUE, Term
 
+T = TypeVar("T")
 SETS, MAPS, SEQUENCES = (set, frozenset, KeysView), (dict, Map, Counter), (tuple, list, range)
 
 
-class Value:
+class Symbolic:
     """The base of the values that may contain terms."""
 
     __match_args__: tuple[str, ...]
 
 
+class Opaque:
+    """The base of the interpreter's own objects that are passed around as values, such as local functions."""
+
+
+Atom: TypeAlias = bool | int | float | str | Enum | type | None
+"""A value that is concrete, immutable and without parts."""
+Function: TypeAlias = Callable[..., Any]
+"""A Python function, which is interpreted, or a ``functools.partial`` of one that the prover implements."""
+Value: TypeAlias = "Atom | Symbolic | tuple[Value, ...] | Function | Opaque | ModuleType | Property | slice"
+
+
 @frozen(eq=False)
-class Scalar(Value):
+class Scalar(Symbolic):
     """An integer, a truth value, or the name of a node in a family, according to the sort of its term."""
 
     term: Term
@@ -45,23 +58,26 @@ class Size(Scalar):
 
 
 @frozen(eq=False)
-class Ratio(Value):
-    """The true quotient of an integer and a positive constant."""
+class Ratio(Symbolic):
+    """The true quotient of an integer and a positive constant. That floats round is left out of the theorem."""
 
     term: Term
     divisor: int
 
 
 @frozen(eq=False)
-class Text(Value):
-    """A string with integers between its literal parts. Each part after an integer ends it unambiguously."""
+class Text(Symbolic):
+    """A string with integers between its literal parts.
+
+    No part after an integer begins with a digit, so two texts with the same parts are equal only if their integers are.
+    """
 
     parts: tuple[str, ...]
     holes: tuple[Term, ...]
 
 
 @frozen
-class Stored(Value):
+class Stored(Symbolic):
     """A field of a node or an observer in the current state, not yet read. ``me`` holds the node, in a family."""
 
     owner: str
@@ -70,35 +86,48 @@ class Stored(Value):
 
 
 @frozen(eq=False)
-class Record(Value):
+class Record(Symbolic):
     """An instance of an immutable class. A node in the current state ``is_current``: its name determines it."""
 
     cls: Any
-    fields: dict[str, Any]
+    fields: dict[str, Value]
     is_current: bool = False
 
 
 @frozen(eq=False)
-class Generator(Value):
-    """The members ``value`` of a collection, one for each solution of the guard; any number where it is ``maybe``."""
+class Generator(Symbolic):
+    """Some members of a collection: ``value`` once for each solution of the guard; any number where it is ``maybe``.
+
+    The results of paths are generators too. Internally, ``value`` may be anything that contains the variables.
+    """
 
     variables: tuple[Term, ...]
     guard: Term
     value: Any
-    position: Any = None  # the member's index as a term if the bag has a length, or else its key
+    position: Any = None
+    """The member's index as a term if the bag has a length, or else its key."""
 
     def where(self, condition: Term) -> Generator:
         """Return a generator of the members that satisfy a condition."""
         return Generator(self.variables, self.guard & condition, self.value, self.position)
 
+    def of(self, value: Any) -> Generator:
+        """Return a generator of another value for each member."""
+        return Generator(self.variables, self.guard, value, self.position)
+
     def simplified(self) -> Generator:
         """Return a generator of the same members, without the variables that the guard fixes."""
         variables, guard, values = terms.solve(self.variables, self.guard)
-        return Generator(variables, guard, *renamed((self.value, self.position), values))
+        return Generator(variables, guard, renamed(self.value, values), renamed(self.position, values))
+
+    @property
+    def is_certain(self) -> bool:
+        """Whether it gives exactly one member in all executions of this path."""
+        return not self.variables and self.guard is TRUE
 
 
 @frozen(eq=False)
-class Bag(Value):
+class Bag(Symbolic):
     """A finite collection of the Python type ``kind``. Its order is unknown unless it has a ``length``.
 
     The members of a map are pairs with different keys. The generators of a set may repeat a member.
@@ -107,26 +136,35 @@ class Bag(Value):
     kind: Any
     generators: tuple[Generator, ...]
     length: Term | None = None
-    default: Any = None
-    is_keyed: bool = False  # whether it is ordered by keys: indexes in another list, or names of nodes
+    default: Value = None
+    """The value of missing keys. Only a ``Map`` and a ``Counter`` have one."""
+    is_keyed: bool = False
+    """Whether it is ordered by keys, which are indexes in another list, or names of nodes."""
 
     @property
     def fixed(self) -> list[Any] | None:
         """The members, if they and their order are the same in all executions of this path."""
-        is_ordered = self.length is not None
-        for k, one in enumerate(self.generators):
-            is_placed = one.position is terms.constant(k) if is_ordered else k == 0
-            if one.variables or one.guard is not TRUE or not is_placed:
+        if self.length is None and len(self.generators) > 1:
+            return None
+        for index, generator in enumerate(self.generators):
+            is_misplaced = self.length is not None and generator.position is not terms.constant(index)
+            if is_misplaced or not generator.is_certain:
                 return None
-        return [one.value for one in self.generators]
+        return [generator.value for generator in self.generators]
 
     def each(self, change: Callable[[Any], Any]) -> Bag:
         """Return the list of a function's results for the members. The function must not branch."""
-        return Bag(list, tuple(evolve(one, value=change(one.value)) for one in self.generators), self.length)
+        return Bag(
+            list, tuple(generator.of(change(generator.value)) for generator in self.generators), self.length
+        )
+
+    def as_kind(self, kind: Any) -> Bag:
+        """Return the same members as a collection of another type, which has no default."""
+        return evolve(self, kind=kind, default=None)
 
 
 @frozen(eq=False)
-class Unknown(Value):
+class Unknown(Symbolic):
     """Any value at all. Every test of it goes both ways."""
 
     why: str
@@ -134,7 +172,10 @@ class Unknown(Value):
 
 @frozen(eq=False)
 class Growing(Unknown):
-    """A variable of the type ``kind`` in a loop, with the operands that this iteration has combined it with."""
+    """A variable of the type ``kind`` in a loop, with the operands that this iteration has combined it with.
+
+    To everything but those operations it is ``Unknown``. ``identity`` tells it from the other variables.
+    """
 
     kind: Any
     identity: str
@@ -146,97 +187,131 @@ class Growing(Unknown):
 class Shape:
     """A value with holes in place of its integers and node names."""
 
-    kind: str
-    detail: Any = None  # "hole": a sort; "atom": type and value; "text": parts; "record": a class; "any": why
-    parts: tuple[Shape, ...] = ()  # of a "text", a "record" or a "tuple"
-    names: tuple[str, ...] = ()  # of a record's fields
+    kind: Literal["hole", "atom", "text", "tuple", "record", "any"]
+    detail: Any = None
+    """Of a hole its sort, of an atom its type and value, of a text its parts, of a record its class, of "any" why."""
+    parts: tuple[Shape, ...] = ()
+    """Of a text, a tuple or a record."""
+    names: tuple[str, ...] = ()
+    """Of a record's fields."""
 
     @property
     def sorts(self) -> tuple[str, ...]:
         """The sorts of its holes."""
-        return (self.detail,) if self.kind == "hole" else tuple(s for part in self.parts for s in part.sorts)
+        if self.kind == "hole":
+            return (self.detail,)
+        return tuple(sort for part in self.parts for sort in part.sorts)
 
     @property
     def doubt(self) -> str:
         """Why a part of the value is not represented, if one is not."""
-        return self.detail if self.kind == "any" else next((one.doubt for one in self.parts if one.doubt), "")
+        if self.kind == "any":
+            return str(self.detail)
+        return next((part.doubt for part in self.parts if part.doubt), "")
 
     def filled(self, holes: Iterator[Term]) -> Any:
         """Return the value whose holes are the next terms."""
-        if self.kind == "text":
-            return text(self.detail, [next(holes) for _ in self.parts])
+        match self.kind:
+            case "hole":
+                return scalar(next(holes))
+            case "atom":
+                return self.detail[1]
+            case "any":
+                return Unknown(self.detail)
+            case "text":
+                return text(self.detail, [next(holes) for _ in self.parts])
         parts = tuple(part.filled(holes) for part in self.parts)
-        if self.kind in ("tuple", "record"):
-            return Record(self.detail, dict(zip(self.names, parts, strict=True))) if self.detail else parts
-        if self.kind == "hole":
-            return scalar(next(holes))
-        return self.detail[1] if self.kind == "atom" else Unknown(self.detail)
+        return (
+            parts if self.kind == "tuple" else Record(self.detail, dict(zip(self.names, parts, strict=True)))
+        )
 
     def format(self, holes: Iterator[str]) -> str:
         """Return the value as it would be written, with the next strings in its holes."""
         parts = [part.format(holes) for part in self.parts]
-        if self.kind == "text":
-            parts = [one if one.lstrip("-").isdigit() else f"{{{one}}}" for one in parts]
-            return repr("".join(map(str.__add__, self.detail, [*parts, ""])))
-        if self.kind == "atom":
-            return str(self.detail[1].name) if isinstance(self.detail[1], Enum) else repr(self.detail[1])
-        written = f"{getattr(self.detail, '__name__', '')}({', '.join(parts)})"
-        return next(holes) if self.kind == "hole" else "?" if self.kind == "any" else written
+        match self.kind:
+            case "hole":
+                return next(holes)
+            case "atom":
+                value = self.detail[1]
+                return str(value.name) if isinstance(value, Enum) else repr(value)
+            case "any":
+                return "?"
+            case "text":
+                numbers = [part if part.lstrip("-").isdigit() else f"{{{part}}}" for part in parts]
+                return repr("".join(map(str.__add__, self.detail, [*numbers, ""])))
+        name = self.detail.__name__ if self.kind == "record" else ""
+        return f"{name}({', '.join(parts)})"
 
 
 INTEGER, NOTHING = Shape("hole", INT), Shape("tuple")
-_ATOMS = (type(None), bool, int, float, str)
+_PLAIN_ATOMS = (type(None), bool, int, float, str)
 
 
-def is_atom(value: Any) -> bool:
-    """Return whether a value is concrete, immutable and without parts."""
-    return type(value) in _ATOMS or isinstance(value, (Enum, type))
+def is_atom(value: object) -> bool:
+    """Return whether a value is an ``Atom``."""
+    return type(value) in _PLAIN_ATOMS or isinstance(value, (Enum, type))
 
 
-def is_concrete(*values: Any) -> bool:
+def is_concrete(*values: object) -> bool:
     """Return whether values are atoms, or tuples of concrete values."""
-    return all(is_concrete(*one) if type(one) is tuple else is_atom(one) for one in values)
+    return all(is_concrete(*value) if type(value) is tuple else is_atom(value) for value in values)
 
 
-def is_number(value: Any) -> bool:
+def is_number(value: Value) -> bool:
     """Return whether a value is an integer that has a term. Truth values are integers."""
-    return isinstance(value, int) or (kind_of(value) in (int, bool) and not value.term.doubt)
+    if isinstance(value, Scalar):
+        return value.term.sort in (INT, BOOL) and not value.term.doubt
+    return isinstance(value, int)
 
 
-def kind_of(value: Any) -> Any:
+def kind_of(value: object) -> Any:
     """Return the Python type of a value, or an abstract base of it; None if it is not known."""
     if isinstance(value, Scalar):
         return {INT: int, BOOL: bool}.get(value.term.sort, str)
-    if isinstance(value, (Record, Bag)):
-        return value.cls if isinstance(value, Record) else value.kind
-    if isinstance(value, (Text, Ratio, Unknown, Stored)):
+    if isinstance(value, Record):
+        return value.cls
+    if isinstance(value, Bag):
+        return value.kind
+    if isinstance(value, Symbolic):
         return {Text: str, Ratio: float}.get(type(value))
     return type(value) if is_atom(value) or type(value) is tuple else Callable
 
 
-def scalar(term: Term) -> Any:
+def expect(cls: type[T], value: object) -> T:
+    """Return a value that must be of a class. If it is not, the interpreter's ``TypeError`` becomes a refusal."""
+    if not isinstance(value, cls):
+        raise TypeError(f"expected a {cls.__name__}")
+    return value
+
+
+def scalar(term: Term) -> Value:
     """Return the value of a term."""
-    return term.name if term.op == "const" else Scalar(term)
+    if term.op != "const":
+        return Scalar(term)
+    number: int = term.name
+    return number
 
 
-def term_of(number: Any) -> Term:
-    """Return an integer or a truth value as an integer term."""
+def term_of(number: Value) -> Term:
+    """Return an integer or a truth value as an integer term, and a node of a family as its term."""
     if not isinstance(number, Scalar):
-        return terms.constant(int(number))
+        return terms.constant(int(expect(int, number)))
     return terms.ite(number.term, terms.ONE, terms.ZERO) if number.term.sort == BOOL else number.term
 
 
-def as_tuple(value: Any) -> Any:
+def as_tuple(value: Value) -> Value:
     """Return a named tuple as a plain one, and any other value as it is."""
-    is_named = isinstance(value, Record) and issubclass(value.cls, tuple)
-    return tuple(value.fields.values()) if is_named else value
+    if isinstance(value, Record) and issubclass(value.cls, tuple):
+        return tuple(value.fields.values())
+    return value
 
 
-def text(parts: tuple[str, ...], holes: list[Term]) -> Any:
+def text(parts: tuple[str, ...], holes: list[Term]) -> Value:
     """Return the string with these integers between its parts."""
-    for k in (k for k, hole in enumerate(holes) if hole.op == "const"):
-        joined = f"{parts[k]}{holes[k].name}{parts[k + 1]}"
-        return text((*parts[:k], joined, *parts[k + 2 :]), holes[:k] + holes[k + 1 :])
+    for index, hole in enumerate(holes):
+        if hole.op == "const":
+            joined = f"{parts[index]}{hole.name}{parts[index + 1]}"
+            return text((*parts[:index], joined, *parts[index + 2 :]), holes[:index] + holes[index + 1 :])
     if "" in parts[1:-1] or any(part[:1].isdigit() for part in parts[1:]):
         return Unknown("a string in which numbers adjoin")
     return Text(parts, tuple(holes)) if holes else parts[0]
@@ -248,39 +323,51 @@ def numbers_in(parts: tuple[str, ...], string: str) -> list[int] | None:
     return None if found is None else [int(group) for group in found.groups()]
 
 
-def listed(members: Iterable[Any]) -> Bag:
-    """Return the list of these members."""
-    made = tuple(Generator((), TRUE, one, terms.constant(k)) for k, one in enumerate(members))
-    return Bag(list, made, terms.constant(len(made)))
+def listed(members: Iterable[Any], kind: Any = list) -> Bag:
+    """Return the collection of these members, in this order."""
+    generators = tuple(
+        Generator((), TRUE, member, terms.constant(index)) for index, member in enumerate(members)
+    )
+    return Bag(kind, generators, terms.constant(len(generators)))
 
 
 def unordered(generators: Iterable[Generator], kind: Any = list) -> Bag:
     """Return a collection whose order is not known."""
-    return Bag(kind, tuple(one for one in generators if one.guard is not terms.FALSE))
+    return Bag(kind, tuple(generator for generator in generators if generator.guard is not FALSE))
 
 
 def any_of(generators: Iterable[Generator]) -> Term:
     """Return the condition that generators produce a member."""
     guards: dict[tuple[Term, ...], list[Term]] = {}
-    for one in generators:
-        guards.setdefault(one.variables, []).append(one.guard)
-    return terms.disj(*(terms.exists(own, terms.factored(found)) for own, found in guards.items()))
+    for generator in generators:
+        guards.setdefault(generator.variables, []).append(generator.guard)
+    return terms.disj(*(terms.exists(variables, terms.factored(own)) for variables, own in guards.items()))
 
 
 def renamed(value: Any, names: Mapping[Term, Term]) -> Any:
     """Substitute terms for the variables in a value. Nested generators have other variables, so none is captured."""
-    if not names or is_atom(value):
+    return _copied(value, names) if names else value
+
+
+def without_local_functions(value: Any) -> Any:
+    """Return a value that may outlive the current values of the local variables."""
+    return _copied(value, {})
+
+
+def _copied(value: Any, names: Mapping[Term, Term]) -> Any:
+    if is_atom(value) or isinstance(value, FunctionType):
         return value
     if isinstance(value, Term):
         return terms.substitute(value, names)
     if isinstance(value, Scalar):
         return scalar(terms.substitute(value.term, names))
-    if isinstance(value, dict):
-        return {key: renamed(one, names) for key, one in value.items()}
     if isinstance(value, Text):
-        return text(value.parts, list(renamed(value.holes, names)))
-    if isinstance(value, Value):
-        return type(value)(*(renamed(getattr(value, name), names) for name in value.__match_args__))
+        return text(value.parts, [terms.substitute(hole, names) for hole in value.holes])
+    if isinstance(value, Symbolic):
+        return type(value)(*(_copied(getattr(value, name), names) for name in value.__match_args__))
+    if isinstance(value, dict):
+        return {key: _copied(part, names) for key, part in value.items()}
     if type(value) is tuple:
-        return tuple(renamed(one, names) for one in value)
-    return value if isinstance(value, FunctionType) else Unknown("a local function inside a collection")
+        return tuple(_copied(part, names) for part in value)
+    # The frame of a local function holds variables that cannot be renamed, and that the model may assign again.
+    return Unknown("a local function inside a collection")

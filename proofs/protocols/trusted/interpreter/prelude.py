@@ -1,7 +1,9 @@
 """The builtins, the methods of collections and a few functions of everyway, as Python for the interpreter to run.
 
-``kernel`` is the interpreter, and a string names one of its methods. An iterator arrives here as a list. A function
-raises where the original does so for some values of the right types. The audit notices arguments of wrong types.
+The methods of ``kernel`` are the primitives that ``objects`` lists, and a string in a table names one of them.
+An iterator arrives here as a list. A function raises where the original does so for some values of the right types.
+The audit notices arguments of wrong types. These functions never run as plain Python. The tests of the
+interpreter compare each with the original.
 """
 
 from __future__ import annotations
@@ -21,11 +23,13 @@ from everyway.invariants.consistency import EverSeen
 from everyway.invariants.quantified import every, every_pair
 from everyway.language import Map, Node, Step
 from everyway.language.step import Send
+from everyway.proofs.protocols.trusted.values import MAPS, SEQUENCES, SETS, Opaque
 from everyway.support.naming import enumerated
 
-from .values import MAPS, SEQUENCES, SETS
+kernel: Any = Opaque()
 
-kernel: Any = object()
+
+# Builtins and methods that are too long for the tables below. A docstring would be interpreted at each call.
 
 
 def _extreme(beats: Any, values: Any, key: Any = None, default: Any = ValueError) -> Any:
@@ -39,6 +43,7 @@ def _extreme(beats: Any, values: Any, key: Any = None, default: Any = ValueError
         for x in xs[1:]:
             best = kernel.select(beats(measure(x), measure(best)), x, best)
         return best
+    # Among equal keys Python takes the first, and the order is not known.
     winners = [x for x in xs if not any(beats(measure(y), measure(x)) for y in xs)]
     return kernel.the(winners, "the choice between equal keys") if key else kernel.the(set(winners))
 
@@ -93,6 +98,7 @@ def _slice(xs: Any, start: Any, stop: Any) -> Any:
 
 
 def _zip(xs: Any, ys: Any, *, strict: bool = False) -> Any:
+    # Lists with the same keys have the same order, even if their positions are not known.
     left, right = kernel.keyed(kernel.items(xs)), kernel.keyed(kernel.items(ys))
     if left is not None and right is not None and {k for k, _ in left} == {k for k, _ in right}:
         return ((x, y) for i, x in left for j, y in right if i == j)
@@ -111,6 +117,7 @@ def _permutations(xs: Any, r: Any) -> Any:
 
 
 def _combinations(xs: Any, r: Any) -> Any:
+    # With unknown positions, each pair may or may not occur in either order.
     numbered = list(enumerate(xs if kernel.is_fixed(xs) else kernel.shuffled(list(xs))))
     return (tuple(x for _, x in own) for own in _permutations(numbered, r) if r == 1 or own[0][0] < own[1][0])
 
@@ -143,6 +150,9 @@ def _send(to: Any, message: Any) -> Any:
     return Send((to,) if isinstance(to, str) else tuple(to), message, kernel.unknown("an order"))
 
 
+# Stand-ins for classes of everyway.
+
+
 @frozen
 class Seen:
     """An ``EverSeen``."""
@@ -168,6 +178,7 @@ class Claim:
     def is_broken(self, *arguments: Any) -> Any:
         """Return whether the promise is broken in a state or by a step."""
         is_due = self.when is None or self.when(*arguments)
+        # Only exactly True keeps a promise, or exactly False if it is a never. A reason or an error breaks it.
         return bool(is_due) and self.predicate(*arguments) is not (self.kind is not PropertyKind.NEVER)
 
 
@@ -295,6 +306,9 @@ CHANGES: dict[tuple[type, str], Any] = {
     (dict, "__delitem__"): _without,
 }
 """For each method that changes a collection in place, a function that returns the new collection."""
+
+
+# Functions that the interpreter and the translation call.
 
 
 def accumulated(old: Any, operation: str, parts: Any) -> Any:

@@ -1,0 +1,123 @@
+"""Which of the model's classes behave plainly, so that the interpreter can treat their instances as records.
+
+A record is built from its fields, equals another if all fields do, is always true, and has no operators. Any special
+method could change that, so a class is refused unless each of them is generated or known to be harmless.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import inspect
+from enum import Enum
+from types import FunctionType
+from typing import Any
+
+import attrs
+
+from everyway.inspection.attributes import per_class
+from everyway.language import Message, Model, Node, Observer, Protocol
+from everyway.proofs.protocols.trusted.paths import refusal_at
+
+CHECKS = ("__attrs_post_init__", "__post_init__")
+"""The methods that run after construction. The interpreter runs them too."""
+_FRAMEWORK = {*Node.__mro__, *Message.__mro__, *Protocol.__mro__, *Observer.__mro__, tuple}
+_ORDER = ("__lt__", "__le__", "__gt__", "__ge__")
+_FORMATTING = ("__str__", "__repr__", "__format__")
+_COPYING = ("__getstate__", "__setstate__", "__getnewargs__", "__replace__")
+_OF_THE_CLASS = ("__init_subclass__", "__class_getitem__", "__annotat")
+_HARMLESS = (*_ORDER, *CHECKS, *_FORMATTING, *_COPYING, *_OF_THE_CLASS)
+"""Prefixes of the special methods whose results the interpreter does not assume: it calls them, or allows any."""
+_ODD_FIELD = "a field with a converter, a validator, an alias, a property, init=False, or its own equality"
+_TYPE_CHECK = type(attrs.validators.instance_of(object))
+
+
+def is_record(cls: type) -> bool:
+    """Return whether a class is an attrs class, a dataclass or a named tuple."""
+    is_named_tuple = issubclass(cls, tuple) and hasattr(cls, "_fields")
+    return is_named_tuple or attrs.has(cls) or dataclasses.is_dataclass(cls)
+
+
+def _is_generated(method: Any) -> bool:
+    """Return whether attrs, dataclasses or namedtuple has written a method."""
+    method = getattr(method, "__wrapped__", getattr(method, "__func__", method))
+    if not isinstance(method, FunctionType):
+        return False
+    path, module = method.__code__.co_filename, method.__globals__.get("__name__", "")
+    is_of_a_dataclass = path == "<string>" and "__create_fn__" in method.__code__.co_qualname
+    return (
+        is_of_a_dataclass
+        or path.startswith("<attrs generated")
+        or module.startswith(("attr.", "namedtuple_"))
+    )
+
+
+def _changes_behaviour(name: str, member: Any, *, is_enum: bool) -> bool:
+    """Return whether a member of a class is a special method that the interpreter does not know."""
+    is_method = isinstance(member, classmethod) or (callable(member) and not isinstance(member, type))
+    if not is_method or not name.startswith("__") or name.startswith(_HARMLESS):
+        return False
+    if is_enum:  # its members exist already, so __init__ has run
+        return isinstance(member, FunctionType) and member.__module__ != "enum" and name != "__init__"
+    return not _is_generated(member) or name.startswith(
+        "__getattr"
+    )  # attrs writes that for a cached_property
+
+
+@per_class
+def check_class(cls: Any) -> None:
+    """Raise ``Refusal`` if a record or an enum defines a special method that changes how its values behave."""
+    is_enum = issubclass(cls, Enum)
+    if is_enum and issubclass(cls, tuple):
+        raise refusal_at(cls, f"{cls.__name__}, which derives from tuple")
+    for base in cls.__mro__:
+        if base in _FRAMEWORK or base.__module__ == "enum":
+            continue
+        if base.__module__ == "builtins" and not (is_enum and base in (int, str)):
+            raise refusal_at(cls, f"{cls.__name__}, which derives from {base.__name__}")
+        for name, member in vars(base).items():
+            if _changes_behaviour(name, member, is_enum=is_enum):
+                what = "a cached_property" if _is_generated(member) else f"its own {name}"
+                raise refusal_at(cls, f"{cls.__name__}, which has {what}")
+    meta = type(cls)
+    if not is_enum and meta.__call__ is not type.__call__ and not meta.__module__.startswith("everyway."):
+        raise refusal_at(cls, f"{cls.__name__}, which has a metaclass")
+
+
+def _is_plain(field: Any) -> bool:
+    """Return whether a field stores its argument as it is, and takes part in equality."""
+    if isinstance(field, dataclasses.Field):
+        return field.compare and field.init
+    validator = field.validator
+    is_validator_known = validator is None or type(validator) is _TYPE_CHECK
+    if not is_validator_known and not validator.__module__.startswith("everyway."):
+        return False
+    is_changed = field.converter or field.eq_key or field.alias != field.name
+    return bool(field.eq and field.init and not is_changed)
+
+
+@per_class
+def fields_of(cls: Any) -> tuple[str, ...]:
+    """Return the fields of a record. Raises ``Refusal`` unless its construction and equality are the plain ones."""
+    check_class(cls)
+    if issubclass(cls, tuple):
+        return tuple(cls._fields)
+    fields: Any = attrs.fields if attrs.has(cls) else dataclasses.fields
+    for field in fields(cls):
+        if not _is_plain(field) or isinstance(inspect.getattr_static(cls, field.name, None), property):
+            raise refusal_at(cls, f"{cls.__name__}.{field.name}, {_ODD_FIELD}")
+    if not issubclass(cls, Model):  # a protocol is never built or compared by the model's code
+        for name in ("__eq__", "__init__"):
+            owner = next(base for base in cls.__mro__ if name in vars(base))
+            if not is_record(owner) or len(fields(owner)) < len(fields(cls)):
+                raise refusal_at(cls, f"{cls.__name__}, whose equality does not compare all its fields")
+    return tuple(field.name for field in fields(cls))
+
+
+def is_ordered(cls: Any) -> bool:
+    """Return whether instances of a record are ordered like the tuples of their fields."""
+    if issubclass(cls, tuple):
+        return all(getattr(cls, name) is getattr(tuple, name) for name in _ORDER)
+    uses_all_fields = all(
+        field.order and not field.order_key for field in getattr(cls, "__attrs_attrs__", ())
+    )
+    return uses_all_fields and all(_is_generated(vars(cls).get(name)) for name in _ORDER)

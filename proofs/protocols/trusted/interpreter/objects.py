@@ -1,0 +1,293 @@
+"""Objects and calls: the conversion of the model's constants, attributes, construction, and what a call runs.
+
+Only what is listed here can be called: interpreted functions, the prelude, enums and records. So the interpreter never
+runs the model's code on real objects, and it refuses any other library.
+"""
+
+from __future__ import annotations
+
+import functools
+import inspect
+from collections.abc import Callable, Iterator
+from enum import Enum, EnumType
+from functools import cache, partial
+from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
+from typing import Any, NoReturn
+
+import attrs
+
+from everyway.inspection.factories import default_factories
+from everyway.inspection.references import defaults_of
+from everyway.invariants import Broken, Property
+from everyway.language import Map, Model, Step, World
+from everyway.proofs.protocols.trusted import values
+from everyway.proofs.protocols.trusted.paths import Paths, Raised, remembered
+from everyway.proofs.protocols.trusted.terms import Term
+from everyway.proofs.protocols.trusted.values import (
+    Bag,
+    Growing,
+    Record,
+    Stored,
+    Unknown,
+    Value,
+    is_concrete,
+    kind_of,
+    listed,
+    scalar,
+)
+from everyway.support.naming import order_key
+
+from . import prelude
+from .bags import Bags
+from .classes import CHECKS, check_class, fields_of, is_record
+from .comparisons import Comparisons
+from .frames import Closure, Frame
+from .node_names import NodeNames
+from .operators import Operators
+from .source import definition_of
+
+Run = Callable[[Closure, tuple[Value, ...], dict[str, Value]], Value]
+"""Runs a function's body with positional and named arguments."""
+_UNCHANGED = (FunctionType, BuiltinFunctionType, ModuleType, Property, values.Opaque)
+_CACHED_FUNCTION = type(functools.cache(len))
+_TOTAL_METHODS = ("join", "lower", "upper", "title", "strip", "startswith", "endswith", "replace")
+"""The methods of strings that raise no exception, given arguments of the right types."""
+_signature = cache(inspect.signature)
+
+
+class Objects:
+    """Evaluates attributes and calls. ``read`` returns the value of a field in the current state."""
+
+    def __init__(self, paths: Paths, names: NodeNames, run: Run, read: Callable[[Stored], Value]) -> None:
+        self.paths, self._run, self._read = paths, run, read
+        self.comparisons = Comparisons(paths, names)
+        self.bags = Bags(paths, names, self.comparisons)
+        self.operators = Operators(paths, names, self.comparisons, self.bags, self)
+        self._closures: dict[FunctionType, Closure] = {}
+        self._primitives: dict[str, Callable[..., Any]] = {"kind": kind_of}
+        """What the prelude can call as methods of ``kernel``."""
+        for owner, methods in (
+            (paths, "refuse unknown unmodelled"),
+            (self.comparisons, "decides enumerated less require with_others"),
+            (self.bags, "collected is_fixed items joined keyed merged ordered pairs shuffled size the"),
+            (self.operators, "as_bool is_instance range rounded select sort string type_of"),
+            (self, "attribute broken call_total evolved has_attribute name_of"),
+        ):
+            self._primitives |= {name: getattr(owner, name) for name in methods.split()}
+
+    # Constants.
+
+    def lift(self, value: Any) -> Value:
+        """Return a Python object as a symbolic value."""
+        kind = type(value)
+        if isinstance(value, (Enum, EnumType)):
+            check_class(value if isinstance(value, type) else kind)
+        if values.is_atom(value) or isinstance(value, _UNCHANGED):
+            is_nan = value != value  # the interpreter takes every atom to equal itself
+            return self.paths.unknown("NaN") if is_nan else value
+        if isinstance(value, Model):  # its parameters would be constants, where the theorem lets them vary
+            self.paths.refuse("a protocol with fixed parameters, used inside the model")
+        if kind in (tuple, list, set, frozenset):
+            members = value if kind in (tuple, list) else sorted(value, key=order_key)
+            return self.bags.collected(kind, [self.lift(member) for member in members])
+        if kind is dict:
+            return listed(map(self.lift, value.items()), dict)
+        if kind is Map:
+            return Bag(
+                Map, listed(map(self.lift, value.items())).generators, default=self.lift(value.default)
+            )
+        if kind is range:
+            return self.operators.range(value.start, value.stop, value.step)
+        if kind is MethodType:
+            return partial(self.call, self.lift(value.__func__), self.lift(value.__self__))
+        if kind is _CACHED_FUNCTION:
+            return self.lift(value.__wrapped__)
+        if is_record(kind):
+            return Record(kind, {name: self.lift(getattr(value, name)) for name in fields_of(kind)})
+        return self.paths.unknown(f"a value of the type {kind.__name__}")
+
+    def natively(self, function: Callable[..., Any], /, *arguments: Any, **named: Any) -> Value:
+        """Apply a pure function of Python itself to concrete values. Its exception is one of the model."""
+        try:
+            result = function(*arguments, **named)
+        except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
+            self.paths.fail(type(error).__name__)
+        return self.lift(result)
+
+    def storable(self, value: Value) -> Value:
+        """Refuse to store an iterator. The interpreter evaluates it at once, and Python later and only once."""
+        if kind_of(value) is Iterator:
+            self.paths.refuse("a stored iterator; make a list of it")
+        return value
+
+    # Attributes.
+
+    def attribute(self, value: Value, name: str, *, after: Value = None) -> Value:
+        """Return an attribute. With ``after``, look only in the classes that follow it, as ``super()`` does."""
+        if value is prelude.kernel:
+            return partial(self._primitives[name])
+        if name.startswith("__") and name not in ("__name__", *CHECKS):
+            self.paths.refuse(f"the attribute .{name}")
+        if isinstance(value, Record):
+            return self._attribute_of_record(value, name, after)
+        if isinstance(value, Growing) and value.kind is Step and name == "send":
+            return partial(lambda to, message: self.operators.grown(value, name, [(to, message)]))
+        kind = kind_of(value)
+        if kind is None:
+            return self.paths.unmodelled("", value)
+        if isinstance(value, Bag) and name == "default":
+            return value.default
+        if (kind, name) in prelude.METHODS:
+            return partial(self.call, prelude.METHODS[kind, name], value)
+        if kind is str and hasattr(str, name):
+            return partial(self.pure_method, value, name)
+        if after is None and (isinstance(value, (Enum, type, ModuleType)) or kind in (type(None), str)):
+            return self.natively(getattr, "" if kind is str else value, name)
+        self.paths.refuse(f"the attribute .{name} of a {kind.__name__}")
+
+    def _attribute_of_record(self, record: Record, name: str, after: Value) -> Value:
+        if name in record.fields and after is None:
+            value = record.fields[name]
+            return self._read(value) if isinstance(value, Stored) else value
+        if record.cls is World:  # its record has all the members that are modelled
+            self.paths.refuse(f"the attribute .{name}")
+        bases = record.cls.__mro__
+        for base in bases if after is None else bases[bases.index(after) + 1 :]:
+            if name in vars(base):
+                return self._bound(vars(base)[name], record, name)
+        self._missing(record, name)
+
+    def _missing(self, record: Record, name: str) -> NoReturn:
+        """Raise the model's exception, unless the record stands in for a class of everyway that has more fields."""
+        if record.cls.__module__ == prelude.__name__:
+            self.paths.refuse(f"the attribute .{name}")
+        self.paths.fail("AttributeError")
+
+    def _bound(self, member: Any, record: Record, name: str) -> Value:
+        """Return a member of a class as the attribute of an instance. Other descriptors than these are refused."""
+        if type(member) is property:
+            return self.call(self.lift(member.fget), record)
+        if isinstance(member, FunctionType):
+            is_replace_of_named_tuple = (member.__module__, name) == ("collections", "_replace")
+            return partial(self.call, attrs.evolve if is_replace_of_named_tuple else member, record)
+        if type(member) in (staticmethod, classmethod):
+            return self.lift(member.__get__(None, record.cls))
+        if hasattr(type(member), "__get__"):
+            self.paths.refuse(f"the attribute .{name} of a {record.cls.__name__}")
+        return self.lift(member)
+
+    def pure_method(self, value: Value, name: str, /, *arguments: Value, **named: Value) -> Value:
+        """Call a method that changes nothing, of a string or of an unknown value."""
+        given = [*arguments, *named.values()]
+        if type(value) is str and is_concrete(*given):
+            return self.natively(getattr(value, name), *arguments, **named)
+        if kind_of(value) is None and Callable in map(kind_of, given):
+            self.paths.refuse(f"a call that depends on {self.paths.why('', value)}")
+        if kind_of(value) is str and name in _TOTAL_METHODS:
+            return self.paths.unknown(f"the method .{name}")
+        return self.paths.unmodelled(f"the method .{name}", value)
+
+    def has_attribute(self, value: Value, name: Value) -> Value:
+        """Return ``hasattr(value, name)``."""
+        if type(name) is not str or not (isinstance(value, Record) or value is None):
+            return self.paths.unknown("an attribute of such a value", value, name)
+        kind = kind_of(value)
+        if isinstance(inspect.getattr_static(kind, name, None), property) and self._may_raise(value, name):
+            return self.paths.unknown(f"the property .{name}, which may raise")
+        is_field = isinstance(value, Record) and name in value.fields
+        return is_field or any(name in vars(base) for base in kind.__mro__)
+
+    def _may_raise(self, value: Value, name: str) -> bool:
+        known_failures = len(self.paths.failures)
+        results = self.paths.explore(self.attribute, value, name)
+        is_exact = all(not result.guard.doubt and kind_of(result.value) is not None for result in results)
+        return len(self.paths.failures) > known_failures or not is_exact
+
+    # Calls.
+
+    def call(self, function: Value, /, *arguments: Value, **named: Value) -> Value:
+        """Return the result of a call."""
+        if callable(function) and function in prelude.FUNCTIONS:
+            substitute = prelude.FUNCTIONS[function]
+            function = partial(self._primitives[substitute]) if isinstance(substitute, str) else substitute
+        elif self.paths.is_declaring and _is_library(function):
+            return self.paths.unknown(f"a result of {_name(function)}")
+        if isinstance(
+            function, partial
+        ):  # the model cannot make one, since partial is not among the FUNCTIONS
+            result = function(*arguments, **named)
+            return scalar(result) if isinstance(result, Term) else result
+        if isinstance(function, FunctionType):
+            return self._run(self._closure(function), arguments, named)
+        if isinstance(function, Closure):
+            return self._run(function, arguments, named)
+        if isinstance(function, EnumType):
+            is_known = is_concrete(arguments) and not named
+            return self.natively(function, *arguments) if is_known else self.paths.unmodelled("a member")
+        if isinstance(function, type) and is_record(function):
+            return self._construct(function, arguments, named)
+        if isinstance(function, Unknown):
+            self.paths.refuse(f"a call that depends on {function.why}")
+        self.paths.refuse(f"a call of {_name(function)}")
+
+    def call_total(self, function: Value, argument: Value) -> Value:
+        """Like ``call``, but refuse an exception. A ``StopIteration`` would silently end ``map`` or ``filter``."""
+        try:
+            return self.call(function, argument)
+        except Raised:
+            self.paths.refuse("map or filter with a function that may raise")
+
+    @remembered
+    def _closure(self, function: FunctionType) -> Closure:
+        if function not in self._closures:
+            defaults = {name: self.lift(default) for name, default in defaults_of(function).items()}
+            self._closures[function] = Closure(definition_of(function.__code__), Frame(function), defaults)
+        return self._closures[function]
+
+    def name_of(self, function: Value) -> Value:
+        """Return the name that a promise gets from its predicate."""
+        if isinstance(function, partial) and function.args:  # a bound method
+            function = function.args[0]
+        if isinstance(function, Closure):
+            name = getattr(function.definition, "name", "")
+        else:
+            name = getattr(function, "__name__", "")
+        return str(name).strip("_").replace("_", " ") or self.paths.unknown("the name of a promise")
+
+    # Records.
+
+    def _construct(self, cls: type, arguments: tuple[Value, ...], named: dict[str, Value]) -> Value:
+        names, signature, factories = fields_of(cls), _signature(cls), default_factories(cls)
+        given = signature.bind(*arguments, **named).arguments
+        for name in names:
+            if name not in given and name in factories:
+                given[name] = self.call(self.lift(factories[name]))
+            elif name not in given:
+                given[name] = self.lift(signature.parameters[name].default)
+        return self.evolved(Record(cls, {name: self.storable(given[name]) for name in names}))
+
+    def evolved(self, record: Value, /, **changes: Value) -> Value:
+        """Return a record with other values in some fields, and run its checks, which cannot assign anything."""
+        if not isinstance(record, Record):
+            return self.paths.unmodelled("a copy of such a value", record)
+        for name in sorted(changes.keys() - record.fields.keys()):
+            self._missing(record, name)
+        made = Record(record.cls, record.fields | changes)
+        for name in CHECKS:
+            if hasattr(record.cls, name):
+                self.call(self.attribute(made, name))
+        return made
+
+    def broken(self, reason: Value, nodes: Value = ()) -> Record:
+        """Return ``broken(reason, nodes)``."""
+        return Record(Broken, dict.fromkeys(("reason", "nodes"), self.paths.unknown("a reason")))
+
+
+def _name(function: Value) -> str:
+    return str(getattr(function, "__name__", "this value"))
+
+
+def _is_library(function: Value) -> bool:
+    """Return whether a function makes a promise, an observer or a specification that the prover does not know."""
+    is_model = isinstance(function, type) and issubclass(function, Model)
+    return is_model or str(getattr(function, "__module__", "")).startswith("everyway.invariants")
