@@ -49,7 +49,7 @@ Search = Literal["bfs", "dfs", "walks"]
 
 Engine = Literal["auto", "reference", "diagrams"]
 """``reference`` runs the Python semantics state by state. ``auto`` uses the faster table engine where it applies.
-``diagrams`` stores sets of states as decision diagrams (``docs/symbolic.md``)."""
+``diagrams`` stores sets of states as decision diagrams (``docs/big-searches.md``)."""
 
 OldEngine = Literal["plain", "tables"]
 """Deprecated: both mean ``auto``."""

@@ -10,6 +10,7 @@ from everyway.language import UsageError, did_you_mean
 LESSONS = ("programs", "models", "calls", "shared-variables")
 """The pages and sections that ``everyway learn`` prints by default."""
 MOVED = {
+    "bridge": "theories#bridges",
     "choosing": "README#choosing-how-to-check",
     "databases": "check-your-code#databases",
     "decision-diagrams": "big-searches#decision-diagrams",
@@ -19,6 +20,7 @@ MOVED = {
     "refinement": "liveness#refinement",
     "state-counts": "library",
     "strength": "frontier#mutation-testing",
+    "symbolic": "theories#symbolic-checking",
 }
 """The page, or the section of a page, that has replaced each page of an earlier release."""
 _SECTION_NAMES = {place: name for name, place in MOVED.items() if "#" in place}

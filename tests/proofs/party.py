@@ -5,6 +5,7 @@ from typing import ClassVar
 from attrs import frozen
 
 from everyway import Message, Node, Protocol, always, choice, durable, on, parameter
+from everyway.invariants.quantified import every
 from everyway.proofs.api import prove_protocol
 from everyway.proofs.protocols.prover import Settings
 
@@ -40,6 +41,11 @@ class Host(Node):
 @always
 def whole(world):
     return not world["host"].is_broken
+
+
+@every(Guest)
+def nobody_greets(guest):
+    return not guest.has_greeted
 
 
 @frozen

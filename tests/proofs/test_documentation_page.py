@@ -1,4 +1,4 @@
-"""The manual's page on proofs: its examples run, and its tables and those in docs/figures.md are correct."""
+"""The manual's page on theories: its examples run, and its tables and those in docs/figures.md are correct."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ from everyway.proofs.induction import Outcome, prove
 from everyway.proofs.solver import SolverLimits
 
 DOCS = Path(__file__).resolve().parent.parent.parent / "docs"
-PAGE = (DOCS / "proofs.md").read_text(encoding="utf-8")
-EXAMPLES = re.findall(r"```python\n(.*?)```", PAGE.partition("hand-written theories")[2], re.S)
+PAGE = (DOCS / "theories.md").read_text(encoding="utf-8")
+EXAMPLES = re.findall(r"```python\n(.*?)```", PAGE, re.S)
 
 
 @pytest.mark.slow

@@ -9,7 +9,7 @@ from typing import runtime_checkable
 
 import pytest
 from attrs import evolve, field, frozen
-from party import Guest, Hello, Host, Party, attempt, party, whole, with_host
+from party import Guest, Hello, Host, Party, attempt, nobody_greets, party, whole, with_host
 
 from everyway import (
     Map,
@@ -23,7 +23,6 @@ from everyway import (
     volatile,
 )
 from everyway.cli.target import find_target
-from everyway.invariants.quantified import every
 from everyway.language import Network, Observer, UsageError, suspect
 from everyway.proofs.api import ProofOutcome, faults_in, prove_protocol
 from everyway.proofs.hints.paxos import HINTS
@@ -280,11 +279,6 @@ def greetings_stay(before, action, after):
     return all(
         b.has_greeted for a, b in zip(before.nodes(Guest), after.nodes(Guest), strict=True) if a.has_greeted
     )
-
-
-@every(Guest)
-def nobody_greets(guest):
-    return not guest.has_greeted
 
 
 @frozen

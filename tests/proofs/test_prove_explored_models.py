@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-PAGE = (Path(__file__).resolve().parent.parent.parent / "docs" / "bridge.md").read_text(encoding="utf-8")
-(EXAMPLE,) = re.findall(r"```python\n(.*?)```", PAGE, re.S)
+PAGE = (Path(__file__).resolve().parent.parent.parent / "docs" / "theories.md").read_text(encoding="utf-8")
+(EXAMPLE,) = re.findall(r"```python\n(.*?)```", PAGE.partition("## Bridges")[2], re.S)
 
 
 def squeezed(words: str) -> str:
