@@ -5,6 +5,7 @@
 ``causes/`` and ``explanation.py`` find the cause of the violation; ``labels.py``, ``story.py`` and ``narration.py``
 write the text.
 
-``folding.py`` collapses unrelated steps. ``drawing/`` lays out and draws the diagram, ``terminal.py`` shows it as text,
-``render.py`` saves it, and ``page/`` is the interactive HTML page.
+``ordering.py`` puts independent steps into a readable order, ``folding.py`` collapses unrelated ones, and
+``stopped.py`` selects the undelivered messages to draw. ``drawing/`` lays out and draws the diagram, ``terminal.py``
+shows it as text, ``render.py`` saves it, and ``page/`` is the interactive HTML page.
 """

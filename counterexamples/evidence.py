@@ -112,7 +112,18 @@ def find_evidence(
         written = _last_writes(read, states)
         if _hides_values(headline, operands, written, len(steps)):
             notes.insert(0, f"Condition: {headline}.")
-            headline, fields = _describe_fields(written[:MAX_VALUES], states)
+            # The terms of a sum differ too, but that is no disagreement.
+            compared = " ".join(
+                str(operand)
+                for operand in operands
+                if not operand.source.startswith(("sum(", "min(", "max("))
+            )
+            differing = _differing_values(read, written, states[-1], compared)
+            nodes = {node for _, (node, _) in differing}
+            rest = (
+                write for write in written if write not in differing and (not nodes or write[1][0] in nodes)
+            )
+            headline, fields = _describe_fields([*differing, *rest][:MAX_VALUES], states)
             found = [*(one for one in found if not one.step), *fields]
     again = (_last_rewrite(one, steps[:position]) for one in found)
     return Evidence(headline, (*notes, *queries), (*found, *filter(None, again)), read)
@@ -126,6 +137,23 @@ def _last_writes(read: Collection[Location], states: Sequence[Any]) -> list[tupl
         found |= {one: number for one in read if before.get(one) != after.get(one)}
         before = after
     return sorted(((number, one) for one, number in found.items()), key=lambda pair: (-pair[0], pair[1]))
+
+
+def _differing_values(
+    read: frozenset[Location], written: Sequence[tuple[int, Location]], end: Any, condition: str
+) -> list[tuple[int, Location]]:
+    """Return the two sides of a disagreement: one field of several nodes, whose different values a condition shows.
+
+    Each location comes with the step that last changed it, which is 0 if it still has its initial value.
+    """
+    values, steps = values_of(end), {location: number for number, location in written}
+    by_field: dict[str, dict[str, Location]] = {}
+    for location in sorted(read & values.keys(), key=lambda location: (-steps.get(location, 0), location)):
+        text = format_value(values[location])
+        if re.search(rf"(?<![\w.]){re.escape(text)}(?![\w.])", condition):
+            by_field.setdefault(location[1].partition("[")[0], {}).setdefault(text, location)
+    sides = next((found for _, found in sorted(by_field.items()) if len(found) > 1), {})
+    return [(steps.get(location, 0), location) for location in sorted(sides.values())]
 
 
 def _hides_values(

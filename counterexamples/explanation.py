@@ -15,6 +15,8 @@ MAX_CAUSES = 6
 """The maximum number of blamed steps that are listed; the last ones are kept."""
 HEADINGS = {
     "what broke it": "caused by",
+    "what blocks it": "stuck since",
+    "where it entered": "value from",
     "last writes": "last written by",
     "initial values": "never changed",
     "the mistake": "variant's bug",
@@ -76,20 +78,24 @@ class Explanation:
         if self.needs:
             yield "what it took", [str(need) for need in self.needs]
         if self.last_way_out is not None:
-            number, way = self.last_way_out
-            yield "last way out", [f"until step {number}, if instead: {way}"]
+            yield "last way out", [describe_way_out(*self.last_way_out)]
         elif trace.is_violation and trace.loop is None and trace.steps:
             none = "no: a violation stays possible after every alternative step"
             yield "last way out", ["not computed" if self.ways_out is None else none]
+
+
+def describe_way_out(number: int, way: str) -> str:
+    """Return the text for the last step that has a safe alternative."""
+    return f"until step {number}, if instead: {way}"
 
 
 def cause_sections(trace: Trace) -> Iterator[tuple[str, list[str]]]:
     """Yield the sections of ``Explanation.facts`` that need only the run, with lines such as "step 4: new = 0"."""
     causes, writes = causes_and_writes(trace)
     sections = {
-        "what broke it": [
-            f"{f'step {number}' if number else 'at the start'}: {text}" for number, text in causes
-        ],
+        "what broke it": [f"step {number}: {text}" for number, text in causes],
+        "what blocks it": [f"step {fact.step}: {fact.text}" for fact in trace.obstacles],
+        "where it entered": [f"step {origin.step}: {origin.text}" for origin in trace.origins],
         "last writes": [f"step {number}: {text}" for number, text in writes if number],
         "initial values": [text.replace(UNCHANGED, "") for number, text in writes if not number],
     }
@@ -97,33 +103,17 @@ def cause_sections(trace: Trace) -> Iterator[tuple[str, list[str]]]:
 
 
 def causes_and_writes(trace: Trace) -> tuple[list[tuple[int, str]], list[tuple[int, str]]]:
-    """Return the steps that caused a violation, and the others that last wrote its values, each with its text.
-
-    The causes are the faults, the races and the steps that an observer recorded. Without a race, the change that
-    completes the violation is one too. In a run that has none of these, they are the but-for causes in ``blame``.
-    """
-    causes = {one.step: one.text for one in trace.root_causes}
-    certain = {cause.step for cause in trace.blame if cause.is_noted}
-    last, has_race = len(trace.steps), not all(one.is_fault for one in trace.root_causes)
-    if trace.loop is None and trace.blamed_edits(last):
-        certain |= set() if has_race else {last}
-    elif not causes:
-        certain |= {cause.step for cause in trace.blame if not cause.is_compared or cause.step == last}
-    writes = []
-    for number, text in blamed_steps(trace):
-        if number in certain and number not in causes:
-            edits = trace.blamed_edits(number)
-            changes = ", ".join([*trace.blamed_writes(number), *edits])
-            causes[number] = f"{trace.steps[number - 1].description} ({changes})" if edits else text
-        elif number not in causes:
-            writes.append((number, text))
-    return sorted(causes.items()), writes
+    """Return the tested causes of a violation, and the other steps that last wrote its values, each with its text."""
+    causes = {cause.step: cause.text for cause in trace.root_causes}
+    return sorted(causes.items()), [
+        (number, text) for number, text in blamed_steps(trace) if number not in causes
+    ]
 
 
 def innocent_writers(trace: Trace) -> set[int]:
-    """Return the steps that only last wrote a value of the promise, in a run whose steps list their changes."""
-    causes, writes = causes_and_writes(trace)
-    return {number for number, _ in writes} if causes and any(step.edits for step in trace.steps) else set()
+    """Return the marked steps that are no causes, in a run that has causes and whose steps list their changes."""
+    causes = {number for cause in trace.root_causes for number in (cause.step, cause.after)}
+    return set(trace.blamed - causes) if causes and any(step.edits for step in trace.steps) else set()
 
 
 def blamed_steps(trace: Trace) -> Iterator[tuple[int, str]]:

@@ -10,10 +10,11 @@ from typing import Any
 
 import attrs
 
+from everyway.language.message import Message
 from everyway.language.node import Node
 from everyway.language.shared import State
 from everyway.language.world import World
-from everyway.support.naming import order_key, shown, truncate
+from everyway.support.naming import hyphenated, order_key, shown, truncate
 
 from .scope import Scope, stored_names
 
@@ -44,6 +45,10 @@ def format_value(value: Any) -> str:
     if attrs.has(type(value)) and inherits_str(value, object):
         names = (field.name for field in attrs.fields(type(value)))
         return f"({', '.join(f'{name}={format_value(getattr(value, name))}' for name in names)})"
+    if isinstance(value, Message) and inherits_str(value, Message) and attrs.fields(type(value)):
+        names = (field.name for field in attrs.fields(type(value)))
+        fields = ", ".join(f"{name}={format_value(getattr(value, name))}" for name in names)
+        return f"{hyphenated(type(value).__name__)}({fields})"
     if value is ...:
         return "..."
     return value.__name__ if isinstance(value, type) else shown(value) or "''"

@@ -6,6 +6,7 @@ violates its property.
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Sequence
 from fractions import Fraction
 from typing import Any
@@ -20,18 +21,21 @@ from everyway.language.system import System
 from everyway.language.time.timed_system import TimedSystem
 from everyway.language.time.timing import Timing
 from everyway.language.transition_system import TransitionSystem, model_of
-from everyway.language.world import World
+from everyway.language.world import World, is_progress
 from everyway.support.errors import EverywayError
 
 from .causes.blame import causes, merge_causes
-from .causes.reordering import has_progress
-from .causes.root_causes import root_causes
+from .causes.dataflow import Dataflow
+from .causes.experiments import PROGRESS_KINDS, Experiments
+from .causes.root_causes import diagnose
+from .causes.run import Run
 from .evidence import Evidence, find_evidence
 from .folding import unrelated_steps
 from .labels import is_built_in, with_edits
 from .narration import headline, lead, promise, sentence, subject, summary
+from .ordering import readable_order
 from .parts import distinguishing_parts
-from .recording import record
+from .recording import Recording, record
 from .trace import Cause, Trace
 
 Schedule = Sequence[tuple[Any, Any]]
@@ -41,7 +45,6 @@ MAX_FORWARD_STATES = 200_000
 """Maximum number of states visited to confirm that the goal of ``recoverable`` is unreachable."""
 MAX_UNFOLDED_STEPS = 20
 """Shorter runs of the library's protocols are shown whole, as in a textbook."""
-_PROGRESS_KINDS = (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK, PropertyKind.TEMPORAL)
 
 
 class ReplayError(EverywayError):
@@ -60,7 +63,7 @@ def replayed(
     timing: Timing | None = None,
     times: Sequence[Fraction] | None = None,
 ) -> Trace:
-    """Run a schedule again and return it as a trace.
+    """Run a schedule again and return it as a trace, in which independent steps may have another order.
 
     Args:
         system: the system that was searched; a ``System`` is rebuilt, with empty caches.
@@ -79,6 +82,10 @@ def replayed(
     fresh = system.again() if isinstance(system, System) else system
     run = _execute(fresh, schedule)
     violation = _confirm_violation(fresh, prop, run, loop)
+    recording = record(fresh, run)
+    if timing is None and (reordered := _in_readable_order(fresh, prop, run, recording, loop)):
+        run, recording = reordered, record(fresh, reordered)
+        violation = _confirm_violation(fresh, prop, run, loop)
     if timing is not None and times is not None and isinstance(fresh, System):
         _check_timing(fresh, timing, run, times)
     later: Sequence[Any] = ()
@@ -87,7 +94,6 @@ def replayed(
         if trap is None:
             raise ReplayError(f"'{prop.name}' can still be reached from {run[-1][1]}")
         violation, later = trap.violation, trap.later
-    recording = record(fresh, run)
     if times is not None:
         steps = [evolve(step, time=time) for step, time in zip(recording.steps, times[1:], strict=True)]
         recording = evolve(recording, steps=tuple(steps))
@@ -128,21 +134,55 @@ def replayed(
         loop=loop,
         shadow=shadow,
         is_violation=is_violation,
+        is_stuck=prop.kind in PROGRESS_KINDS,
         start=distinguishing_parts(states[0], fresh.initial()),
         evidence=evidence.notes,
         read=frozenset(name for _, name in evidence.read),
         lead=lead(prop, violation, blame, evidence.headline),
     )
     if is_violation:
-        is_stuck = prop.kind in _PROGRESS_KINDS
-        roots = root_causes(
-            fresh, prop, states, recording, blame, evidence.read, is_stuck=is_stuck, is_shortest=is_shortest
+        experiments = Experiments(fresh, prop, run, loop)
+        found = diagnose(
+            Run(recording, Dataflow(fresh, states, recording), experiments, blame, evidence.read)
         )
-        trace = evolve(trace, root_causes=roots)
+        trace = evolve(trace, root_causes=found.root_causes, origins=found.origins, obstacles=found.obstacles)
         is_short = is_built_in(type(model_of(fresh))) and len(states) <= MAX_UNFOLDED_STEPS
         if trace.lifelines and not (is_short or shadow or timing):
-            trace = evolve(trace, unrelated=unrelated_steps(trace, evidence.read, is_stuck=is_stuck))
+            trace = evolve(trace, unrelated=unrelated_steps(trace, evidence.read, is_stuck=trace.is_stuck))
     return evolve(trace, steps=with_edits(trace))
+
+
+def _in_readable_order(
+    system: TransitionSystem, prop: Property, run: Schedule, recording: Recording, loop: int | None
+) -> list[tuple[Any, Any]] | None:
+    """Return the same steps in a more readable order, if that run has the same end and the same first violation."""
+    last = len(run) - 1
+    order = readable_order(recording, fixed_from=last if loop is None else loop + 1)
+    if order is None:
+        return None
+    reordered = [run[0]]
+    for number in order:
+        steps = (step for step in system.steps(reordered[-1][1]) if step[0] == run[number][0])
+        if (step := next(steps, None)) is None:
+            return None
+        reordered.append(step)
+    if reordered[-1] != run[-1]:
+        return None
+    if prop.kind is PropertyKind.TEMPORAL:
+        start = last if loop is None else loop
+        is_same = reordered[start][1] == run[start][1] and not lasso_satisfies(prop.formula, reordered, start)
+        return reordered if is_same else None
+    if prop.kind in PROGRESS_KINDS:
+        return reordered
+    for (_, before), (action, after) in itertools.pairwise(reordered[:-1]):
+        arguments = (before, action, after) if prop.kind is PropertyKind.EVERY_STEP else (after,)
+        if prop.kind is PropertyKind.POSSIBLE:
+            is_decided = prop.judge(after) is None
+        else:
+            is_decided = prop.is_premise_met(*arguments) and prop.judge(*arguments) is not None
+        if is_decided:
+            return None
+    return reordered
 
 
 def _check_timing(system: System, timing: Timing, run: Schedule, times: Sequence[Fraction]) -> None:
@@ -211,7 +251,7 @@ def _confirm_violation(
         return None
     if violation is None:
         raise ReplayError(f"the reported counterexample does not violate '{prop.name}'")
-    if prop.kind is PropertyKind.NO_DEADLOCK and has_progress(system, end):
+    if prop.kind is PropertyKind.NO_DEADLOCK and any(is_progress(end, *step) for step in system.steps(end)):
         raise ReplayError(f"the reported deadlock has an enabled step: {end}")
     if prop.kind is PropertyKind.RECOVERABLE and not prop.is_premise_met(end):
         raise ReplayError(f"the premise of '{prop.name}' is false in {end}")

@@ -27,6 +27,7 @@ from .explanation import HEADINGS, Explanation, cause_sections, innocent_writers
 from .folding import describe_fold
 from .labels import repeats_label
 from .narration import format_steps
+from .stopped import Stopped
 from .story import calm
 from .trace import Kind, Tone, Trace, TraceStep
 
@@ -251,6 +252,12 @@ class _Line:
         return text
 
 
+def _trimmed(line: Text) -> Text:
+    """Return a line without trailing spaces, and with its line break."""
+    line.rstrip()
+    return line.append("\n")
+
+
 class _Painter:
     """Paints the layout of one trace in one width."""
 
@@ -372,10 +379,12 @@ class _Painter:
         stamp = f"{number:>3}  " if number else " " * _MARGIN
         time = self.glyphs.written(self.layout.times[number - 1]) if number else ""
         for line in self._with_variables(number, lines):
-            text = Text.assemble((f"{time:>{self.margin - _MARGIN}}", "cyan"), (stamp, "dim"), line, end="")
-            text.rstrip()
-            yield text.append("\n")
+            yield _trimmed(
+                Text.assemble((f"{time:>{self.margin - _MARGIN}}", "cyan"), (stamp, "dim"), line, end="")
+            )
             stamp, time = " " * _MARGIN, ""
+        for group in self.layout.stopped_after(number):
+            yield from self._stopped(group)
         if specified := self.trace.shadow_after(number):
             is_wrong = self.trace.is_violation and number == len(self.trace.steps)
             mark, style = (self.glyphs.cross, "bold red") if is_wrong else ("=", "cyan")
@@ -383,6 +392,32 @@ class _Painter:
             yield from self._lines_of(f"{mark} specification: {specified}", style, indent, f"{indent}    ")
         if repeated and number == repeated[-1]:
             yield self._rule(f"back to step {repeated[0]}")
+
+    def _stopped(self, group: Stopped) -> Iterator[Text]:
+        """Yield the lines for messages that never arrive: a short arrow that ends in a cross, and their names."""
+        glyphs, indent = self.glyphs, self.margin + self.story
+        lanes = self._lanes(group.step + 0.5)[0] if self.is_diagram else _Line(0)
+        if self.is_diagram:
+            x = self.x[group.sender]
+            if self.layout.side_of(group) > 0:
+                lanes.put(
+                    x + 1, glyphs.right_turn + glyphs.lost * (not self.is_compact) + glyphs.cross, "red"
+                )
+            else:
+                arrow = glyphs.cross + glyphs.lost * (not self.is_compact) + glyphs.left_turn
+                lanes.put(x - len(arrow), arrow, "red")
+            words = f" {glyphs.written(group.text)} "
+            left = x + 4 if self.layout.side_of(group) > 0 else x - 3 - cell_len(words)
+            if not self.is_compact and 0 <= left <= self.width - cell_len(words):
+                lanes.put(left, words, "red")
+                yield _trimmed(Text.assemble(" " * indent, lanes.as_text(), end=""))
+                return
+        if self.is_diagram and not self.is_compact:  # the text has no room beside the arrow
+            yield _trimmed(Text.assemble(" " * indent, lanes.as_text(), end=""))
+            lanes, indent = _Line(0), self.margin
+        for words in glyphs.wrapped(group.text, self.page - indent - lanes.width, "", "  "):
+            yield _trimmed(Text.assemble(" " * indent, lanes.as_text(), (words, "red"), end=""))
+            lanes = self._lanes(group.step + 0.5)[0] if lanes.width else lanes
 
     def _with_variables(self, number: int, lines: Iterator[Text]) -> Iterator[Text]:
         """Yield a step's lines with the shared variables that it wrote on their right; for step 0, the heading."""
@@ -587,6 +622,11 @@ class _Painter:
     def _compact(self) -> Iterator[Text]:
         if self.is_diagram:
             yield from self._row(0, self._names())
+        if roles := self.trace.initial_roles:
+            start = ", ".join(f"{node} {calm(label, self.trace.initial)}" for node, label in roles.items())
+            yield from self._lines_of(
+                f"at the start: {start}", "dim", " " * self.margin, " " * (self.margin + 2)
+            )
         for step in self.layout.shown():
             if isinstance(step, range):
                 yield self._rule(describe_fold(self.trace, step))

@@ -53,6 +53,8 @@ class Lifeline:
 
     node: str
     role: str
+    label: str = field(default="", kw_only=True, eq=False)
+    """The node's label at the start, such as "leader"; empty if it has none."""
 
 
 @frozen
@@ -218,7 +220,7 @@ class Cause:
 
 @frozen
 class RootCause:
-    """A fault or a race that led to a violation; see ``causes/root_causes.py``."""
+    """A step that explains a violation, such as a fault or one of a race; see ``causes/root_causes.py``."""
 
     step: int
     text: str
@@ -229,6 +231,10 @@ class RootCause:
     """The fields or variables whose change in this step is at fault."""
     rewrite: str = ""
     """If the step wrote a value that was there already: that write, in the form of ``TraceStep.edits``."""
+    after: int = field(default=0, kw_only=True)
+    """For an order of two steps: the number of the earlier one."""
+    message: int | None = field(default=None, kw_only=True)
+    """The message that would have avoided the violation, had it arrived before this step."""
 
 
 @frozen
@@ -269,7 +275,15 @@ class Trace:
     evidence: tuple[str, ...] = field(default=(), kw_only=True)
     """Sentences about further values that the property read, such as its premise and the rows of its queries."""
     root_causes: tuple[RootCause, ...] = field(default=(), kw_only=True)
-    """The faults and races that the writes in ``blame`` go back to, in order."""
+    """The steps that have passed a test as causes of the violation, in order."""
+    origins: tuple[RootCause, ...] = field(default=(), kw_only=True)
+    """The step that introduced a value which later steps copied to where the promise read it."""
+    obstacles: tuple[RootCause, ...] = field(default=(), kw_only=True)
+    """If something never happens: steps that show why, but have not passed a test as causes."""
+    way_out: tuple[int, str] | None = field(default=None, kw_only=True)
+    """For pictures, if a search has found it: the last step with a safe alternative, and that alternative."""
+    is_stuck: bool = field(default=False, kw_only=True)
+    """Whether the violation is that something never happens."""
     unrelated: frozenset[int] = field(default=frozenset(), kw_only=True)
     """The steps that the violation does not depend on."""
     read: frozenset[str] = field(default=frozenset(), kw_only=True)
@@ -286,6 +300,14 @@ class Trace:
         """The sentences below the property's description: the start, and the evidence."""
         start = ", ".join(f"{name} = {value}" for name, value in self.start)
         return (f"Start: {start}.", *self.evidence) if start else self.evidence
+
+    @builtins.property
+    def initial_roles(self) -> dict[str, str]:
+        """The first labels of those nodes that do not all start alike, although they have the same role."""
+        labels: dict[str, set[str]] = {}
+        for lifeline in self.lifelines:
+            labels.setdefault(lifeline.role, set()).add(lifeline.label)
+        return {line.node: line.label for line in self.lifelines if line.label and len(labels[line.role]) > 1}
 
     @builtins.property
     def title(self) -> str:
@@ -307,15 +329,21 @@ class Trace:
 
         Where steps list their changes, the last writes are marked there, and only the causes get rings.
         """
-        roots = [Cause(one.step) for one in self.root_causes]
+        roots = [Cause(number) for number in sorted(self.explaining)]
         causes = [*roots, *(one for one in self.blame if one.is_noted or one.step == len(self.steps))]
         has_edits = self.lifelines and any(step.edits for step in self.steps)
         return self._rings(causes if causes and has_edits else [*self.blame, *roots])
 
     @builtins.property
+    def explaining(self) -> frozenset[int]:
+        """The numbers of the steps in ``root_causes``, ``origins`` and ``obstacles``."""
+        found = (*self.root_causes, *self.origins, *self.obstacles)
+        return frozenset(number for cause in found for number in (cause.step, cause.after) if number)
+
+    @builtins.property
     def blamed(self) -> frozenset[int]:
-        """The numbers of the steps in ``blame`` and ``root_causes``; 0 is the start."""
-        return frozenset(one.step for one in self.blame) | {one.step for one in self.root_causes}
+        """The numbers of the steps in ``blame`` and ``explaining``; 0 is the start."""
+        return self.explaining | {cause.step for cause in self.blame}
 
     def _rings(self, causes: Iterable[Cause]) -> frozenset[tuple[int, str]]:
         actors = ["", *(step.node or "" for step in self.steps)]
@@ -324,7 +352,7 @@ class Trace:
     @builtins.property
     def variable_rings(self) -> frozenset[tuple[int, str]]:
         """The ``rings`` that are due only to shared variables. Pictures mark these in the variables' column."""
-        own = {cause.step for cause in self.blame if cause.node} | {one.step for one in self.root_causes}
+        own = {cause.step for cause in self.blame if cause.node} | self.explaining
         return frozenset(ring for ring in self.rings if ring[0] not in own and self.blamed_writes(ring[0]))
 
     def blamed_writes(self, number: int) -> tuple[str, ...]:
@@ -337,7 +365,8 @@ class Trace:
     def blamed_edits(self, number: int) -> tuple[str, ...]:
         """Return those of a step's ``edits`` that are blamed for the violation."""
         fields = [cause.field for cause in self.blame if cause.step == number]
-        fields += [name for one in self.root_causes if one.step == number for name in one.fields]
+        explaining = (*self.root_causes, *self.origins, *self.obstacles)
+        fields += [name for cause in explaining if cause.step == number for name in cause.fields]
         names = {word for one in fields for word in re.findall(r"\w+", one)}
         read = {re.split(r"\W", one)[0] for one in self.read}
         if names.isdisjoint(read) and any(cause.step == number for cause in self.blame):

@@ -5,7 +5,7 @@ This covers check-then-act, write skew, a stale cache fill and an outdated token
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator
 
 from attrs import frozen
 
@@ -82,9 +82,3 @@ def _triggers(flow: Dataflow, recording: Recording, number: int) -> set[int]:
     message = recording.steps[number - 1].message
     origin = number if message is None else recording.messages[message].sent_by
     return {origin, *flow.sources(origin)} if origin else set()
-
-
-def with_fresh_read(flow: Dataflow, race: StaleRead, numbers: Sequence[int]) -> list[int]:
-    """Return step numbers in an order in which the writer, and the steps that it needs, precede the reader."""
-    early = {race.writer, *flow.sources(race.writer)} - {race.reader}
-    return sorted(numbers, key=lambda number: number not in early)

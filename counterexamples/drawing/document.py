@@ -46,7 +46,12 @@ def html_page(title: str, style: str, body: str, *, allowed: Sequence[str] = ())
     return "\n".join(lines) + "\n"
 
 
-def document(title: str, style: str, lines: Iterable[str]) -> str:
-    """Return a page of text and embedded pictures, given its title, additional CSS, and its body as lines of HTML."""
+def document(title: str, style: str, lines: Iterable[str], *, has_scripts: bool = False) -> str:
+    """Return a page of text and embedded pictures, given its title, additional CSS, and its body as lines of HTML.
+
+    ``has_scripts`` allows the scripts of embedded pages, which inherit this page's content security policy.
+    """
     body = "\n".join(["<main>", *lines, "</main>"])
-    return html_page(title, _STYLE + style, body, allowed=["img-src data:"])
+    return html_page(
+        title, _STYLE + style, body, allowed=["img-src data:", *([INLINE_SCRIPTS] if has_scripts else [])]
+    )

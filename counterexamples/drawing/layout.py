@@ -11,16 +11,17 @@ JavaScript, because the reader of the run page can choose other runs.
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Literal
 
 from attrs import evolve, field, frozen
 
-from everyway.counterexamples.explanation import HEADINGS, cause_sections
+from everyway.counterexamples.explanation import HEADINGS, cause_sections, describe_way_out
 from everyway.counterexamples.folding import folds
 from everyway.counterexamples.labels import describe_change
 from everyway.counterexamples.parts import parts_of
+from everyway.counterexamples.stopped import Stopped, stopped_messages
 from everyway.counterexamples.story import calm
 from everyway.counterexamples.trace import Fate, Tone, Trace, TraceMessage, TraceStep
 from everyway.support.duration import fitting_unit, format_time
@@ -50,6 +51,8 @@ WRITES_HEADING, EDITS_HEADING = "shared variables", "what changed"
 MIN_COLUMN_GAP = 104.0
 MIN_WIDTH = 560.0
 """The minimum width of a picture, which leaves room for its headings."""
+STOPPED_HEIGHT, STOPPED_LENGTH = 24.0, 34.0
+"""The height of the line for messages that never arrive, and the length of their arrow."""
 LINE_HEIGHT = 14.0
 """The height of a line of small text."""
 _MAX_ROW_LINES = 6
@@ -127,6 +130,8 @@ class PartitionSide:
     first: int
     last: int
     """The first and the last row of the partition."""
+    members: tuple[str, ...] = ()
+    """All nodes on this side, including those in other columns."""
 
 
 @frozen
@@ -159,6 +164,8 @@ class Layout:
     """The fields that each step changed and the shared variables that it wrote, in lines."""
     notes: tuple[str, ...] = ()
     """The causes and the trace's notes, in lines."""
+    stopped: tuple[Stopped, ...] = ()
+    """The messages that are drawn although they never arrive; each group has a line below its step's row."""
     rows: tuple[int, ...] = field(init=False)
     """The row of each step, by step number."""
 
@@ -183,9 +190,18 @@ class Layout:
                     *self.changes[at : at + 1],
                 )
                 lines = max(map(len, texts))
-            heights.append(max(ROW_HEIGHT, LINE_HEIGHT * lines + (10 if is_spacious else 2)))
+            height = max(ROW_HEIGHT, LINE_HEIGHT * lines + (10 if is_spacious else 2))
+            heights.append(height + STOPPED_HEIGHT * len(self.stopped_after(at)))
         first = 0.0 if self.has_start else -ROW_HEIGHT
         return tuple(itertools.accumulate([*heights, ROW_HEIGHT], initial=first))
+
+    def stopped_after(self, number: int) -> list[Stopped]:
+        """Return the messages that never arrive and are drawn below a step."""
+        return [group for group in self.stopped if group.step == number]
+
+    def side_of(self, group: Stopped) -> Literal[-1, 1]:
+        """Return the direction in which messages that never arrive leave their sender: -1 is left, 1 is right."""
+        return 1 if self.columns[group.receivers[0]] >= self.columns[group.sender] else -1
 
     def shown(self) -> Iterator[TraceStep | range]:
         """Yield the content of each row: a step, or the range of a fold."""
@@ -212,12 +228,17 @@ class Layout:
         """Return the y coordinate of the middle of a step's row. The start is step 0; fractions lie between rows."""
         near = round(row)
         upper, lower = self._edges[self.rows[near] : self.rows[near] + 2]
+        lower -= STOPPED_HEIGHT * len(self.stopped_after(near))
         return self.top + upper + (lower - upper) * (row - near + 0.5)
+
+    def bottom(self, number: int) -> float:
+        """Return the y coordinate of the lower edge of a step's row, with the lines below it."""
+        return self.top + self._edges[self.rows[number] + 1]
 
     @property
     def end(self) -> float:
         """The y coordinate of the bottom of the last row."""
-        return self.y(len(self.trace.steps) + 0.5)
+        return self.bottom(len(self.trace.steps))
 
     @property
     def height(self) -> float:
@@ -253,7 +274,8 @@ def lay_out(trace: Trace, *, is_folded: bool = True) -> Layout:
         for step in trace.steps
     )
     width = max(width + _writes_width(writes), MIN_WIDTH)
-    left = _undelivered(trace)
+    stopped = tuple(group for group in stopped_messages(trace) if group.step not in hidden)
+    left = _undelivered(trace, {number for group in stopped for number in group.messages})
     return Layout(
         trace,
         width,
@@ -280,16 +302,23 @@ def lay_out(trace: Trace, *, is_folded: bool = True) -> Layout:
             for note in (*_describe_causes(trace), *trace.notes)
             for line in wrapped(note, 12.5, width - 2 * PAD)
         ),
+        stopped,
     )
 
 
 def _describe_causes(trace: Trace) -> Iterator[str]:
     """Yield sentences with the causes and the last writes of the wrong values, unless the rings say as much."""
-    if any(cause.field for cause in trace.blame) or any(step.edits for step in trace.steps):
+    if (
+        trace.explaining
+        or any(cause.field for cause in trace.blame)
+        or any(step.edits for step in trace.steps)
+    ):
         for name, lines in cause_sections(trace):
             for text in lines if name == "what broke it" else ["; ".join(lines)]:
                 colon = ":" * (name == "initial values")
-                yield f"{HEADINGS[name].capitalize()}{colon} {text.removeprefix('at ')}."
+                yield f"{HEADINGS[name].capitalize()}{colon} {text}."
+    if trace.way_out is not None:
+        yield f"{HEADINGS['last way out'].capitalize()} {describe_way_out(*trace.way_out)}."
 
 
 def write_lines(text: str) -> list[str]:
@@ -349,7 +378,7 @@ def _with_labels(found: Sequence[Route]) -> Iterator[Route]:
 
 
 def _marks(trace: Trace) -> list[Mark]:
-    """Return a mark for each step of a node, and for initial states that are blamed or are all there is to show."""
+    """Return a mark for each step of a node, and for initial states that are blamed, differ or are all there is."""
     blamed = trace.rings - trace.variable_rings
     chips = {step.node for step in trace.steps if step.label or step.chip or step.crashed}
     marks = []
@@ -358,8 +387,12 @@ def _marks(trace: Trace) -> list[Mark]:
         is_blamed = (0, lifeline.node) in blamed
         if not trace.steps or (is_blamed and lifeline.node not in chips):
             first = trace.initial[lifeline.node]
-            title = f"{lifeline.node} starts as {first}"
-            marks.append(_mark(0, lifeline.node, first, trace, title, is_blamed=is_blamed))
+        elif lifeline.node in trace.initial_roles:
+            first, is_blamed = lifeline.label, False
+        else:
+            continue
+        title = f"{lifeline.node} starts as {first}"
+        marks.append(_mark(0, lifeline.node, first, trace, title, is_blamed=is_blamed))
     for step in trace.steps:
         if step.node is None:
             continue
@@ -477,7 +510,7 @@ def _partition_sides(trace: Trace, nodes: Sequence[str]) -> Iterator[PartitionSi
             side = {node: number for number, group in enumerate(opened.sides) for node in group}
             last = len(trace.steps) if step is None else step.number - 1
             for number, group in itertools.groupby(nodes, key=lambda node: side.get(node, -1)):
-                yield PartitionSide(tuple(group), number, opened.number, last)
+                yield PartitionSide(tuple(group), number, opened.number, last, opened.sides[number])
         if is_end:
             opened = step if step is not None and step.sides else None
 
@@ -528,13 +561,15 @@ def _lines(words: str, width: float, count: int = _MAX_ROW_LINES) -> tuple[str, 
     return (*lines[: count - 1], shorten(rest, STORY_SIZE, width))
 
 
-def _undelivered(trace: Trace) -> str:
-    """Describe the messages that were still in flight at the end of the run."""
+def _undelivered(trace: Trace, drawn: Container[int]) -> str:
+    """Describe the messages that were still in flight at the end of the run, except those that are drawn."""
     parts = []
     cut_off = "Cut off" if any(step.link for step in trace.steps) else "Cut off by the partition"
     for fate, where in ((Fate.IN_FLIGHT, "Still in flight"), (Fate.CUT_OFF, cut_off)):
         names = [
-            f"{m.short_label or m.label} from {m.sender} to {m.to}" for m in trace.messages if m.fate is fate
+            f"{m.short_label or m.label} from {m.sender} to {m.to}"
+            for m in trace.messages
+            if m.fate is fate and m.number not in drawn
         ]
         more = [f"{len(names) - _MAX_UNDELIVERED} more"] if len(names) > _MAX_UNDELIVERED else []
         if names:

@@ -19,6 +19,8 @@ from .layout import (
     ROW_HEIGHT,
     SMALL_SIZE,
     SPECIFICATION_WIDTH,
+    STOPPED_HEIGHT,
+    STOPPED_LENGTH,
     STORY_SIZE,
     STORY_WIDTH,
     Layout,
@@ -70,6 +72,7 @@ class _Painter:
         self._links()
         for route in self.layout.routes:
             self._route(route)
+        self._stopped()
         for mark in self.layout.marks:
             self._mark(mark)
         for route in self.layout.routes:
@@ -142,6 +145,11 @@ class _Painter:
                 f'stroke="{theme.fault if step.is_fault or is_cause else theme.line}"/>'
             )
             canvas.text(PAD + 12, y + 3.8 - lift, str(step.number), SMALL_SIZE, colour, bold=True)
+            if self.trace.way_out and self.trace.way_out[0] == step.number:
+                canvas.add(
+                    f'<circle cx="{PAD + 12:.1f}" cy="{y - lift:.1f}" r="14" fill="none" stroke="{theme.success}" '
+                    f'stroke-width="2"/>'
+                )
             if time:
                 canvas.text(PAD + 12, y + 15, time, 9.5, theme.soft)
             source = layout.sources[step.number - 1]
@@ -247,12 +255,12 @@ class _Painter:
                 if right + 1 < len(nodes)
                 else last
             )
-            y0, y1 = layout.y(area.first - 0.3), layout.y(area.last + 0.5)
+            y0, y1 = layout.y(area.first - 0.3), layout.bottom(area.last)
             self.canvas.add(
                 f'<rect x="{x0:.1f}" y="{y0:.1f}" width="{x1 - x0:.1f}" height="{y1 - y0:.1f}" rx="9" '
-                f'fill="{theme.band}"/>'
+                f'fill="{theme.other_band if area.side else theme.band}"/>'
             )
-            words = " ".join(area.nodes)
+            words = " ".join(area.members)
             self.canvas.text(x0 + 9, y0 + 17, words, SMALL_SIZE, theme.wall, "start", bold=True)
 
     def _loop(self) -> None:
@@ -261,6 +269,8 @@ class _Painter:
         if not self.trace.repeated:
             return
         left, right = layout.lanes
+        if not layout.columns:  # the rows are lines of text
+            left = PAD - 6
         top, bottom = layout.y(self.trace.repeated[0] - 0.5) + 2, layout.end - 2
         self.canvas.add(
             f'<rect x="{left:.1f}" y="{top:.1f}" width="{right - left:.1f}" height="{bottom - top:.1f}" rx="10" '
@@ -269,6 +279,10 @@ class _Painter:
             f'stroke="{theme.wall}" stroke-width="2"/>'
             f'<path d="M{right:.1f} {top + 16:.1f}l8 -5v10z" fill="{theme.wall}"/>'
         )
+        if not layout.columns:
+            self.canvas.text(
+                right - 12, top + 20, "repeats for ever", SMALL_SIZE, theme.wall, "end", bold=True
+            )
 
     def _lifelines(self) -> None:
         layout, theme = self.layout, self.theme
@@ -319,13 +333,36 @@ class _Painter:
         self.canvas.add(f"<g><title>{escaped(words)}</title>")
         beyond = x + turn * 16
         if (stop - beyond) * turn > 12:  # lifelines and tracks that it crosses are interrupted
-            self.canvas.line(beyond, y, stop - turn * 9, y, self._background(route.end), 6)
+            self.canvas.line(beyond, y, stop - turn * 9, y, self._background(route), 6)
         self.canvas.add(f'<path d="{path}" fill="none" stroke="{colour}" stroke-width="1.6"{dashes}/>')
         if route.is_lost:
             self.canvas.cross(stop, y, 5, theme.fault)
         else:
             self.canvas.add(f'<path d="M{stop:.1f} {y:.1f}l{-heading * 9:.0f} -4.5v9z" fill="{colour}"/>')
         self.canvas.add("</g>")
+
+    def _stopped(self) -> None:
+        """Paint each group of messages that never arrive as a short dashed arrow that ends in a cross."""
+        canvas, layout, colour = self.canvas, self.layout, self.theme.fault
+        for group in layout.stopped:
+            below = layout.stopped_after(group.step)
+            y = layout.bottom(group.step) - STOPPED_HEIGHT * (len(below) - below.index(group) - 0.4)
+            side, sent = layout.side_of(group), self.trace.messages[group.messages[0]].sent_by
+            x = layout.columns[group.sender] + side * 7
+            top = layout.y(sent) + (CHIP_HEIGHT / 2 if self.half_width.get(sent, 0) > 10 else DOT_RADIUS)
+            stop = x + side * STOPPED_LENGTH
+            canvas.add(
+                f'<path d="M{x:.1f} {top if sent else layout.top:.1f}V{y - _BEND_RADIUS:.1f}q0 {_BEND_RADIUS:.1f} '
+                f'{side * _BEND_RADIUS:.1f} {_BEND_RADIUS:.1f}H{stop - side * 5:.1f}" fill="none" '
+                f'stroke="{colour}" stroke-width="1.6" stroke-dasharray="5 4"/>'
+            )
+            canvas.cross(stop, y, 5, colour)
+            width = text_width(group.text, LABEL_SIZE, bold=True)
+            left = stop + 10 if side > 0 else stop - 10 - width
+            left = max(PAD, min(left, layout.width - PAD - width))
+            canvas.text(
+                left, y + 4, group.text, LABEL_SIZE, colour, "start", bold=True, plate=self.theme.glow
+            )
 
     def _stop(self, route: Route) -> tuple[float, int]:
         """Return the x coordinate at which an arrow ends, and its direction: 1 is rightwards, -1 leftwards."""
@@ -346,12 +383,14 @@ class _Painter:
             for one in self.layout.segments
         )
 
-    def _background(self, row: int) -> str:
-        """Return the background colour of a row."""
-        is_band = row in self.trace.repeated or any(
-            i.first <= row <= i.last for i in self.layout.partition_sides
-        )
-        return self.theme.band if is_band else self.theme.background
+    def _background(self, route: Route) -> str:
+        """Return the background colour at the end of an arrow."""
+        if route.end in self.trace.repeated:
+            return self.theme.band
+        for area in self.layout.partition_sides:
+            if area.first <= route.end <= area.last and route.message.to in area.nodes:
+                return self.theme.other_band if area.side else self.theme.band
+        return self.theme.background
 
     def _label(self, route: Route) -> None:
         """Write a message's label above its arrow, next to the receiver."""
@@ -370,7 +409,7 @@ class _Painter:
             LABEL_SIZE,
             colour,
             "end" if side < 0 else "start",
-            plate=self._background(route.end),
+            plate=self._background(route),
         )
 
     # States.

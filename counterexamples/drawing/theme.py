@@ -47,6 +47,8 @@ class Theme:
     card: str
     """The background of boxes."""
     tones: Mapping[Tone, Shade]
+    other_band: str = "#e3f0f4"
+    """The background of the second side of a partition."""
 
 
 LIGHT = Theme(
@@ -82,6 +84,7 @@ DARK = Theme(
     success="#2bc49a",
     success_glow="#06352a",
     band="#1d1a33",
+    other_band="#10262e",
     wall="#b9a5f2",
     card="#151b23",
     tones={

@@ -32,10 +32,12 @@ function drawCaveats() {
 
 /** Show the explanation cards: the blamed steps, the variant, the faults needed, and the last way out. */
 function drawWhy() {
-  const { causes, lastWrites = [], mistake, needs, spare, exit, exitIsUnknown, loop } = promise(), cards = []
+  const { causes, obstacles = [], origins = [], lastWrites = [], mistake, needs, spare, exit, exitIsUnknown, loop } = promise(), cards = []
   const card = (heading, ...content) => cards.push(el('div', { class: 'card' }, el('h2', {}, heading), content))
   const link = ([step, words]) => el('button', { class: 'cause', onclick: () => back(step) }, el('span', { class: 'number' }, step ? String(step) : 'start'), words)
   if (causes.length) card('Caused by', causes.map(link))
+  if (obstacles.length) card('Stuck since', obstacles.map(link))
+  if (origins.length) card('Value from', origins.map(link))
   if (lastWrites.length) card('Last written by', lastWrites.map(link))
   if (mistake) card(mistake[0], el('p', {}, mistake[1]))
   if (needs.length) card('Faults and rules needed', needs.map(([isNeeded, what, rest]) => el('p', { class: !isNeeded && 'small' }, isNeeded ? el('b', {}, what) : what, rest)))

@@ -21,7 +21,7 @@ function changesOf(step) {
 }
 
 function drawStory(visited, steps) {
-  const { exit, times, specification, read = [] } = promise()
+  const { exit, times, specification, loop, read = [] } = promise()
   const isFound = !isOffTrace()
   $('story').replaceChildren(...steps.map((step, at) => {
     const fold = foldAt(step.number)
@@ -32,13 +32,16 @@ function drawStory(visited, steps) {
     const blamed = (isFound && promise().blamedWrites[at]) || []
     const isInnocent = isFound && promise().innocentWriters?.includes(step.number)
     const writes = names.length ? [...blamed.filter((write) => !step.writes.includes(write)), ...step.writes] : []
-    const classes = ['row', isNow && 'now', step.number > position && 'later', step.isFault && 'fault', step.source && 'code', !names.length && isFound && promise().rings.some(([row]) => row === step.number) && 'blamed'].filter(Boolean)
-    return el('li', { class: classes.join(' ') },
+    const isRepeated = !names.length && isFound && loop !== null && at >= loop
+    const hasStopped = stoppedAfter(step.number).length > 0
+    const classes = ['row', isNow && 'now', step.number > position && 'later', step.isFault && 'fault', step.source && 'code', isRepeated && 'repeats', !names.length && isFound && promise().rings.some(([row]) => row === step.number) && 'blamed'].filter(Boolean)
+    return el('li', { class: classes.join(' '), style: hasStopped && `padding-bottom:${STOPPED_HEIGHT * stoppedAfter(step.number).length}px` },
       el('button', { class: 'pick', 'aria-current': isNow && 'step', onclick: () => go(step.number) },
         el('span', { class: 'number' }, String(step.number), isFound && times[at] && el('small', {}, times[at])),
         el('span', { class: 'text' }, el('span', { class: 'say' }, storyOf(step)), step.source !== '' && el('code', { class: 'source' }, step.source)),
         writes.length > 0 && el('span', { class: 'writes' }, writes.map((write) => el('span', { class: blamed.includes(write) && (isInnocent ? 'written' : 'blamed') }, write))),
-        !names.length && el('span', { class: 'changes' }, changes.map(([, field, then, now]) => el('span', {}, field, ' ', el('s', {}, then), ' ', el('b', {}, now))))),
+        !names.length && el('span', { class: 'changes' }, changes.map(([, field, then, now]) => el('span', {}, field, ' ', el('s', {}, then), ' ', el('b', {}, now)))),
+        isRepeated && at === loop && el('span', { class: 'again' }, 'repeats for ever')),
       ways > 0 && el('button', {
         class: exit && exit[0] === step.number && isFound ? 'ways last' : 'ways', onclick: () => go(at, true),
         'aria-label': `${counted(ways, 'safe alternative')} to step ${step.number}`,

@@ -79,14 +79,14 @@ function measureRows(steps) {
   const rows = rowsOf(steps), items = [...$('story').children]
   const bottoms = [0, ...items.map((item) => item.offsetTop + item.offsetHeight)]
   // On phones a source line stands below the mark.
-  const middles = [0, ...items.map((item) => item.offsetTop + (isNarrow() ? 33 : item.offsetHeight / 2))]
+  const middles = [0, ...items.map((item) => item.offsetTop + (isNarrow() ? 33 : item.firstChild.offsetHeight / 2))]
   return { bottom: bottoms.at(-1), y: (number) => middles[rows[number]], below: (number) => bottoms[rows[number]] }
 }
 
 function drawPicture(visited, steps, grid) {
   $('lanes').hidden = !names.length
   $('lanes').replaceChildren(
-    ...data.nodes.map((node, at) => el('div', { class: 'lane', style: `left:${grid.x(at)}px;width:${grid.column - 4}px` }, el('b', {}, node.id), el('span', {}, node.role))),
+    ...data.nodes.map((node, at) => el('div', { class: 'lane', style: `left:${grid.x(at)}px;width:${grid.column - 4}px` }, el('b', {}, node.id), el('span', {}, [node.role, promise().roles?.[node.id]].filter(Boolean).join(': ')))),
     ...(grid.variables ? [el('div', { class: 'writes-head' }, data.writesHeading)] : []),
     ...(grid.hasWaysOut ? [el('div', { class: 'ways-head' }, 'safe', el('br'), 'steps')] : []))
   if (!names.length) return $('picture').replaceChildren()
@@ -96,7 +96,7 @@ function drawPicture(visited, steps, grid) {
   const marks = marksOf(shown, grid, reach)
   $('picture').replaceChildren(
     ...partitionSidesOf(steps, grid), ...loopOf(steps, grid), ...lifelinesOf(visited, steps, grid),
-    ...linksOf(steps, grid), ...messagesOf(steps, grid, reach), ...marks, ...notesOf(shown, grid),
+    ...linksOf(steps, grid), ...messagesOf(steps, grid, reach), ...stoppedOf(shown, grid), ...marks, ...notesOf(shown, grid),
     ...(position < steps.length
       ? [el('rect', { class: 'veil', x: grid.text - 5, y: grid.below(position), width: grid.width - grid.text - grid.right + 9, height: grid.bottom - grid.below(position) + 2 })]
       : []))
@@ -114,7 +114,7 @@ function partitionSidesOf(steps, grid) {
     for (let node = 0, left = 0; node < names.length; node++) {
       if (node + 1 < names.length && sideOf(node + 1) === sideOf(left)) continue
       found.push(el('rect', {
-        class: 'island', x: grid.x(left) - grid.column / 2 + 4, width: grid.column * (node - left + 1) - 8,
+        class: sideOf(left) ? 'island other' : 'island', x: grid.x(left) - grid.column / 2 + 4, width: grid.column * (node - left + 1) - 8,
         y: grid.below(first) + 4, height: grid.below(last) - grid.below(first) - 6, rx: 8,
       }))
       left = node + 1
@@ -240,6 +240,25 @@ function messagesOf(steps, grid, reach) {
     labels.push(labelOf(label + fate, item, near - turn * 12, turn, grid))
   }
   return [...lines, ...labels]
+}
+
+const STOPPED_HEIGHT = 24
+
+/** Return the messages that never arrive and are drawn below a step of the run that was found. */
+const stoppedAfter = (number) => (isOffTrace() ? [] : (promise().stopped ?? []).filter(([step]) => step === number))
+
+/** Return a short dashed arrow that ends in a cross for each group of messages that never arrive. */
+function stoppedOf(steps, grid) {
+  return steps.flatMap(({ number }) => stoppedAfter(number).flatMap(([, from, to, text], at, all) => {
+    const side = place[to] >= place[from] ? 1 : -1, x = grid.x(place[from]) + side * 7, stop = x + side * 34
+    const y = grid.below(number) - STOPPED_HEIGHT * (all.length - at - 0.4)
+    const words = shorten(text, grid.width - grid.right - grid.text, 12, 600), width = widthOf(words, 12, 600)
+    return [
+      el('path', { class: 'track lost', d: `M${x} ${grid.y(number) + 12}V${y - 7}q0 7 ${side * 7} 7H${stop}` }),
+      el('path', { class: 'stop', d: `M${stop - 5} ${y - 5}l10 10m0-10l-10 10` }),
+      el('text', { class: 'label lost', x: within(grid, stop + side * (10 + width / 2), width), y: y + 4, 'text-anchor': 'middle' }, words),
+    ]
+  }))
 }
 
 /** Return a label above its arrow, next to the receiver; if the column is too narrow, above the row. */

@@ -11,15 +11,17 @@ from typing import TYPE_CHECKING, Any, Unpack
 
 import attrs
 
-from everyway.explorer import Statistics
+from everyway.explorer import Limits, Statistics
 from everyway.explorer.check import Properties, as_system
 from everyway.explorer.control.deadline import try_until
 from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.inspection.places import forbid_exit
 from everyway.language import Fairness, Faults, Model, Network, Timeouts, Timing, UsageError
 from everyway.language.faults import FAULT_KINDS, FaultKeywords
 from everyway.support.quantity import Duration, Size, parse_count, parse_duration, parse_size
 
+from .report import Report
 from .signals import interruptible
 
 if TYPE_CHECKING:
@@ -27,8 +29,12 @@ if TYPE_CHECKING:
     from everyway.automatic.frontier.frontier import Break, Frontier
     from everyway.automatic.frontier.tasks import CheckTemplate
     from everyway.automatic.mutation.strength import MutationRun, Strength
+    from everyway.counterexamples.explanation import Explanation
     from everyway.counterexamples.trace import Trace
     from everyway.executors.pool import Place
+
+EXPLANATION_SECONDS = 3.0
+"""The time for the further searches that explain one break."""
 
 
 class ClimbOptions(FaultKeywords, total=False):
@@ -195,6 +201,36 @@ def trace_of(found: Break, must_abort: Callable[[], bool] | None = None) -> Trac
         found.replays.append(try_until(math.inf, lambda: _replay(found), must_abort))
     trace: Trace | None = found.replays[0]
     return trace
+
+
+def report_of(found: Break) -> Report:
+    """Return a break as the result of a single check, which can explain it and has a run page.
+
+    The states around the run are searched again when they are needed, for a few seconds at most.
+    """
+    if not found.reports:
+        limits = Limits(max_seconds=EXPLANATION_SECONDS, max_memory=found.check.limits.max_memory)
+        check = attrs.evolve(
+            found.check,
+            properties=[found.verdict.property],
+            limits=limits,
+            search="bfs",
+            engine="auto",
+            reduce=False,
+        )
+        found.reports.append(
+            Report(check, (found.verdict,), Statistics(), False, stopped_by=StopReason.DECIDED)
+        )
+    report: Report = found.reports[0]
+    return report
+
+
+def explanation_of(found: Break, must_abort: Callable[[], bool] | None = None) -> Explanation | None:
+    """Return the explanation that a single check gives; None if there is no run, or ``must_abort`` ended the work."""
+    trace = trace_of(found, must_abort)
+    if trace is None:
+        return None
+    return try_until(math.inf, lambda: report_of(found).explanation(found.verdict, trace), must_abort)
 
 
 def _replay(found: Break) -> Trace | None:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 from attrs import evolve, frozen
 
-from everyway.api.frontier import climb, strength, trace_of, validate_work
+from everyway.api.frontier import climb, explanation_of, strength, trace_of, validate_work
 from everyway.automatic.frontier.axes import axes_of
 from everyway.automatic.frontier.work import DEFAULT_WORK
 from everyway.explorer import Limits, Outcome
@@ -32,6 +32,7 @@ from .terminal import results
 if TYPE_CHECKING:
     from everyway.api.report import Report
     from everyway.automatic.frontier.frontier import Frontier
+    from everyway.counterexamples.explanation import Explanation
 
 SEARCH_SHARE = 0.75
 """The share of ``--within`` for the search and the base check. Mutation testing gets the rest."""
@@ -237,8 +238,12 @@ def run_automatic_search(
         must_abort, base_limits = budget.output_abort(), budget.base_check_limits(found, max_memory)
         for one in found.all_breaks:
             trace_of(one, must_abort)
+        explanation = None
+        is_printed = not (report.json or report.quiet or report.brief or found.is_interrupted)
+        if is_printed and found.mistakes and found.main_break is not None:
+            explanation = explanation_of(found.main_break, must_abort)
         saved = _save_pictures(
-            found, pictures, must_abort, lambda: _witnesses(subject, options, found, base_limits)
+            found, pictures, explanation, must_abort, lambda: _witnesses(subject, options, found, base_limits)
         )
         if page is not None:
             from everyway.reports.frontier_page import draw_runs, frontier_page
@@ -267,7 +272,7 @@ def run_automatic_search(
         report.json or report.quiet or report.brief or found.is_interrupted or found.check.timing
     ):
         proof = load(SUGGESTIONS["proof"])(subject, words_of(context, model))
-    print_frontier(found, report, words_of(context, model), mutants, timing, base, proof)
+    print_frontier(found, report, words_of(context, model), mutants, timing, base, proof, explanation)
     silent = report.json or report.quiet
     for line in () if silent else saved:
         typer.echo(printable(line), file=results())
@@ -303,6 +308,7 @@ def _witnesses(subject: Any, options: dict[str, Any], found: Frontier, limits: L
 def _save_pictures(
     found: Frontier,
     options: PictureOptions,
+    explanation: Explanation | None,
     must_abort: Callable[[], bool],
     find_witnesses: Callable[[], Report | None],
 ) -> list[str]:
@@ -313,6 +319,8 @@ def _save_pictures(
     def save() -> list[str] | None:
         if (main := found.main_break) is not None:
             trace = trace_of(main)
+            if trace is not None and explanation is not None:
+                trace = evolve(trace, way_out=explanation.last_way_out)
             return (
                 None
                 if trace is None

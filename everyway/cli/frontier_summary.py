@@ -43,6 +43,7 @@ if TYPE_CHECKING:
     from rich.console import Console
 
     from everyway.automatic.mutation.strength import Strength
+    from everyway.counterexamples.explanation import Explanation
 
 KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE = "!", "magenta"
 _LINE_STYLES = {
@@ -61,6 +62,7 @@ def print_frontier(
     timing: tuple[str, tuple[str, ...]] | None = None,
     base: Mapping[str, Any] | None = None,
     proof: Sequence[str] = (),
+    explanation: Explanation | None = None,
 ) -> None:
     """Print the result of an automatic search, as text or as JSON.
 
@@ -72,6 +74,7 @@ def print_frontier(
         timing: a promise that only premature timeouts break, and the alternative conditions under which it holds.
         base: the JSON fields from the base check.
         proof: a line that suggests a proof, if one may succeed.
+        explanation: the explanation of the first bug.
     """
     if options.brief:
         print_json(frontier_in_brief(frontier, words, strength), ascii_only=options.ascii)
@@ -95,7 +98,7 @@ def print_frontier(
     for lead, lines in sections.items():
         print_section(out, lead, lines, ascii_only=ascii_only)
     if not options.quiet:
-        _print_counterexamples(frontier, out, ascii_only)
+        _print_counterexamples(frontier, out, ascii_only, explanation)
     out.print()
     print_standings(frontier, out, ascii_only, is_verbose=options.verbose)
     out.print()
@@ -190,7 +193,9 @@ def _mark(frontier: Frontier, standing: Standing, ascii_only: bool) -> tuple[str
     return (ASCII_MARKS if ascii_only else MARKS)[standing.outcome], STYLES[standing.outcome]
 
 
-def _print_counterexamples(frontier: Frontier, out: Console, ascii_only: bool) -> None:
+def _print_counterexamples(
+    frontier: Frontier, out: Console, ascii_only: bool, explanation: Explanation | None
+) -> None:
     """Draw the smallest bug; without one, each known limit, fewest faults first. Equal runs are drawn once."""
     distinct: dict[Any, Break] = {}
     for one in frontier.mistakes or frontier.known_limits:
@@ -199,13 +204,15 @@ def _print_counterexamples(frontier: Frontier, out: Console, ascii_only: bool) -
     shown = list(distinct.values())[: 1 if frontier.mistakes else None]
     for one in shown:
         title = "" if one.is_mistake else "known limit, outside the protocol's assumptions"
-        print_trace(one, out, ascii_only, title)
+        print_trace(one, out, ascii_only, title, explanation if one is frontier.main_break else None)
     if shown:
         print_picture_hint(out, ascii_only)
         out.rule(style="dim", characters="-" if ascii_only else "─")
 
 
-def print_trace(found: Break, out: Console, ascii_only: bool, title: str = "") -> None:
+def print_trace(
+    found: Break, out: Console, ascii_only: bool, title: str = "", explanation: Explanation | None = None
+) -> None:
     """Print the counterexample of a break below a rule with a title."""
     from rich.text import Text
 
@@ -217,4 +224,4 @@ def print_trace(found: Break, out: Console, ascii_only: bool, title: str = "") -
     out.print()
     label = Text(printable(title), style=KNOWN_LIMIT_STYLE)
     out.rule(label, style="dim", characters="-" if ascii_only else "─", align="left")
-    out.print(to_terminal(trace, ascii_only=ascii_only))
+    out.print(to_terminal(trace, ascii_only=ascii_only, explanation=explanation))

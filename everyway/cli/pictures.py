@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import typer
+from attrs import evolve
 
 from everyway.api.report import Report
 from everyway.explorer import Outcome, Verdict
@@ -102,7 +103,10 @@ def save_pictures(report: Report, options: PictureOptions, *, silent: bool) -> N
     if verdict is None:
         typer.echo(NOTHING_TO_DRAW, err=True)
         return
-    for line in save_trace_pictures(report.system, verdict, report.trace(verdict), options):
+    trace = report.trace(verdict)
+    if trace.is_violation and options.diagram is not None and report.check.timing is None:
+        trace = evolve(trace, way_out=report.explanation(verdict, trace).last_way_out)
+    for line in save_trace_pictures(report.system, verdict, trace, options):
         if not silent:
             typer.echo(printable(line), file=results())
 

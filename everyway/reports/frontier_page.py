@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any
 
-from everyway.api.frontier import trace_of
+from everyway.api.frontier import report_of, trace_of
 from everyway.automatic.frontier.axes import ANY
 from everyway.automatic.frontier.budgets import only
 from everyway.automatic.frontier.frontier import Break, Combination, Frontier, Standing, plural
@@ -35,6 +35,7 @@ from .frontier_wording import (
     title_of,
     untried_faults,
 )
+from .run_page import framed
 
 MAX_FAULTS = 3
 """The table has a column for each number of faults up to this one, and one for any number."""
@@ -65,21 +66,35 @@ td.unused { color: var(--soft); border-style: dashed }
 td.impossible { color: var(--soft); border-style: dashed; font-size: .85rem; white-space: nowrap; padding: 0 .4rem }
 .caveat { border-left: 3px solid var(--soft); padding-left: .6rem; margin: .5rem 0 }
 td.broken { color: var(--background); background: var(--fault); border-color: var(--fault) }
+.page { width: min(96vw, 90rem); position: relative; left: 50%; transform: translateX(-50%);
+  outline: 1px solid var(--line) }
 .unseen { position: absolute; clip-path: inset(50%); width: 1px; height: 1px; overflow: hidden }
 """
 
 
 Runs = Mapping[int, str]
-"""The diagram of each break as SVG, by the ``id`` of the break."""
+"""The HTML that shows the run of each break, by the ``id`` of the break."""
 
 
 def draw_runs(frontier: Frontier, must_abort: Callable[[], bool] | None = None) -> Runs:
-    """Draw the counterexamples, bugs first, until ``must_abort`` returns true."""
+    """Draw the counterexamples, bugs first, until ``must_abort`` returns true. The first one gets its run page."""
     runs = {}
     for one in frontier.all_breaks:
         trace = trace_of(one, must_abort)
         if trace is not None and (svg := try_until(math.inf, partial(to_svg, trace, "auto"), must_abort)):
-            runs[id(one)] = svg
+            # Embed it as an image, so that the ids and styles of different diagrams cannot collide.
+            data = base64.b64encode(svg.encode()).decode()
+            runs[id(one)] = (
+                f'<div class="picture" tabindex="0"><img loading="lazy" '
+                f'alt="Diagram of the run: {escaped(trace.summary)}" src="data:image/svg+xml;base64,{data}"></div>'
+            )
+    main = frontier.main_break
+    if main is not None and id(main) in runs and not frontier.is_interrupted:
+        page = try_until(math.inf, partial(framed, report_of(main)), must_abort)
+        if page is not None:
+            runs[id(main)] += (
+                f'<p>Step through this run, or try other steps:</p><div class="page">{page}</div>'
+            )
     return runs
 
 
@@ -111,6 +126,7 @@ def frontier_page(frontier: Frontier, *, command: str = "", runs: Runs | None = 
             *_extent(frontier),
             f'<p class="soft"><code>{escaped(command)}</code></p>' if command else "",
         ],
+        has_scripts=True,
     )
 
 
@@ -209,16 +225,10 @@ def cell_state(standing: Standing, kind: str, count: int) -> str:
     return "unused" if known.holds(budgets) else "unknown"
 
 
-def _run(found: Break, svg: str | None, *, is_open: bool) -> Iterator[str]:
+def _run(found: Break, picture: str | None, *, is_open: bool) -> Iterator[str]:
     lead = "broken " if found.is_mistake else "known limit: broken "
     words = f'<span class="{"bad" if found.is_mistake else "limit"}">{lead}{escaped(cause(found))}</span>'
-    trace = trace_of(found)
-    if trace is None or svg is None:
+    if picture is None:
         yield f"<p>{words}</p>"
-        return
-    # Embed it as an image, so that the ids and styles of different diagrams cannot collide.
-    data = base64.b64encode(svg.encode()).decode()
-    yield (
-        f'<details{" open" * is_open}><summary>{words}</summary><div class="picture" tabindex="0"><img loading="lazy" '
-        f'alt="Diagram of the run: {escaped(trace.summary)}" src="data:image/svg+xml;base64,{data}"></div></details>'
-    )
+    else:
+        yield f"<details{' open' * is_open}><summary>{words}</summary>{picture}</details>"

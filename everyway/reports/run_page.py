@@ -20,6 +20,7 @@ from everyway.counterexamples.explanation import Explanation, Need, causes_and_w
 from everyway.counterexamples.folding import describe_fold, folds
 from everyway.counterexamples.page import Space, as_html
 from everyway.counterexamples.recording import messages_of
+from everyway.counterexamples.stopped import stopped_messages
 from everyway.counterexamples.story import capitalized, told
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Outcome, Verdict
@@ -56,8 +57,9 @@ def run_page(report: Report, *, command: str = "") -> str:
 
 def framed(report: Report) -> str:
     """Return the page in an iframe, which isolates its styles and keys from those of a notebook."""
+    source = run_page(report).replace("&", "&amp;").replace('"', "&quot;")  # all that an attribute needs
     return (
-        f'<iframe srcdoc="{html.escape(run_page(report))}" sandbox="allow-scripts" loading="lazy" '
+        f'<iframe srcdoc="{source}" sandbox="allow-scripts" loading="lazy" '
         f'title="{html.escape(repr(report))}" style="width:100%;height:720px;border:0"></iframe>'
     )
 
@@ -228,6 +230,11 @@ class _Run:
                 trace.blamed_edits(step.number) + trace.blamed_writes(step.number) for step in trace.steps
             ],
             "innocentWriters": sorted(innocent_writers(trace)),
+            "stopped": [
+                [group.step, group.sender, group.receivers[0], group.text]
+                for group in stopped_messages(trace)
+            ],
+            "roles": trace.initial_roles,
             "read": sorted(trace.read),
             "folds": [[fold[0], fold[-1], describe_fold(trace, fold)] for fold in folds(trace)],
             "times": _times(trace),
@@ -249,6 +256,8 @@ class _Run:
         causes, writes = causes_and_writes(trace)
         return {
             "causes": [list(one) for one in causes],
+            "obstacles": [[fact.step, fact.text] for fact in trace.obstacles],
+            "origins": [[origin.step, origin.text] for origin in trace.origins],
             "lastWrites": [list(one) for one in writes],
             "mistake": [heading, explanation.mistake] if explanation.mistake else None,
             "needs": [[need.outcome == "holds", *_split_at_colon(str(need))] for need in explanation.needs],

@@ -40,7 +40,7 @@ def test_a_wrong_variant_is_described_by_its_docstring() -> None:
     trace, explanation = explained(LeaseLock.variants()["no-fencing"](), "no stale write")
     assert explanation.mistake.startswith("The storage ignores the tokens")
     assert explanation.is_wrong
-    assert [number for number, _ in blamed_steps(trace)] == [3, 7, 10, 11]
+    assert [number for number, _ in blamed_steps(trace)] == [2, 6, 9, 11]
 
 
 def test_using_up_a_fault_is_not_a_way_out() -> None:

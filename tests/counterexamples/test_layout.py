@@ -21,6 +21,7 @@ from everyway.counterexamples.drawing.layout import (
     CHIP_HEIGHT,
     LINE_HEIGHT,
     ROW_HEIGHT,
+    STOPPED_HEIGHT,
     Route,
     lay_out,
     routes,
@@ -99,7 +100,8 @@ def test_every_step_has_a_row_of_its_own_in_the_order_in_which_it_happened(name:
     heights = [layout.y(step.number) for step in trace.steps]
     rows = [max(ROW_HEIGHT, LINE_HEIGHT * len(lines) + 2) for lines in layout.story]
     assert [below - above for above, below in itertools.pairwise(heights)] == [
-        (upper + lower) / 2 for upper, lower in itertools.pairwise(rows)
+        (upper + lower) / 2 + STOPPED_HEIGHT * len(layout.stopped_after(number))
+        for number, (upper, lower) in enumerate(itertools.pairwise(rows), 1)
     ]
     ends = [route.end for route in layout.routes]
     assert len(ends) == len(set(ends))

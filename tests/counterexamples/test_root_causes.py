@@ -66,10 +66,10 @@ class ClosedBank(Protocol):
         return [eventually(lambda world: world["ledger"].balance_cents > 0, name="booked")]
 
 
-def test_a_request_that_is_ignored_is_the_cause_of_waiting():
+def test_a_request_that_is_ignored_explains_the_waiting():
     trace = counterexample(ClosedBank(), network=Network.FIFO)
     assert list(cause_sections(trace)) == [
-        ("what broke it", ["step 4: ledger receives credit cents=5 from teller and ignores it"]),
+        ("what blocks it", ["step 4: ledger receives credit cents=5 from teller and ignores it"]),
         ("initial values", ["ledger.balance_cents = 0"]),
     ]
 
@@ -78,7 +78,6 @@ def test_a_duplicate_is_a_cause_and_an_increment_is_no_lost_update():
     trace = counterexample(Bank(), "once", duplicates=1)
     assert [line.partition(": ")[2] for line in causes(trace)] == [
         "The network duplicates credit cents=5 from teller to ledger",
-        "ledger receives credit cents=5 from teller: book_credit (balance_cents 5 → 10)",
     ]
     assert "book_credit (again)" in to_text(trace, 120)
 
@@ -110,10 +109,16 @@ def test_a_wrong_sum_is_no_lost_update():
 class ImpatientLedger(Node):
     waits_for: str | None = durable(None)
     has_given_up: bool = durable(False)
+    is_paid: bool = durable(False)
 
     @on(Hello)
     def expect_credit(self, _, teller):
-        return self.become(waits_for=teller)
+        if not self.is_paid:
+            return self.become(waits_for=teller)
+
+    @on(Credit)
+    def stop_waiting(self):
+        return self.become(waits_for=None, is_paid=True)
 
     @timeout(awaiting="waits_for")
     def give_up(self):
@@ -157,7 +162,7 @@ class StaleCache(Protocol):
         return [always(lambda world: world["reader"].found is not None or world.cache is None, name="fresh")]
 
 
-def test_a_cause_lists_the_shared_variables_beside_the_fields():
-    assert causes(counterexample(StaleCache())) == [
-        "step 1: reader: fill_cache (cache = 10, found 10 → none)"
+def test_without_a_tested_cause_only_the_writes_are_listed():
+    assert list(cause_sections(counterexample(StaleCache()))) == [
+        ("last writes", ["step 1: reader's found is none and cache = 10"])
     ]

@@ -296,9 +296,7 @@ def test_a_message_in_flight_that_would_only_disable_the_step_is_no_cause():
     assert counterexample(Preempted()).root_causes == ()
 
 
-def test_a_timeout_between_the_fault_and_the_violation_is_a_cause():
+def test_a_timeout_that_waits_for_everything_else_is_no_cause():
     assert causes(counterexample(Replication(is_patient=True), losses=1, network=Network.FIFO)) == [
         "step 2: The network loses data from writer to replica",
-        "step 3: writer times out: assume_success, and sends commit to replica",
-        "step 4: replica receives commit from writer: mark_committed (is_committed no → yes)",
     ]

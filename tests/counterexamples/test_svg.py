@@ -56,7 +56,7 @@ def test_losses_copies_and_undelivered_messages_are_shown() -> None:
     told = " ".join(words(to_svg(election())))
     assert "request-vote t1 (again)" in told
     assert "crashed" in told
-    assert "Cut off by the partition: heartbeat t1 from A to C" in told
+    assert "heartbeat t1 to C is cut off" in told
 
 
 def test_the_sentence_comes_first_then_the_promise_and_the_bounds() -> None:

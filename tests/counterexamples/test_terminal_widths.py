@@ -106,6 +106,7 @@ ELECTION = """\
   3          ┃╰─ request-vote t1 (again) ─▶● already voted             ┃
   4     [Leader t1]◀─ vote t1 ────────────╯┃                           ┃
   5  ══ the network parts ══════════════════════════════════════════════════════
+             ┃╰╌✗ heartbeat t1 to C is cut off                         ┃
   6          ┃              ║         [✗ crashed] crashes              ┃
   7          ┃              ║         [Follower] restarts              ┃
   8          ┃              ║              ┃    C's timer fires [Candidate t1]
@@ -114,7 +115,7 @@ ELECTION = """\
  11          ┃                             ┃╰────────── vote t1 ─▶[Leader t1]
 
      Still in flight: request-vote t1 from A to C. Cut off by the partition:
-     heartbeat t1 from A to C and request-vote t1 from C to A.
+     request-vote t1 from C to A.
 """
 
 

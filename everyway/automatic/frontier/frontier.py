@@ -105,6 +105,8 @@ class Break:
     """True for a bug. False for a known limit, which needs faults that the protocol's assumptions exclude."""
     replays: list[Any] = field(factory=list, init=False, eq=False, repr=False)
     """Cache of ``trace_of``: empty, or the trace, or None if there was no time to replay it."""
+    reports: list[Any] = field(factory=list, init=False, eq=False, repr=False)
+    """Cache of ``report_of``: empty, or the report."""
 
     @property
     def length(self) -> int:

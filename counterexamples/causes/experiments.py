@@ -1,0 +1,359 @@
+"""Counterfactual runs: repeats a counterexample with one difference, to test whether the violation needs it.
+
+The steps after the difference may no longer be enabled. Each is replaced by the same event with other data, or else
+postponed. At the end, the postponed steps and the messages in flight are given their turn, so a violation that has only
+been delayed still occurs. When in doubt (the model raises an error, or the work is used up), an experiment fails, and
+no cause is named.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterable, Iterator, Sequence
+from functools import cached_property
+from typing import Any
+
+from attrs import evolve, frozen
+
+from everyway.counterexamples.parts import Location, with_value
+from everyway.invariants.property import Property, PropertyKind
+from everyway.language.action import Action, Kind, is_repair
+from everyway.language.fairness import fairness_classes
+from everyway.language.message import Envelope
+from everyway.language.node import Server
+from everyway.language.shared import Act, Shared, outcomes
+from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem
+from everyway.language.world import is_progress
+from everyway.support.errors import EverywayError
+
+Step = tuple[Any, Any]
+"""An action and the state that it leads to."""
+
+PROGRESS_KINDS = (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK, PropertyKind.TEMPORAL)
+"""The kinds of promise whose violation is that something never happens."""
+MAX_WORK, MAX_WORK_WITH_CODE = 6_000, 400
+"""How many steps all experiments on one run may take; fewer if steps run production code."""
+EXPANSION_WORK = 2
+"""Computing all steps of a state counts as this many steps."""
+MAX_FINAL_STEPS = 40
+"""How many steps follow those of the run."""
+BREADTH_FIRST_STATES, MAX_GOAL_STATES = 60, 300
+"""A search for the goal expands this many states breadth first, and goes on depth first up to the second number."""
+
+
+class InconclusiveError(EverywayError):
+    """An experiment has reached a limit."""
+
+
+@frozen
+class Avoidance:
+    """A variation of the run in which the violation does not occur."""
+
+    missed: tuple[Any, ...]
+    """The planned actions that had an effect in the run, but now could not be taken or were ignored."""
+    changed: tuple[Any, ...]
+    """The planned actions to which their node now reacted in another way, and not just with other data."""
+
+
+class Experiments:
+    """Runs variations of one counterexample.
+
+    Args:
+        system: the system of the run.
+        prop: the violated promise.
+        run: pairs of an action and the state that it led to; the first action is None.
+        loop: for a liveness property, the number of steps before the loop.
+    """
+
+    def __init__(
+        self, system: TransitionSystem, prop: Property, run: Sequence[Step], loop: int | None
+    ) -> None:
+        self.system, self.prop = system, prop
+        self.actions, self.states = [action for action, _ in run], [state for _, state in run]
+        self.loop = len(run) - 1 if loop is None else loop
+        self.is_stuck = prop.kind in PROGRESS_KINDS
+        nodes = self.states[0] if isinstance(system, System) else ()
+        self.has_code = any(node._runs() or isinstance(node, Server) for node in nodes)
+        self._work_left = MAX_WORK_WITH_CODE if self.has_code else MAX_WORK
+        self._original_messages = {
+            envelope for action in self.actions if isinstance(action, Action) for envelope in action.sent
+        }
+
+    def avoidance(
+        self,
+        position: int,
+        actions: Iterable[Any],
+        *,
+        is_patient: bool = False,
+        required: Any = None,
+        last: Any = None,
+    ) -> Avoidance | None:
+        """Continue the run with other actions after ``position`` steps; return None unless that avoids the violation.
+
+        Args:
+            position: the number of steps that stay as they are.
+            actions: the steps to take from there.
+            is_patient: whether late timeouts still wait until nothing else can happen.
+            required: one of the actions, without which the experiment is not the intended one.
+            last: a timeout that is postponed from the beginning.
+        """
+        postponed = [] if last is None else [last]
+        return self._continue(self.states[position], actions, postponed, is_patient, required)
+
+    def _continue(
+        self,
+        state: Any,
+        actions: Iterable[Any],
+        postponed: list[Any],
+        is_patient: bool = False,
+        required: Any = None,
+    ) -> Avoidance | None:
+        missed, changed = [], []
+        try:
+            for wanted in actions:
+                step = self.similar_step(state, wanted, is_patient=is_patient)
+                if step is None and wanted is required:
+                    return None
+                if is_handled(wanted) and (step is None or not is_handled(step[0])):
+                    missed.append(wanted)
+                elif step is not None and reaction_of(step[0]) != reaction_of(wanted):
+                    changed.append(wanted)
+                if step is None:
+                    postponed.append(wanted)
+                elif self._is_violated(state, *step):
+                    return None
+                else:
+                    state = step[1]
+            return (
+                Avoidance(tuple(missed), tuple(changed))
+                if self._ends_well(state, postponed, is_patient)
+                else None
+            )
+        except EverywayError:  # also if the model fails in a state that the search had not reached yet
+            return None
+
+    @cached_property
+    def needs_overlap(self) -> bool:
+        """Whether races can matter: False if the promise also fails when each exchange ends before the next begins."""
+        if self.is_stuck or not isinstance(self.system, System) or self.states[0].cells:
+            return True  # steps on shared variables overlap without any message
+        state = self.states[0]
+        waiting = deque(delivery_of(envelope) for envelope in state.in_flight())
+        spontaneous = deque(action for action in self.actions[1:] if action.envelope is None)
+        try:
+            for _ in range(2 * len(self.actions) + MAX_FINAL_STEPS):
+                if not (waiting or spontaneous):
+                    break
+                if step := self.similar_step(state, (waiting or spontaneous).popleft()):
+                    if self._is_violated(state, *step):
+                        return False
+                    waiting += map(delivery_of, step[0].sent)
+                    state = step[1]
+        except EverywayError:  # this shows nothing, and each race still has to pass its own test
+            pass
+        return True
+
+    def avoidance_without_write(self, number: int, location: Location, old: Any) -> Avoidance | None:
+        """Like ``avoidance``, for the run in which a step leaves the old value in a location."""
+        try:
+            altered = with_value(self.states[number], location, old)
+            if self._is_violated(self.states[number - 1], self.actions[number], altered):
+                return None
+        except Exception:  # the altered state may be unreachable, so the model need not cope with it
+            return None
+        return self._continue(altered, self.actions[number + 1 :], [])
+
+    def preempts(self, number: int, first: Action) -> bool:
+        """Return whether the delivery in a step would be ignored if another one came first."""
+        try:
+            step = self.similar_step(self.states[number - 1], first)
+            step = step and self.similar_step(step[1], self.actions[number])
+        except EverywayError:
+            return True
+        return step is None or not is_handled(step[0])
+
+    def similar_step(self, state: Any, wanted: Any, *, is_patient: bool = False) -> Step | None:
+        """Return the enabled step that is most like an action; None if its event cannot occur."""
+        similar = [
+            step for step in self._steps_for(state, wanted, is_patient) if self._is_like(step[0], wanted)
+        ]
+        return max(similar, key=lambda step: _similarity(step[0], wanted), default=None)
+
+    def _is_like(self, action: Any, wanted: Any) -> bool:
+        if event_of(action) != event_of(wanted):
+            return False
+        # A message stands for another one only if it is new, such as the same reply with other contents.
+        is_other = isinstance(action, Action) and action.envelope != wanted.envelope
+        return not (is_other and action.envelope in self._original_messages)
+
+    def _steps_for(self, state: Any, wanted: Any, is_patient: bool) -> Iterable[Step]:
+        """Return at least those steps of a state that have the event of an action."""
+        system = self.system
+        self._spend(1)
+        if isinstance(system, Shared):
+            return [(act, state.after(writes)) for act, writes in outcomes(system, wanted, state._read)]
+        if isinstance(system, System) and wanted.node is not None and wanted.node not in system.clocked:
+            is_free_timeout = wanted.kind is Kind.TIMEOUT and not is_patient
+            if wanted.kind.effects.is_local or is_free_timeout:
+                event = event_of(evolve(wanted, crashed=False))
+                found = (
+                    one for one in system.outcomes_of(state, wanted.node) if event_of(one.action) == event
+                )
+                return [step for outcome in found for step in system.taken(state, outcome)]
+        self._spend(EXPANSION_WORK)
+        steps = system.steps(state)
+        if is_patient and isinstance(wanted, Action):  # a budget that has become free is not spent elsewhere
+            return [(action, after) for action, after in steps if wanted.is_false or not action.is_false]
+        return list(steps)
+
+    def _spend(self, work: int) -> None:
+        self._work_left -= work
+        if self._work_left < 0:
+            raise InconclusiveError("the work for the experiments is used up")
+
+    def _is_violated(self, before: Any, action: Any, after: Any) -> bool:
+        if self.is_stuck:
+            return False
+        arguments = (before, action, after) if self.prop.kind is PropertyKind.EVERY_STEP else (after,)
+        return self.prop.is_premise_met(*arguments) and self.prop.judge(*arguments) is not None
+
+    def _ends_well(self, state: Any, postponed: list[Any], is_patient: bool) -> bool:
+        """Return whether the promise is kept after the last planned step."""
+        if self.is_stuck and self.is_trapped:
+            return self.path_to_goal([state]) is not None
+        if self.is_stuck and not self.lacks_goal:
+            return False
+        for action, after in self._final_steps(state, postponed, is_patient):
+            if self._is_violated(state, action, after):
+                return False
+            if self.is_stuck and self.prop.judge(after) is None:
+                return True
+            state = after
+        return not self.is_stuck or self.prop.judge(state) is None
+
+    def _final_steps(self, state: Any, postponed: list[Any], is_patient: bool) -> Iterator[Step]:
+        """Yield the postponed steps as soon as they are enabled, and the deliveries; timeouts come last."""
+        timeouts = [action for action in postponed if getattr(action, "kind", None) is Kind.TIMEOUT]
+        others = [action for action in postponed if action not in timeouts]
+        delivered: set[Envelope] = set()  # a set network keeps them
+        for _ in range(MAX_FINAL_STEPS):
+            flying = dict.fromkeys(state.in_flight()) if isinstance(self.system, System) else {}
+            deliveries = [delivery_of(envelope) for envelope in sorted(flying.keys() - delivered, key=str)]
+            for wanted in (*others, *deliveries, *timeouts):
+                if step := self.similar_step(state, wanted, is_patient=is_patient):
+                    break
+            else:
+                return
+            for waiting in (others, timeouts):
+                if wanted in waiting:
+                    waiting.remove(wanted)
+            if (
+                wanted in deliveries
+                and isinstance(self.system, System)
+                and self.system.is_kept(wanted.envelope)
+            ):
+                delivered.add(wanted.envelope)
+            yield step
+            state = step[1]
+
+    # Runs in which something never happens.
+
+    @cached_property
+    def lacks_goal(self) -> bool:
+        """Whether the goal is false in the last state, and throughout the loop."""
+        return all(self.prop.judge(state) is not None for state in self.states[self.loop :])
+
+    @cached_property
+    def is_trapped(self) -> bool:
+        """Whether the goal is known to be unreachable from the end of the run, and not just avoided."""
+        if self.prop.kind is not PropertyKind.TEMPORAL:
+            return True
+        try:
+            return self.lacks_goal and self.path_to_goal(self.states[-1:]) is None
+        except EverywayError:
+            return False
+
+    def path_to_goal(self, starts: Sequence[Any]) -> tuple[Step, ...] | None:
+        """Return a path from one of some states to the goal, on which the promise may rely; None if there is none.
+
+        The path begins with None and its first state. For a deadlock, a cycle is as good as a final state. Raises
+        ``InconclusiveError`` if there are too many states.
+        """
+        paths: deque[tuple[Step, ...]] = deque(((None, state),) for state in starts)
+        seen, expanded = set(starts), 0
+        while paths:
+            path = paths.popleft() if expanded < BREADTH_FIRST_STATES else paths.pop()
+            if self.prop.judge(path[-1][1]) is None:
+                return path
+            expanded += 1
+            if expanded > MAX_GOAL_STATES:
+                raise InconclusiveError("the search for the goal has too many states")
+            for action, after in self._reliable_steps(path[-1][1]):
+                if self.prop.kind is PropertyKind.NO_DEADLOCK and any(after == state for _, state in path):
+                    return (*path, (action, after))
+                if after not in seen:
+                    seen.add(after)
+                    paths.append((*path, (action, after)))
+        return None
+
+    def _reliable_steps(self, state: Any) -> list[Step]:
+        """Return the steps that make progress and are no faults, sorted by their text and so not by node."""
+        self._spend(EXPANSION_WORK)
+        steps = [step for step in self.system.steps(state) if is_progress(state, *step)]
+        if self.prop.kind is PropertyKind.TEMPORAL:
+            class_of = fairness_classes(self.system)
+            steps = [step for step in steps if (found := class_of(step[0])) and found.is_urgent]
+        elif not self.prop.repairs:
+            steps = [step for step in steps if not is_repair(step[0])]
+        return sorted(steps, key=lambda step: str(step[0]))
+
+
+def delivery_of(envelope: Envelope) -> Action:
+    """Return an action that stands for the delivery of a message."""
+    return Action(kind=Kind.DELIVERY, node=envelope.to, envelope=envelope)
+
+
+def is_handled(action: Any) -> bool:
+    """Return False for a delivery to which no handler reacted, and True for any other step."""
+    return not (isinstance(action, Action) and action.kind.effects.delivers and not action.handler)
+
+
+def event_of(action: Any) -> object:
+    """Return what identifies an action, apart from the data that it handles."""
+    if isinstance(action, Act):
+        return action.name, action.arguments
+    if not isinstance(action, Action):
+        return str(action)
+    if action.envelope is None:
+        return (
+            action.kind,
+            action.node,
+            action.handler,
+            action.about,
+            action.sides,
+            action.link,
+            action.crashed,
+        )
+    envelope = action.envelope
+    return action.kind, envelope.sender, envelope.to, type(envelope.message), action.crashed
+
+
+def reaction_of(action: Any) -> object:
+    """Return what a node does in a step, apart from the data: its label, and the classes of the messages sent."""
+    if not isinstance(action, Action):
+        return None
+    return action.label, {type(envelope.message) for envelope in action.sent}
+
+
+def _similarity(action: Any, wanted: Any) -> tuple[bool, ...]:
+    if not isinstance(action, Action):
+        return (action == wanted,)
+    return (
+        action == wanted,
+        action.envelope == wanted.envelope,
+        [envelope.to for envelope in action.unsent] == [envelope.to for envelope in wanted.unsent],
+        action.wrote == wanted.wrote,
+        action.label == wanted.label,
+        action.outcome == wanted.outcome,
+    )

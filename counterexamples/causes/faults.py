@@ -1,0 +1,140 @@
+"""Faults and early timeouts as causes: each is named only if the violation disappears without it."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Any
+
+from attrs import evolve
+
+from everyway.counterexamples.expressions import format_value
+from everyway.counterexamples.trace import Fate, Kind, RootCause, TraceMessage, TraceStep
+from everyway.language.action import Action
+from everyway.language.message import Envelope
+from everyway.support.naming import enumerated
+
+from .experiments import delivery_of
+from .run import Run, name_of
+
+MAX_FAULTS = 4
+"""Of more faults, only the last ones are named."""
+MAX_TIMEOUTS = 3
+"""The number of timeouts that are tested."""
+
+
+def needed_faults(run: Run) -> list[RootCause]:
+    """Return the faults without which the violation disappears, the last one first."""
+    found: list[RootCause] = []
+    for step in reversed(run.steps):
+        if step.is_fault and len(found) < MAX_FAULTS and _is_needed(run, step):
+            found.append(_describe_fault(run, step))
+    return found
+
+
+def _is_needed(run: Run, step: TraceStep) -> bool:
+    experiments = run.experiments
+    is_avoided_anyway = (
+        experiments.is_stuck
+        and not experiments.is_trapped
+        and step.number <= experiments.loop
+        and experiments.avoidance(len(run.steps), ())
+    )
+    if is_avoided_anyway:  # the loop needs an unlucky order, and the experiments would not repeat it
+        return False
+    plans = _plans_without(run, step)
+    return any(experiments.avoidance(step.number - 1, plan, is_patient=True) for plan in plans)
+
+
+def _plans_without(run: Run, step: TraceStep) -> Iterator[list[Any]]:
+    """Yield the rest of the run without a fault: first with the messages that it stopped arriving late, then early."""
+    action, instead = step.action, []
+    if isinstance(action, Action) and (action.crashed or (action.is_false and action.kind is Kind.TIMEOUT)):
+        sent = action.sent + action.unsent
+        instead = [evolve(action, crashed=False, is_false=False, wrote=True, sent=sent, unsent=())]
+    yield [*instead, *run.actions(run.after(step.number))]
+    if isinstance(action, Action) and (stopped := list(_stopped_messages(run, step))):
+        plan = instead
+        for number in (step.number, *run.after(step.number)):
+            plan += run.actions([number]) if number > step.number else []
+            plan += [delivery_of(envelope) for after, envelope in stopped if after == number]
+        yield plan
+
+
+def _stopped_messages(run: Run, step: TraceStep) -> Iterator[tuple[int, Envelope]]:
+    """Yield the messages that a fault kept from arriving, each with the step after which it could have."""
+    action = step.action
+    if action.kind.effects.discards:
+        yield step.number, action.envelope
+    yield from ((step.number, envelope) for envelope in action.unsent)
+    for message in run.messages:
+        is_cut_off = action.kind.effects.changes_links and message.fate is Fate.CUT_OFF
+        is_unheard = step.crashed and message.to == step.node and not message.delivered_by
+        if (is_cut_off or is_unheard) and message.sent_by and message.copy_of is None:
+            yield max(step.number, message.sent_by), run.envelope(message)
+
+
+def _describe_fault(run: Run, step: TraceStep) -> RootCause:
+    """Describe a fault, with the values that it erased and that a later step or the promise would have read."""
+    text = step.description
+    if step.kind is Kind.TIMEOUT:
+        text += _describe_awaited(run, step)
+    if step.mark is not None or not getattr(step.action, "resets_node", False):
+        return RootCause(step.number, text, True)
+    flow = run.flow
+    before, after = flow.before_crash(step.number), flow.values[step.number]
+    erased, readers = [], []
+    for location in after:
+        if before.get(location, after[location]) == after[location]:
+            continue
+        if after[location] != flow.values[0].get(location):
+            continue  # written by the interrupted step
+        until = next((writer for writer in flow.writers(location) if writer > step.number), None)
+        own_steps = (later.number for later in run.steps[step.number : until] if later.node == step.node)
+        reader = next((number for number in own_steps if flow.depends(number, location, before[location])), 0)
+        if reader or (until is None and location in run.read):
+            erased.append(location)
+            readers += [reader] if reader else []
+    if erased:
+        values = enumerated([f"{name} = {format_value(before[node, name])}" for node, name in erased])
+        text += f"{'; the crash' if step.action.crashed else ', which'} erases {values}"
+        text += f" before step {min(readers)} reads it" if readers else ""
+    return RootCause(step.number, text, True, tuple(name for _, name in erased))
+
+
+def early_timeout(run: Run) -> list[RootCause]:
+    """Return the last timeout that may fire at any time, if the violation disappears when it waits for the others."""
+    timeouts = [
+        step.number
+        for step in run.steps
+        if step.kind is Kind.TIMEOUT
+        and not (step.action.is_late or step.is_fault)
+        and step.number in run.past
+    ]
+    for number in sorted(timeouts, key=run.lateness, reverse=True)[:MAX_TIMEOUTS]:
+        step, rest = run.step(number), run.actions(run.after(number))
+        awaited = [delivery_of(run.envelope(message)) for message in _awaited_messages(run, step)]
+        if run.experiments.avoidance(number - 1, [*awaited, *rest], last=step.action):
+            return [RootCause(number, step.description + _describe_awaited(run, step), True)]
+    return []
+
+
+def _awaited_messages(run: Run, timeout: TraceStep) -> list[TraceMessage]:
+    """Return the messages that were in flight, from a node that a timeout waited for, when it fired."""
+    awaited = re.split(r", | and ", timeout.note.partition("nothing from ")[2])
+    return [
+        message
+        for message in run.messages
+        if message.to == timeout.node and message.sender in awaited and message.copy_of is None
+        if 0
+        < message.sent_by
+        < timeout.number
+        < (message.delivered_by or message.lost_by or len(run.steps) + 1)
+    ]
+
+
+def _describe_awaited(run: Run, timeout: TraceStep) -> str:
+    return "".join(
+        f", while {name_of(message)} from {message.sender} is in flight"
+        for message in _awaited_messages(run, timeout)[-1:]
+    )

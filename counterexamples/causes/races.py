@@ -1,0 +1,216 @@
+"""Races as causes: an order of two steps is named only if the violation disappears in the other order.
+
+Lost updates, stale reads and overtaken messages suggest the first pairs to test, and supply their wording. Any other
+pair must pass a stricter test, because in a shortest run most swaps merely derail it: all other steps must
+still happen.
+"""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterator
+
+from attrs import evolve
+
+from everyway.counterexamples.folding import causal_past
+from everyway.counterexamples.labels import describe_change, describe_values
+from everyway.counterexamples.parts import Location
+from everyway.counterexamples.trace import RootCause, TraceMessage
+
+from .experiments import Avoidance, delivery_of, is_handled
+from .run import Run, name_of
+from .stale_reads import StaleRead, stale_reads
+
+MAX_WRITES = 4
+"""The number of last writes of each value that are examined for a lost update."""
+MAX_CANDIDATES = 4
+"""The number of stale reads, and of overtaken messages, that are tested."""
+MAX_PAIRS = 24
+"""The number of other pairs of steps that are tested."""
+MAX_RIVALS = 3
+"""A step is paired with this many of the conflicting steps before it."""
+
+
+def races(run: Run, *, has_faults: bool) -> list[RootCause]:
+    """Return the steps of the race that best explains a violation; none if no order matters."""
+    is_stuck = run.experiments.is_stuck
+    lost_update = [] if is_stuck else list(itertools.islice(_lost_updates(run), 1))
+    found = lost_update or _stale_read_or_overtaking(run, has_faults=has_faults)
+    return found if found or is_stuck or not run.experiments.needs_overlap else _decisive_order(run)
+
+
+def _swap(run: Run, first: int, second: int) -> Avoidance | None:
+    """Take step ``second``, with the steps that it needs, before step ``first``."""
+    needed = run.flow.sources(second)
+    if message := run.received(second):
+        needed |= set(causal_past(run.steps, [message.sent_by]))
+    early = {
+        second,
+        *(number for number in needed if number > first and first not in run.flow.sources(number)),
+    }
+    order = sorted(run.after(first - 1), key=lambda number: number not in early)
+    return run.experiments.avoidance(first - 1, run.actions(order), required=run.step(second).action)
+
+
+# Lost updates.
+
+
+def _lost_updates(run: Run) -> Iterator[RootCause]:
+    """Yield the steps that overwrote a value of the promise with one that is based on an older read, last first."""
+    for location in sorted(location for location in run.read if location in run.flow.values[0]):
+        writers = [*run.flow.writers(location), len(run.steps)]
+        for lost, following in list(itertools.pairwise(writers))[::-1][:MAX_WRITES]:
+            for number in range(following, lost, -1):
+                if location[0] in ("", run.step(number).node):
+                    yield from _lost_update(run, location, lost, number)
+
+
+def _lost_update(run: Run, location: Location, lost: int, number: int) -> Iterator[RootCause]:
+    flow = run.flow
+    old, overwritten, new = (flow.values[at][location] for at in (lost - 1, lost, number))
+    if not flow.overwrites(number, location, old if new != old else overwritten):
+        return
+    if new != overwritten and not flow.overwrites(number, location, overwritten):
+        return
+    readers = [
+        source
+        for source in flow.sources(number, location)
+        if location[0] in ("", run.step(source).node)
+        and (source == lost or flow.depends(source, location, overwritten if source < lost else old))
+    ]
+    if not readers or max(readers) >= lost or not _swap(run, max(readers), lost):
+        return
+    name, stale = location[1], flow.values[max(readers) - 1][location]
+    step, message = run.step(number), run.received(number)
+    origin = f" for {message.sender}" if message else ""
+    erased = "the value" if new == overwritten else describe_values(name, overwritten, old)
+    text = (
+        f"{step.node or step.description} writes {describe_values(name, new, overwritten)}{origin} over "
+        f"{erased} from step {lost}, based on {describe_values(name, stale, overwritten)} as read in step "
+        f"{max(readers)} (a lost update)"
+    )
+    rewrite = describe_change(name, new, new) if new == overwritten else ""
+    yield RootCause(number, text, fields=(name,), rewrite=rewrite)
+
+
+# Stale reads and overtaken messages.
+
+
+def _stale_read_or_overtaking(run: Run, *, has_faults: bool) -> list[RootCause]:
+    """Return a stale read and an overtaken message. Indirect stale reads count only if nothing else is a cause."""
+    needs_overlap = run.experiments.needs_overlap
+    pair = next(_overtakings(run), None) if needs_overlap else None
+    overtaken = [] if pair is None else [_describe_overtaking(*pair)]
+    rewrites = [cause.step for cause in run.blame if cause.is_compared]
+    for race in stale_reads(run.flow, run.recording, run.read, rewrites)[:MAX_CANDIDATES]:
+        is_candidate = race.is_direct or (needs_overlap and not (has_faults or overtaken))
+        if is_candidate and _swap(run, race.reader, race.writer):
+            read, act = _describe_stale_read(run, race)
+            if pair and pair[0].delivered_by == act.step:
+                newer = f"the newer {name_of(pair[1])} (step {pair[1].delivered_by})"
+                return [read, evolve(act, text=f"{act.text}; it comes after {newer}")]
+            return [read, act, *overtaken]
+    return overtaken
+
+
+def _describe_stale_read(run: Run, race: StaleRead) -> tuple[RootCause, RootCause]:
+    """Describe the step that read a value, and the step that acted on it after it had changed."""
+    (node, name), reader, actor = race.location, run.step(race.reader), run.step(race.actor)
+    old, new = (run.flow.values[at].get(race.location) for at in (race.reader - 1, race.writer))
+    owned = f"{node}.{name}" if node else name
+    text = (
+        f"{actor.description}, acting on {describe_values(owned, old, new)} as read in step {race.reader}, "
+        f"although step {race.writer} has written {describe_values(name, new, old)} (a stale read)"
+    )
+    return (
+        RootCause(race.reader, f"{reader.description} (reads {describe_values(name, old, new)})"),
+        RootCause(race.actor, text, fields=_fields_read(run, race.actor)),
+    )
+
+
+def _fields_read(run: Run, number: int) -> tuple[str, ...]:
+    """Return the names of the fields that a step changed and the promise read."""
+    return tuple(location[1] for location in run.changed(number) if location in run.read)
+
+
+def _overtakings(run: Run) -> Iterator[tuple[TraceMessage, TraceMessage]]:
+    """Yield each message with a newer one that overtook it, if the order of sending avoids the violation."""
+    last = len(run.steps)
+    originals = [
+        message
+        for message in run.messages
+        if message.sent_by and message.copy_of is None and not message.lost_by
+    ]
+    pairs = [
+        (older, newer, newer.delivered_by)
+        for older, newer in itertools.combinations(originals, 2)
+        if (older.sender, older.to) == (newer.sender, newer.to)
+        and newer.delivered_by in run.past
+        and newer.delivered_by is not None
+        and newer.delivered_by < (older.delivered_by or last + 1)
+    ]
+    pairs.sort(key=lambda pair: (run.lateness(pair[0].delivered_by or pair[2]), run.lateness(pair[2])))
+    pairs.sort(key=lambda pair: bool(pair[0].delivered_by))
+    for older, newer, number in pairs[::-1][:MAX_CANDIDATES]:
+        first = delivery_of(run.envelope(older))
+        rest = run.actions(later for later in run.after(number - 1) if later != older.delivered_by)
+        if not older.delivered_by and run.experiments.preempts(number, first):
+            continue  # any news that stops the receiver would avoid the violation
+        if run.experiments.avoidance(number - 1, [first, *rest], required=first):
+            yield older, newer
+
+
+def _describe_overtaking(older: TraceMessage, newer: TraceMessage) -> RootCause:
+    old, new = (f"{name_of(message)} (sent in step {message.sent_by})" for message in (older, newer))
+    if older.delivered_by:
+        return RootCause(older.delivered_by, f"{older.to} receives {old} after {new}")
+    text = f"{older.to} receives {new} before {old}, which is still in flight"
+    return RootCause(newer.delivered_by or 0, text, message=older.number)
+
+
+# Any other order.
+
+
+def _decisive_order(run: Run) -> list[RootCause]:
+    """Return the last pair of conflicting steps in whose other order all steps happen and the promise holds."""
+    for first, second in itertools.islice(_conflicts(run), MAX_PAIRS):
+        found = _swap(run, first, second)
+        is_blamed = any(cause.step == first for cause in run.blame)
+        excused = [] if is_blamed else run.actions([first])  # it may be too late now, like a stale request
+        if not found or not all(action in excused for action in found.missed):
+            continue
+        # An earlier timeout or choice that does something else is another step, and not the same one in another order.
+        if run.received(second) or run.step(second).action not in found.changed:
+            text = (
+                f"{run.step(second).description}, after step {first} ({run.step(first).description}); "
+                f"in the other order the promise holds"
+            )
+            return [RootCause(second, text, fields=_fields_read(run, second), after=first)]
+    return []
+
+
+def _conflicts(run: Run) -> Iterator[tuple[int, int]]:
+    """Yield the pairs of steps that touch the same node or variable and could be swapped, the latest first."""
+    ordinary = [
+        step.number
+        for step in run.steps
+        if not step.is_fault and (step.node or not run.recording.lifelines) and is_handled(step.action)
+    ]
+    for second in sorted(ordinary, key=run.lateness, reverse=True):
+        message = run.received(second)
+        needed = set(causal_past(run.steps, [message.sent_by])) if message else set()
+        earlier = (first for first in reversed(ordinary) if first < second and first not in needed)
+        rivals = (first for first in earlier if _do_conflict(run, first, second))
+        yield from ((first, second) for first in itertools.islice(rivals, MAX_RIVALS))
+
+
+def _do_conflict(run: Run, first: int, second: int) -> bool:
+    node, flow = run.step(first).node, run.flow
+    if node is not None and node == run.step(second).node:
+        return True
+    written, later = ([location for location in run.changed(at) if not location[0]] for at in (first, second))
+    return (
+        not set(written).isdisjoint(later)
+        or any(flow.depends(second, location, flow.values[first - 1].get(location)) for location in written)
+        or any(flow.depends(first, location, flow.values[second][location]) for location in later)
+    )

@@ -1,0 +1,129 @@
+"""Pictures show what a reader needs: one exchange at a time, stopped messages, both values, and whole sides."""
+
+import re
+
+from attrs import frozen
+from test_root_causes import counterexample
+
+from everyway import Message, Node, Protocol, System, always, choice, durable, never, on
+from everyway.counterexamples.drawing.layout import lay_out
+from everyway.counterexamples.drawing.svg import to_svg
+from everyway.counterexamples.replay import replayed
+from everyway.counterexamples.stopped import stopped_messages
+from everyway.counterexamples.terminal import to_text
+from everyway.models.three_phase_commit import ThreePhaseCommit
+
+CALLERS = "ABCDEFG"
+
+
+class Report(Message):
+    promised: int | None
+    accepted: int
+
+
+@frozen
+class Caller(Node):
+    has_called: bool = durable(False)
+
+    @choice
+    def report(self):
+        if not self.has_called:
+            return self.become(has_called=True).send("desk", Report(None, 5))
+
+
+@frozen
+class Desk(Node):
+    calls: int = durable(0)
+    last: Report | None = durable(None)
+
+    @on(Report)
+    def count(self, report):
+        return self.become(calls=self.calls + 1, last=report)
+
+
+class Office(Protocol):
+    def nodes(self):
+        return {name: Caller() for name in CALLERS} | {"desk": Desk()}
+
+
+def all_calls_first(promise):
+    """Return the trace of a run in which every caller sends before the desk receives."""
+    system = System(Office())
+    run = [(None, *system.initial())]
+    for words in [f"{name}: report" for name in CALLERS] + [f"from {name}" for name in CALLERS]:
+        run.append(next(step for step in system.steps(run[-1][1]) if words in str(step[0])))
+    return replayed(system, promise, run)
+
+
+def test_a_message_is_received_soon_after_it_is_sent():
+    trace = all_calls_first(never(lambda world: world["desk"].calls == 7, name="busy"))
+    assert [step.node for step in trace.steps] == [node for name in CALLERS for node in (name, "desk")]
+
+
+def test_steps_keep_their_order_if_another_one_would_violate_the_promise_earlier():
+    def is_busy(world):
+        return world["desk"].calls == 7 or (world["desk"].calls == 1 and not world["G"].has_called)
+
+    assert [step.node for step in all_calls_first(never(is_busy)).steps] == [*CALLERS, *["desk"] * 7]
+
+
+def test_a_stored_message_keeps_the_names_of_its_fields():
+    trace = counterexample(Office(), never(lambda world: world["desk"].last is not None, name="called"))
+    assert trace.steps[-1].edits[0] == "last none → report(promised=none, accepted=5)"
+
+
+def test_the_message_that_a_partition_stops_is_drawn():
+    trace = counterexample(ThreePhaseCommit(), "agreement", partitions=1)
+    text = "pre-commit to P1 and P2 is cut off"
+    assert [(group.step, group.text) for group in stopped_messages(trace)] == [(6, text)]
+    assert text in to_svg(trace)
+    for width in (40, 60, 80, 160):
+        shown = to_text(trace, width)
+        assert text.replace(" ", "") in re.sub(r"[\s┃║│]", "", shown)
+        assert max(map(len, shown.splitlines())) <= width
+
+
+@frozen
+class Replica(Node):
+    wants: int
+    role: str = durable("follower")
+    value: int = durable(0)
+    is_committed: bool = durable(False)
+
+    @choice
+    def accept(self):
+        if self.value != self.wants:
+            return self.become(value=self.wants)
+
+    @choice
+    def commit(self):
+        if self.value == self.wants:
+            return self.become(is_committed=True)
+
+
+class Replicas(Protocol):
+    def nodes(self):
+        return {"A": Replica(7, role="leader"), "B": Replica(0), "C": Replica(7)}
+
+
+@always
+def agreement(world):
+    return len({replica.value for replica in world.nodes(Replica) if replica.is_committed}) <= 1
+
+
+def test_the_headline_of_a_disagreement_has_both_values():
+    assert counterexample(Replicas(), agreement).sentence.startswith("A.value = 7, B.value = 0, ")
+
+
+def test_initial_roles_are_shown_if_they_differ():
+    trace = counterexample(Replicas(), agreement)
+    assert [mark.text for mark in lay_out(trace).marks if not mark.row] == ["leader", "follower", "follower"]
+    assert "at the start: A leader, B follower, C follower" in to_text(trace)
+
+
+def test_a_side_of_a_partition_has_one_name_and_one_colour_in_all_its_columns():
+    apart = never(lambda world: world.can_reach("A", "C") and not world.can_reach("A", "B"), name="apart")
+    picture = to_svg(counterexample(Replicas(), apart, partitions=1))
+    left, middle, right = re.findall(r'<rect [^>]*rx="9" fill="([^"]+)"', picture)
+    assert left == right != middle
+    assert picture.count(">A C<") == 2
