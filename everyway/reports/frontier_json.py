@@ -116,6 +116,7 @@ def _standing(frontier: Frontier, standing: Standing) -> dict[str, Any]:
         "survives_unlimited": [list(together) for together in standing.budgets.unlimited()],
         "by_fault": {kind: _cell(cell(standing, kind)) for kind in columns(frontier) if not is_possible},
         "undecided_faults": list(frontier.scope_of(standing).undecided),
+        "sizes": [asdict(size) for size in standing.sizes],
         "needs_faults": None if standing.needs is None else _limits(standing.needs),
     }
 

@@ -19,6 +19,7 @@ from everyway.automatic.frontier.frontier import (
     Break,
     Combination,
     Frontier,
+    Size,
     Standing,
     counted_faults,
     plural,
@@ -115,21 +116,47 @@ def _exceeded_assumptions(frontier: Frontier) -> dict[str, int]:
 def extent_sections(frontier: Frontier, *, is_beside_table: bool = False) -> dict[str, list[str]]:
     """Return, by label, the bounds that a search without a bug has covered, and the next ones that it has not.
 
-    Beside the table of faults, only those with other parameters are listed.
+    Beside the table of faults, only the sizes are listed.
     """
     if frontier.mistakes:
         return {}
-    covered, left = (
-        _listed(
-            [one for one in some if one.parameters or not is_beside_table], has_faults=bool(frontier.kinds)
+    has_faults = bool(frontier.kinds)
+    if is_beside_table:
+        next_sizes = [one for one in frontier.not_covered if one.size == 1 and one.parameters]
+        covered, left = list(_covered_sizes(frontier)), _listed(next_sizes, has_faults=has_faults)
+    else:
+        listed, left = (
+            _listed(some, has_faults=has_faults) for some in (frontier.covered, frontier.not_covered)
         )
-        for some in (frontier.covered, frontier.not_covered)
-    )
-    return {
-        "covered": [f"up to {covered}" if any(one.size for one in frontier.covered) else covered]
-        * bool(covered),
-        "next": [f"not covered: {left}"] * bool(left),
-    }
+        prefix = "up to " if any(one.size for one in frontier.covered) else ""
+        covered = [prefix + listed] if listed else []
+    return {"covered": covered, "next": [f"not covered: {left}"] if left else []}
+
+
+def _covered_sizes(frontier: Frontier) -> Iterator[str]:
+    """Yield the sizes up to which the promises hold, with the faults; a line for all that have the same."""
+    names: dict[tuple[Size, ...], list[str]] = {}
+    for standing in frontier.standings:
+        if standing.property.kind is not PropertyKind.POSSIBLE:
+            names.setdefault(standing.sizes, []).append(standing.property.name)
+    for sizes, some in names.items():
+        by_faults: dict[str, list[str]] = {}
+        for size in sorted(sizes, key=lambda size: (not size.is_unlimited, -len(size.single))):
+            value = f"{size.parameter.replace('_', ' ')} = {size.value}"
+            by_faults.setdefault(_faults_at(size, _occurring(frontier)), []).append(value)
+        text = "; ".join(f"{enumerated(values, 'or')} {faults}" for faults, values in by_faults.items())
+        if text:
+            yield f"up to {text}" if len(names) == 1 else f"{', '.join(some)}: up to {text}"
+
+
+def _faults_at(size: Size, kinds: Collection[str]) -> str:
+    """Describe the faults that a promise survives in a larger size."""
+    if not size.single:
+        return "without faults"
+    if set(size.single) >= set(kinds):
+        return "with any number of faults" if size.is_unlimited else "with any single fault"
+    singles = ["crash with restart" if kind == "restarts" else FAULTS[kind].singular for kind in size.single]
+    return f"with one {enumerated(singles, 'or')}"
 
 
 def _listed(combinations: Sequence[Combination], *, has_faults: bool) -> str:

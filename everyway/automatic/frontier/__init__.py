@@ -5,6 +5,8 @@
 ``inference.py``, and keeps to the budget of ``work.py``.
 ``tasks.py`` runs one check in any process, on the transition tables that
 ``cached_checker.py`` reuses between checks. ``diagram_checks.py`` tries large ones with decision diagrams.
+``reduced_plan.py`` chooses the checks of the reduced search, and ``reduced_checks.py`` runs them. Under time bounds,
+``timed_checks.py`` runs all.
 ``frontier.py`` builds the result, with the help of ``extent.py``, ``budgets.py`` and ``coverage.py``.
 ``novelty_bounds.py`` chooses the bounds of the novelty search, and ``novelty_schedule.py`` divides its work.
 ``journal.py`` stores results, so that a search can be resumed.

@@ -128,6 +128,10 @@ class CheckResult:
     """Whether the declared symmetry has turned out not to hold."""
     parts_read: Mapping[str, frozenset[str]] = field(factory=dict, converter=_load_sets, eq=False)
     """For each promise, the parts of a world that it has read, such as "node" and "left"."""
+    is_from_reduced_search: bool = False
+    """Whether ``reduced_checks.py`` ran it. Its states are then no measure of size, and it knows of no spent budget."""
+    irreducible: frozenset[str] = field(default=frozenset(), converter=frozenset)
+    """The names of the promises that the reduced search cannot decide, however long it runs."""
 
     def revised(self, audited: Audit) -> CheckResult:
         """Return the result with what an audit has refuted, and without any claim if that found a difference."""
@@ -369,6 +373,12 @@ class CachedChecker:
             sample=search.sample,
             exhausted=search.effective_strategy if search.is_exhausted else None,
         )
+
+    def system_under(self, faults: Faults) -> System:
+        """Return the protocol under some faults, as a view that shares the cached answers of its handlers."""
+        self._allow(faults)
+        system: System = with_budgets(self._system, faults)
+        return system
 
     def _allow(self, faults: Faults) -> None:
         """Start new tables if the present ones lack a kind of fault, which is included only on request."""

@@ -31,6 +31,7 @@ from .final_audit import audit_final_claims
 from .journal import Journal
 from .novelty_tasks import NoveltyTasks
 from .plan import Plan, Planned
+from .reduced_checks import REDUCED_WIDTH
 from .samples import FIRST_WIDTH, WIDTH_FACTOR
 from .shrunk_violations import (
     add_with_default_parameters,
@@ -294,6 +295,11 @@ class Climb(Evidence):
             return None
         if self.is_timed:  # a sample is then the beginning of a complete check
             return evolve(task, max_work=planned.work)
+        # With a lowered parameter, the test of the predicates would take longer than the check.
+        samples_predicates = not (self.space.is_lowered(config) or self._purity_key(config) in self._pure)
+        if planned.width == REDUCED_WIDTH:
+            is_sampled = samples_predicates and self.space.has_default_parameters(config)
+            return evolve(task, max_work=planned.work, samples_predicates=is_sampled)
         if planned.width == DIAGRAM_WIDTH:
             return evolve(task, diagram_work=planned.work)
         if self.space.is_relaxed(config):
@@ -306,8 +312,7 @@ class Climb(Evidence):
             reduces=is_large and self.plan.reduces,  # in a small check, guesses cost more than they save
             symmetry=planned.symmetry,
             counts_evaluations=is_large or not known_moves,
-            # With a lowered parameter, that test would take longer than the check.
-            samples_predicates=not (self.space.is_lowered(config) or self._purity_key(config) in self._pure),
+            samples_predicates=samples_predicates,
         )
 
     def _purity_key(self, config: Configuration) -> Hashable:
@@ -341,6 +346,8 @@ class Climb(Evidence):
         if self.journal is None:
             return None
         known = self.journal.recall(_key(config, task))
+        if task.width == REDUCED_WIDTH:
+            return None if known is None or (known.is_cut and known.max_work < task.max_work) else known
         if task.width == UNLIMITED_WIDTH and (known is None or known.is_cut):
             if known is not None and known.max_work >= task.max_work:
                 return known
@@ -385,7 +392,7 @@ class Climb(Evidence):
         for name, violation in result.broken.items():
             if is_unlimited(config):
                 if (finite := add_with_numbers(self, config, name, violation, self._deadline)) is not None:
-                    self.plan.samples.minimise(finite)
+                    self.plan.samples.minimise(finite, is_shrunk=not result.is_from_reduced_search)
             elif self.is_timed and self.space.is_lowered(config):
                 add_with_default_parameters(self, config, name, violation)
         self.plan.record(planned, result, work)

@@ -170,6 +170,20 @@ class TotalCoverage:
         for kind in allowed.intersection(MESSAGE_FAULTS).difference(coverage.struck):
             self._immune[kind].setdefault(parameters, set()).update(coverage.traffic)
 
+    def add_reduced(self, coverage: Coverage, faults: Faults, is_complete: bool) -> None:
+        """Record a check of the reduced search. It may refute a notice, and show that a fault never occurs.
+
+        It does not tell premature timeouts from others, or which messages a partition delays.
+        """
+        self._checks.append(coverage)
+        self.struck.update(coverage.struck)
+        if is_complete:
+            self._allowed.update(
+                kind
+                for kind, budget in faults
+                if budget and kind != "premature" and FAULTS[kind].target != "link"
+            )
+
     def cannot_strike(self, kind: str, coverage: Coverage, parameters: Hashable) -> bool:
         """Return whether a fault is known to affect no message in the states of a complete check."""
         immune = self._immune[kind]

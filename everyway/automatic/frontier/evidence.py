@@ -81,6 +81,8 @@ class Evidence:
         """For each promise, the configurations in which it holds in all states."""
         self.complete: dict[Configuration, Coverage | None] = {}
         """The configurations that were searched completely, with their coverage if it is known."""
+        self.reduced: set[Configuration] = set()
+        """The configurations in which the reduced search has shown that some promises hold."""
         self.coverage = TotalCoverage()
         self.sizes: dict[Configuration, int] = {}
         """The number of states of each checked configuration; an estimate if it is in ``cut``."""
@@ -121,8 +123,10 @@ class Evidence:
         """
         self.checks += 1
         self.states += result.states
-        if result.coverage is not None:
-            faults, parameters = self.space.subject(config)[1], self.space.parameters_of(config)
+        faults, parameters = self.space.subject(config)[1], self.space.parameters_of(config)
+        if result.coverage is not None and result.is_from_reduced_search:
+            self.coverage.add_reduced(result.coverage, faults or Faults(), result.is_complete)
+        elif result.coverage is not None:
             self.coverage.add(result.coverage, faults, parameters, result.is_complete)
             self._add_occurrences(config, result.coverage)
         if not {*result.broken, *result.held} <= self.properties.keys():
@@ -133,7 +137,17 @@ class Evidence:
             added.append(
                 self.properties[name].kind is PropertyKind.POSSIBLE and self._may_need_less(name, config)
             )
-            self._add_held(name, config, result.harmless.get(name))
+            self.held[name].add(config)
+            if not result.is_from_reduced_search:
+                self._infer_from_held(name, config, result.harmless.get(name))
+        if not result.is_from_reduced_search:
+            self._add_size(config, result)
+        elif result.held:
+            self.reduced.add(config)
+        self.add_difference(result.difference)
+        return any(added)
+
+    def _add_size(self, config: Configuration, result: CheckResult) -> None:
         self.sizes[config] = max(self.sizes.get(config, 1), result.states * (2 if result.is_cut else 1))
         if result.is_cut and config not in self.complete:
             self.cut.add(config)
@@ -141,8 +155,6 @@ class Evidence:
             self.cut.discard(config)
         if result.is_complete:
             self.complete[config] = result.coverage
-        self.add_difference(result.difference)
-        return any(added)
 
     def _add_reads(self, parts_read: Mapping[str, frozenset[str]]) -> None:
         for name, parts in parts_read.items():
@@ -156,8 +168,7 @@ class Evidence:
         is_raised = config != self.space.default and self.space.has_default_parameters(config)
         return is_raised and not any(is_below(other, config) for other in self.held[name])
 
-    def _add_held(self, name: str, config: Configuration, harmless: frozenset[str] | None) -> None:
-        self.held[name].add(config)
+    def _infer_from_held(self, name: str, config: Configuration, harmless: frozenset[str] | None) -> None:
         if self.properties[name].kind is PropertyKind.POSSIBLE:
             self.violations[name].clear()
         elif name in self._node_invariants and harmless is not None:
@@ -181,6 +192,7 @@ class Evidence:
         self.difference = self.difference or difference
         if self.difference:
             self.complete.clear()
+            self.reduced.clear()
             for name, prop in self.properties.items():
                 if prop.kind is PropertyKind.POSSIBLE:
                     self.violations[name].clear()
@@ -247,7 +259,7 @@ class Evidence:
         """Whether a promise is violated within the assumptions, and not known to hold with the default parameters."""
         for name, config in self._bugs():
             restored = self.space.restored(config)
-            if restored == config or (restored in self.sizes and restored not in self.held[name]):
+            if restored == config or (restored in self.sizes and not self.is_held(name, restored)):
                 return True
         return False
 
@@ -273,7 +285,7 @@ class Evidence:
         """Return whether a configuration decides if a violation with lowered parameters is a bug."""
         return any(
             one != config == self.space.restored(one)
-            and config not in self.held[name]
+            and not self.is_held(name, config)
             and config not in self.violations[name]
             for name, one in self._bugs()
         )
@@ -318,11 +330,17 @@ class Evidence:
             and restarts <= space.level("restarts", violated)
             and (space.is_lowered(config) or not space.is_lowered(violated))
             for violated, violation in self.violations[name].items()
-        ) or any(
+        ) or self.is_held(name, config)
+
+    def is_held(self, name: str, config: Configuration) -> bool:
+        """Return whether a promise is known to hold in a configuration, from a check there or under more faults."""
+        if self.properties[name].kind is PropertyKind.POSSIBLE:
+            return config in self.held[name]
+        space, repairs = self.space, self.restarts_repair[name]
+        crashes, restarts = space.level("crashes", config), space.level("restarts", config)
+        return any(
             self.includes(name, held, config)
-            and (
-                not repairs or min(space.level("restarts", held), space.level("crashes", config)) <= restarts
-            )
+            and not (repairs and min(space.level("restarts", held), crashes) > restarts)
             and space.parameters_of(config) == space.parameters_of(held)
             for held in self.held[name]
         )

@@ -12,7 +12,7 @@ from everyway.explorer.check import as_system
 from everyway.invariants.property import PropertyKind
 from everyway.language import EverywayError, System
 
-from .axes import ANY
+from .axes import ANY, Axis
 from .budgets import MAX_ANY, CheckedBudget, Counts, Survival, only
 from .configurations import Configuration, is_below, is_unlimited, moved
 from .coverage import with_budgets
@@ -29,7 +29,8 @@ class Extent:
 
     def __init__(self, evidence: Evidence, impossible: Collection[str]) -> None:
         self._evidence, self._impossible = evidence, impossible
-        self._checked = {config: self._checked_budget(config) for config in evidence.complete}
+        self._checked = {config: self._reduced_budget(config) for config in evidence.reduced}
+        self._checked |= {config: self._checked_budget(config) for config in evidence.complete}
         self._survivals: dict[tuple[str, Configuration], Survival] = {}
         self._decided: dict[Configuration, bool] = {}
         self._crashable: dict[Configuration, int | None] = {}
@@ -124,6 +125,13 @@ class Extent:
         checked = CheckedBudget(counts, occurred, frozenset(unlimited))
         return self._with_any(checked, self._counts(config).keys() - counts.keys())
 
+    def _reduced_budget(self, config: Configuration) -> CheckedBudget:
+        """Return the budgets of a reduced search. It does not count faults, so other checks say which can occur."""
+        alone, everything = self._evidence.occurred_alone, self._counts(config)
+        counts = {kind: count for kind, count in everything.items() if count < ANY}
+        occurred = {kind: min(count, alone[kind]) for kind, count in counts.items() if kind in alone}
+        return self._with_any(CheckedBudget(counts, occurred), everything.keys() - counts.keys())
+
     def _with_any(self, checked: CheckedBudget, kinds: Collection[str]) -> CheckedBudget:
         """Return a budget with any number of some faults. Up to ``MAX_ANY`` have occurred, as without others."""
         if not kinds:
@@ -168,6 +176,16 @@ class Extent:
             most = self._with_any(CheckedBudget({}, {}), only(axis.name, ANY)).occurred.get(axis.name, 0)
             known.update(evidence.space.alone(axis, count) for count in range(1, most + 1))
         return sorted(known)
+
+    def larger_sizes(self) -> Iterator[tuple[Axis, Configuration]]:
+        """Yield the default configuration with one parameter raised, for each such size that was checked, in order."""
+        space = self._evidence.space
+        checked = {space.parameters_of(config) for config in self._checked}
+        for axis in space.axes:
+            levels = {space.level(axis.name, config) for config in self._checked} if not axis.is_fault else ()
+            for level in sorted(levels):
+                if level > axis.usual and space.parameters_of(space.alone(axis, level)) in checked:
+                    yield axis, space.alone(axis, level)
 
     def covered(self) -> list[Configuration]:
         """Return the largest configurations in which every promise is decided: on each axis alone, then mixed."""

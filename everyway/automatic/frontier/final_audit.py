@@ -31,8 +31,15 @@ def audit_final_claims(evidence: Evidence, search_work: float, deadline: float) 
     """Record the violations that samples of the final claims contain. Raises ``ModelError`` if the model fails."""
     claims = {} if evidence.is_timed else _final_claims(evidence)
     total = MIN_TOTAL_WORK + WORK_PER_SEARCH_WORK * search_work
-    # A configuration that was not searched itself rests on an inference, and comes first.
-    by_size = sorted(claims, key=lambda config: (-evidence.sizes.get(config, math.inf), config))
+    # A configuration that was not searched itself rests on an inference, and comes first. Those of the reduced
+    # search come last, because their own audits have used a system with the same faults.
+    by_size = sorted(
+        claims,
+        key=lambda config: (
+            -evidence.sizes.get(config, 0 if config in evidence.reduced else math.inf),
+            config,
+        ),
+    )
     largest = by_size[: int(total / MIN_CLAIM_WORK)]
 
     def audit_each() -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import builtins
 from collections.abc import Collection, Iterable, Iterator, Mapping
+from itertools import zip_longest
 from typing import Any
 
 from attrs import evolve, field, frozen
@@ -120,6 +121,23 @@ class Break:
 
 
 @frozen
+class Size:
+    """A value of one parameter above its default, with the faults under which a promise is known to hold there."""
+
+    parameter: str
+    value: Any
+    single: tuple[str, ...]
+    """The kinds of which it survives at least one fault."""
+    is_unlimited: bool
+    """Whether it survives any number of all faults together."""
+
+    def includes(self, other: Size) -> bool:
+        """Return whether this is about the same parameter, and about at least the same faults."""
+        has_faults = set(other.single) <= set(self.single) and other.is_unlimited <= self.is_unlimited
+        return self.parameter == other.parameter and has_faults
+
+
+@frozen
 class Standing:
     """The result for one promise."""
 
@@ -144,6 +162,8 @@ class Standing:
     if as many crashes without restart break it too."""
     unreached: Mapping[str, int] = field(factory=dict)
     """For a ``possible`` promise that was never satisfied: the most faults of each kind under which that is known."""
+    sizes: tuple[Size, ...] = ()
+    """The larger sizes in which it holds, each parameter alone. One is left out if the next covers the same faults."""
 
     @builtins.property
     def known_limits(self) -> tuple[Break, ...]:
@@ -337,7 +357,7 @@ def frontier_of(climb: Climb, required: Collection[str] = ()) -> Frontier:
         climb.ended_by is Ending.DONE,
         climb.ended_by is Ending.INTERRUPT,
         tuple(axis.name for axis in climb.axes if axis.is_fault),
-        _grown(climb),
+        _grown(climb, extent),
         tuple(notices),
         findings,
         impossible,
@@ -432,7 +452,34 @@ def _standing(climb: Climb, extent: Extent, prop: Property, breaks: tuple[Break,
     any_of = budgets.any_of(extent.independent_kinds)
     despite = _despite_restarts(climb, prop.name)
     unreached = {} if held else extent.unreached(prop.name)
-    return Standing(prop, outcome, breaks, survived, any_of, budgets, needs, despite, unreached)
+    return Standing(
+        prop,
+        outcome,
+        breaks,
+        survived,
+        any_of,
+        budgets,
+        needs,
+        despite,
+        unreached,
+        _sizes(climb, extent, prop),
+    )
+
+
+def _sizes(climb: Climb, extent: Extent, prop: Property) -> tuple[Size, ...]:
+    if prop.kind is PropertyKind.POSSIBLE:
+        return ()
+    kinds, found = extent.independent_kinds, []
+    for axis, config in extent.larger_sizes():
+        if extent.holds(prop.name, config):
+            budgets = extent.survival(prop.name, config)
+            single = tuple(kind for kind in kinds if budgets.holds(only(kind, 1)))
+            is_unlimited = bool(kinds) and single == kinds and budgets.holds(dict.fromkeys(kinds, ANY))
+            value = axis.value(climb.space.level(axis.name, config))
+            found.append(Size(axis.name, value, single, is_unlimited))
+    return tuple(
+        size for size, larger in zip_longest(found, found[1:]) if larger is None or not larger.includes(size)
+    )
 
 
 def _despite_restarts(climb: Climb, name: str) -> tuple[int, bool] | None:
@@ -456,7 +503,7 @@ def _minimal_violations(climb: Climb, prop: Property) -> Iterator[Configuration]
         return
     best: dict[Configuration, Configuration] = {}
     for config in climb.violations[prop.name]:
-        if climb.space.restored(config) in climb.held[prop.name]:
+        if climb.is_held(prop.name, climb.space.restored(config)):
             continue
         more = tuple(
             0 if axis.kind == "narrows" else level if axis.is_fault else max(level, axis.usual)
@@ -515,14 +562,11 @@ def combination(climb: Climb, config: Configuration) -> Combination:
     )
 
 
-def _grown(climb: Climb) -> dict[str, Any]:
+def _grown(climb: Climb, extent: Extent) -> dict[str, Any]:
     """Return the largest value of each parameter for which every promise holds without additional faults."""
-    found = {}
-    asked = [
-        held for name, held in climb.held.items() if climb.properties[name].kind is not PropertyKind.POSSIBLE
-    ]
-    for d, axis in enumerate(climb.axes):
-        for config in sorted(set.intersection(*asked)) if asked and not axis.is_fault else ():
-            if config[d] > axis.usual and config == climb.space.alone(axis, config[d]):
-                found[axis.name] = axis.value(config[d])
-    return found
+    names = [name for name, prop in climb.properties.items() if prop.kind is not PropertyKind.POSSIBLE]
+    return {
+        axis.name: axis.value(climb.space.level(axis.name, config))
+        for axis, config in extent.larger_sizes()
+        if names and all(extent.holds(name, config) for name in names)
+    }

@@ -100,6 +100,12 @@ def delaying_faults(system: TransitionSystem) -> frozenset[str]:
     return frozenset({"partitions", "cuts", *(["losses"] if _is_unordered(system) else [])})
 
 
+def free_faults(system: TransitionSystem) -> frozenset[str]:
+    """Return the kinds of faults that add no states to the reduced search, in which anything may be late anyway."""
+    may_lose = isinstance(system, System) and _is_unordered(system)
+    return frozenset({"partitions", "cuts", "premature", *(["losses"] if may_lose else [])})
+
+
 def can_relax(system: TransitionSystem) -> bool:
     """Return whether a set network with early timeouts reaches all node states that ``RELAXED_FAULTS`` lead to."""
     if not isinstance(system, System) or system.faults.other_than(SOUND_FAULTS):

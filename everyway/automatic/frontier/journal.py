@@ -39,6 +39,7 @@ from .axes import Axis, axes_of
 from .cached_checker import CachedChecker, CheckResult
 from .configurations import is_unlimited
 from .diagram_checks import DIAGRAM_WIDTH
+from .reduced_checks import REDUCED_WIDTH
 
 FORMAT = "everyway-climb/5"
 READABLE = (FORMAT, "everyway-climb/4", "everyway-climb/3", "everyway-climb/2", "everyway-climb/1")
@@ -250,7 +251,9 @@ class Journal:
             is_special = (
                 self._results[key].max_work or self._results[key].effort.is_symmetric or self.check.timing
             )
-            is_plain = width != DIAGRAM_WIDTH and not (is_special or is_unlimited(levels))
+            is_plain = width not in (DIAGRAM_WIDTH, REDUCED_WIDTH) and not (
+                is_special or is_unlimited(levels)
+            )
             if states > 0 and is_default and is_plain:
                 yield key
                 states -= self._results[key].states + RERUN_STATES // 10  # a check has a fixed cost too

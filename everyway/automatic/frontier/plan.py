@@ -8,6 +8,8 @@ share the rest with the expensive targets.
 A check that hits its limit is repeated, on cached responses of the model. Limits grow geometrically, so that the
 repetitions take about half of the work of the last try at most.
 
+The ``reduced_plan.py`` decides safety promises in between, and the tables get what it leaves open.
+
 The choice depends only on the results so far and on counted work.
 """
 
@@ -28,6 +30,8 @@ from .cached_checker import UNLIMITED_WIDTH, CheckResult
 from .configurations import Configuration, is_unlimited
 from .diagram_checks import DIAGRAM_WIDTH, DiagramPolicy
 from .evidence import Evidence
+from .reduced_checks import REDUCED_WIDTH
+from .reduced_plan import ReducedPlan
 from .samples import FIRST_CHECK_WORK, FIRST_WIDTH, URGENT, Samples
 from .targets import Target, Tier, assumed_targets, beyond, combined, standard_targets
 from .work import DEFAULT_WORK, WorkBudget, work_of
@@ -51,12 +55,14 @@ DIAGRAM_SAVING = 2
 """Diagrams are tried if an explicit check is expected to take this multiple of their work limit."""
 SAMPLE_SHARE = 0.2
 """The work of the samples relative to that of the targets, while these are affordable."""
+REDUCED_SHARE = 0.7
+"""The share of all checks' work up to which the reduced search goes on to larger sizes."""
 TIER_WEIGHTS = {Tier.ANY_COMBINATION: 2, Tier.ONE_HIGHER: 2, Tier.FURTHER: 3, Tier.BEYOND: 3}
 """Factors on the expected work in the order of the targets, for those that matter less."""
 UNLIMITED_FAILURE_FACTOR = 2
 """Factor on the expected work for each unfinished check with unlimited faults, whose states may be infinitely many."""
 
-Role = Literal["urgent", "target", "sample", "expensive"]
+Role = Literal["urgent", "target", "sample", "expensive", "reduced"]
 """Why a check runs. An urgent one minimises a violation."""
 
 
@@ -66,7 +72,7 @@ class Planned:
 
     config: Configuration
     width: int
-    """That of a beam search, or ``UNLIMITED_WIDTH`` for a complete check, or ``DIAGRAM_WIDTH``."""
+    """That of a beam search, or ``UNLIMITED_WIDTH`` for a complete check, ``DIAGRAM_WIDTH`` or ``REDUCED_WIDTH``."""
     work: float
     """An estimate for a beam search; otherwise the limit."""
     role: Role
@@ -74,11 +80,13 @@ class Planned:
     skipped: frozenset[str] = frozenset()
     """The names of the promises that need not be checked."""
     symmetry: bool = False
+    estimate: float = math.inf
+    """The expected work of a check that has no target."""
 
     @property
     def expected_work(self) -> float:
         """The work that it is expected to take."""
-        return self.work if self.target is None else min(self.work, self.target.estimate)
+        return min(self.work, self.estimate if self.target is None else self.target.estimate)
 
 
 class Plan:
@@ -108,6 +116,7 @@ class Plan:
         self.samples.add(space.smallest)
         self._diagrams = DiagramPolicy(space.default)
         self._scale = max(1, budget.total / DEFAULT_WORK) if budget.total < math.inf else 1
+        self.reduced = ReducedPlan(evidence, self._scale, self._beyond_allowance, is_wanted=goals is None)
         self._started: set[Configuration] = set()
         """The configurations whose first beam search was chosen."""
         self._work: defaultdict[Role, float] = defaultdict(float)
@@ -122,7 +131,9 @@ class Plan:
     @property
     def has_affordable_targets(self) -> bool:
         """Whether a target is running or waiting that is expected to fit its limit."""
-        return bool(self._running["target"] or self._affordable(math.inf))
+        return (
+            bool(self._running["target"] or self._affordable(math.inf)) or self.reduced.has_default_sizes_left
+        )
 
     @property
     def has_small_targets(self) -> bool:
@@ -148,13 +159,16 @@ class Plan:
     @property
     def is_finished(self) -> bool:
         """Whether no check is left."""
-        return not (self.samples or self._ready())
+        return not (self.samples or self._ready()) and self.reduced.is_finished
 
     # Choosing a check.
 
     def next(self, left: float) -> Planned | None:
         """Return the next check, given the work that is left; None if there is none before another result."""
-        while (planned := self._choose(left)) is not None:
+        while (planned := self._choose_reduced(left) or self._choose(left)) is not None:
+            if planned.role == "reduced":
+                self._start(planned)
+                return planned
             config, target = planned.config, planned.target
             if planned.width == FIRST_WIDTH:
                 if config in self._started and config not in self.samples.repeated:
@@ -169,11 +183,41 @@ class Plan:
                 target.is_closed = True
         return None
 
+    def _choose_reduced(self, left: float) -> Planned | None:
+        """Return a check of the reduced search, if it is its turn.
+
+        It begins after the beam searches of single faults, which find most bugs and show which faults can occur. Larger
+        sizes wait until the tables are done with single faults, and then get their share of the work.
+        """
+        singles = (target for target in self._targets.values() if target.tier <= Tier.ONE_FAULT)
+        if self.samples.is_urgent or any(
+            self._needs_beam(target) and not target.is_closed for target in singles
+        ):
+            return None
+        if not self._evidence.checks:
+            return None
+        if self._running["reduced"] >= MAX_EXPENSIVE_RUNNING or (best := self.reduced.best()) is None:
+            return None
+        if not self._evidence.space.has_default_parameters(best.config):
+            pending = self._pending()
+            if any(target.tier <= Tier.ONE_FAULT for target in pending):
+                return None
+            if (self.samples or pending) and self._work["reduced"] > REDUCED_SHARE * sum(self._work.values()):
+                return None
+        if left <= 0 or best.estimate > left:
+            return None
+        skipped = frozenset(self._evidence.properties.keys() - best.names)
+        limit = min(best.limit, left)
+        return Planned(best.config, REDUCED_WIDTH, limit, "reduced", skipped=skipped, estimate=best.estimate)
+
     def _choose(self, left: float) -> Planned | None:
         if not self.samples.is_urgent:
             work, affordable, running = self._work, self._affordable(left), self._running["target"]
             best = min(affordable, key=self._rank, default=None)
-            is_samples_turn = bool(self.samples) and work["sample"] < SAMPLE_SHARE * work["target"]
+            running += self._running["reduced"]
+            is_samples_turn = bool(self.samples) and work["sample"] < SAMPLE_SHARE * (
+                work["target"] + work["reduced"]
+            )
             if best is not None:
                 check = self._check_of(best, "target", self._max_limit(best))
                 is_cheap = self._rank(best)[0] <= CHEAP_WORK
@@ -242,15 +286,18 @@ class Plan:
         if below is None:
             return target.tier is Tier.DEFAULT or evidence.checks > 0
         if target.tier is Tier.BEYOND:
-            others = self._work["target"] + self._work["sample"] - self._beyond_work
-            allowed = self._scale * min(max(others / 2, MIN_BEYOND_WORK), MAX_BEYOND_WORK)
-            return self._beyond_work < allowed and self._is_affordable(target)
+            return self._beyond_work < self._beyond_allowance() and self._is_affordable(target)
         if self._needs_beam(target) and not target.is_further:
             return evidence.checks > 0
         if self._is_fault_beam(target):
             return below.is_closed or below.beam_work > 0
         # A search in breadth-first order may find a bug even if it cannot finish.
         return below.is_closed or (self._is_restart(target) and not self._is_pending(self._default))
+
+    def _beyond_allowance(self) -> float:
+        """Return the work that each engine may spend on levels beyond the sampled ones."""
+        others = self._work["target"] + self._work["sample"] - self._beyond_work
+        return self._scale * min(max(others / 2, MIN_BEYOND_WORK), MAX_BEYOND_WORK)
 
     @property
     def _default(self) -> Target:
@@ -270,10 +317,18 @@ class Plan:
         limit = self._max_limit(target)
         if target.tier is Tier.GOAL or self._least_limit(target) > limit:
             return False
+        if self._is_left_to_reduced(target):
+            return False
         if self._is_restart(target) or self._is_fault_beam(target):
             return True
         is_first = not (target.is_further or target.failures)
         return (target.least_estimate if is_first else self._expected(target)) <= limit
+
+    def _is_left_to_reduced(self, target: Target) -> bool:
+        """Return whether the next check of a target is one that the reduced search will probably make unnecessary."""
+        if self._needs_beam(target) or (target.estimate <= CHEAP_WORK and self._work["reduced"]):
+            return False
+        return self.reduced.is_better_for(target.config)
 
     def _max_limit(self, target: Target) -> float:
         is_important = target.tier is Tier.DEFAULT or self._is_restart(target)
@@ -320,7 +375,9 @@ class Plan:
 
     def _start(self, planned: Planned, sign: int = 1) -> None:
         self._running[planned.role] += sign
-        if planned.role in ("sample", "expensive"):
+        if planned.role == "reduced":
+            self.reduced.set_running(planned.config, is_running=sign > 0)
+        elif planned.role in ("sample", "expensive"):
             self._work[planned.role] += sign * planned.work
         target = self._targets.get(planned.config)
         if target is not None and (planned.target is not None or planned.width == FIRST_WIDTH):
@@ -329,7 +386,9 @@ class Plan:
     def discard(self, planned: Planned) -> None:
         """Record that a check has no result, and that another would not either."""
         self._start(planned, -1)
-        if planned.target is not None:
+        if planned.role == "reduced":
+            self.reduced.record(planned.config, None)
+        elif planned.target is not None:
             planned.target.is_closed, planned.target.work = True, MAX_LIMIT
 
     def put_back(self, planned: Planned) -> None:
@@ -337,7 +396,7 @@ class Plan:
         self._start(planned, -1)
         if planned.width == FIRST_WIDTH:
             self._started.discard(planned.config)
-        if planned.target is None:
+        if planned.target is None and planned.role != "reduced":
             self.samples.push(planned.config, planned.width, planned.work, is_urgent=planned.role == "urgent")
 
     def record(self, planned: Planned, result: CheckResult, work: float) -> None:
@@ -345,6 +404,9 @@ class Plan:
         config, target = planned.config, self._targets.get(planned.config)
         self._start(planned, -1)
         self._work[planned.role] += work
+        if planned.role == "reduced":
+            self.reduced.record(config, result, work_of(result.effort))
+            return
         self.reduces = self.reduces and not result.lacks_dead_messages
         self._uses_symmetry = self._uses_symmetry and not result.lacks_symmetry
         if planned.width == DIAGRAM_WIDTH:

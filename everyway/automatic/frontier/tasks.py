@@ -31,6 +31,7 @@ from .cached_checker import CachedChecker, CheckResult
 from .diagram_checks import check_with_diagrams
 from .inference import RELAXED_FAULTS
 from .novelty_schedule import Attempt
+from .reduced_checks import REDUCED_WIDTH, check_with_reductions
 from .timed_checks import check_with_zones
 
 MAX_CACHED_CHECKERS = 12
@@ -158,6 +159,8 @@ def _run(task: Task, on_progress: ProgressCallback) -> CheckResult | TaskFailure
             elif task.attempt is not None:
                 faults = task.faults or Faults()
                 result = checker.run_attempt(task.attempt, faults, task.limits, on_progress)
+            elif task.width == REDUCED_WIDTH:
+                result = _run_reduced(checker, task, on_progress)
             elif task.diagram_work:
                 result = _run_diagrams(task, on_progress)
             else:
@@ -194,6 +197,18 @@ def _run_diagrams(task: Task, on_progress: ProgressCallback) -> CheckResult:
     check, tests_purity = task.template.check(task.model, task.faults), task.template.tests_purity
     return check_with_diagrams(
         check, task.skipped, task.diagram_work, task.limits, on_progress, tests_purity=tests_purity
+    )
+
+
+def _run_reduced(checker: CachedChecker, task: Task, on_progress: ProgressCallback) -> CheckResult:
+    return check_with_reductions(
+        checker.system_under(task.faults or Faults()),
+        [prop for prop in checker.properties if prop.name not in task.skipped],
+        task.max_work,
+        task.limits,
+        on_progress,
+        tests_purity=task.template.tests_purity,
+        samples_predicates=task.samples_predicates,
     )
 
 

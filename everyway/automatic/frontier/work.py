@@ -29,6 +29,8 @@ PER_NEW_MOVE = 2.4e-4
 PER_SYMMETRIC_MOVE = 8e-4
 """With symmetry reduction every move is new, and its call is repeated with permuted names."""
 PER_TIMED_TRANSITION = 1.2e-4
+PER_REDUCED_OPERATION = 1e-6
+"""One unit of ``ReducedSearch.work``."""
 PER_EVALUATION = 6e-5
 PER_PURITY_CASE = 1.5e-4
 REDUCTION_FACTOR = 2.5
@@ -64,6 +66,8 @@ class Effort:
     """The number of pairs of a state and a promise in the sample on which the user's predicates were tested."""
     timed_transitions: int = 0
     """The number of steps between zones, in a check under time bounds."""
+    reduced_operations: int = 0
+    """The work of a reduced search, as counted by that engine."""
 
 
 def work_of(effort: Effort, known_moves: int = 0) -> float:
@@ -75,6 +79,7 @@ def work_of(effort: Effort, known_moves: int = 0) -> float:
         PER_LEVEL * effort.levels
         + (REDUCTION_FACTOR if effort.is_reduced else 1) * search
         + effort.diagram_work
+        + PER_REDUCED_OPERATION * effort.reduced_operations
         + PER_TIMED_TRANSITION * effort.timed_transitions
         + PER_MOVE * effort.moves
         + (PER_SYMMETRIC_MOVE * effort.moves if effort.is_symmetric else calls)

@@ -79,8 +79,10 @@ class Silent(Protocol):
 
 
 def test_faults_without_anything_to_strike_are_reported_and_searched_once():
-    configs = []
-    found = search(Silent(), on_progress=lambda climb: configs.append(climb.space.subject(climb.current)[1]))
+    seen = []
+    found = search(Silent(), on_progress=lambda climb: seen.append((climb, climb.current)))
+    # In the reduced search, partitions cost nothing.
+    configs = [climb.space.subject(config)[1] for climb, config in seen if config not in climb.reduced]
     assert found.impossible == dict.fromkeys(
         ["losses", "duplicates", "partitions"], "no node sends a message"
     )

@@ -37,11 +37,12 @@ def search(model, *properties, max_work=5, **options):
 
 @pytest.fixture
 def checked(monkeypatch):
-    """The configuration of each check that has run, in words."""
+    """The configuration of each check that has run on the tables, in words."""
     names, record = [], plan.Plan.record
 
     def note(self, planned, *others):
-        names.append(combination(self._evidence, planned.config).describe())
+        if planned.role != "reduced":
+            names.append(combination(self._evidence, planned.config).describe())
         record(self, planned, *others)
 
     monkeypatch.setattr(plan.Plan, "record", note)
