@@ -187,7 +187,7 @@ class Plan:
         """Return a check of the reduced search, if it is its turn.
 
         It begins after the beam searches of single faults, which find most bugs and show which faults can occur. Larger
-        sizes wait until the tables are done with single faults, and then get their share of the work.
+        sizes wait until the tables are done with the default sizes, and then get their share of the work.
         """
         singles = (target for target in self._targets.values() if target.tier <= Tier.ONE_FAULT)
         if self.samples.is_urgent or any(
@@ -200,7 +200,7 @@ class Plan:
             return None
         if not self._evidence.space.has_default_parameters(best.config):
             pending = self._pending()
-            if any(target.tier <= Tier.ONE_FAULT for target in pending):
+            if any(map(self._precedes_larger_sizes, pending)):
                 return None
             if (self.samples or pending) and self._work["reduced"] > REDUCED_SHARE * sum(self._work.values()):
                 return None
@@ -209,6 +209,12 @@ class Plan:
         skipped = frozenset(self._evidence.properties.keys() - best.names)
         limit = min(best.limit, left)
         return Planned(best.config, REDUCED_WIDTH, limit, "reduced", skipped=skipped, estimate=best.estimate)
+
+    def _precedes_larger_sizes(self, target: Target) -> bool:
+        """Return whether a target fills a cell of the table: a single fault, or any number if that is cheap."""
+        return target.tier <= Tier.ONE_FAULT or (
+            target.tier < Tier.ONE_HIGHER and target.estimate <= CHEAP_WORK
+        )
 
     def _choose(self, left: float) -> Planned | None:
         if not self.samples.is_urgent:
