@@ -20,8 +20,8 @@ from everyway.models.catalogue import PLACES, model
 from everyway.support.errors import ModelError
 from everyway.support.naming import counted, enumerated, hyphenated, spaced
 
-MIN_STATES_TO_SUGGEST_REDUCTIONS = 1_000_000
-"""A search of this size takes seconds. States are counted in place of time, so that the output is reproducible."""
+MIN_STATES_TO_SUGGEST_REDUCTIONS, MIN_SECONDS_TO_SUGGEST_REDUCTIONS = 1_000_000, 15
+"""The report of a search that reaches either names ``--reduce``."""
 MIN_STATES_FOR_MEMORY_LINE = 10_000
 """Memory use is reported for searches with more states than this."""
 
@@ -232,7 +232,10 @@ def _should_suggest_reductions(report: Report) -> bool:
     from everyway.explorer.reduction.conditions import obstacle_for_property, obstacle_for_system
 
     check, statistics = report.check, report.statistics
-    is_large = statistics.states >= MIN_STATES_TO_SUGGEST_REDUCTIONS
+    is_large = (
+        statistics.states >= MIN_STATES_TO_SUGGEST_REDUCTIONS
+        or statistics.seconds >= MIN_SECONDS_TO_SUGGEST_REDUCTIONS
+    )
     if (
         not is_large
         or check.reduce

@@ -128,10 +128,15 @@ class Kernel:
         self._search = _library.everyway_create(self._callback, exchange, nodes, guards)
         if not self._search:
             raise MemoryError
-        weakref.finalize(self, _library.everyway_destroy, self._search)
+        self._destroy = weakref.finalize(self, _library.everyway_destroy, self._search)
+
+    def close(self) -> None:
+        """Free the kernel's memory. Only ``exchange`` can still be read."""
+        self._destroy()
 
     def execute(self, command: Command, *arguments: int) -> list[int]:
         """Run a command, and return its result. An exception of an answerer is passed on, and ends the search."""
+        assert self._destroy.alive
         values = array("i", arguments)
         status = _library.everyway_execute(self._search, command, *values.buffer_info())
         if status == _Status.FINISHED:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import weakref
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
@@ -20,6 +21,7 @@ from everyway.explorer.verdict import Outcome, Path, Verdict, Visit
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.message import NodeId
 from everyway.language.system import System
+from everyway.language.world import World
 from everyway.support.errors import ModelError
 from everyway.support.naming import counted
 
@@ -166,7 +168,7 @@ class ReducedSearch(BoundedSearch):
             if not is_valid:
                 self._begin_attempt(tables)
             [is_complete] = self._execute(Command.ADVANCE, int(min(next_validation, state_limit)))
-            [is_valid] = self._execute(Command.VALIDATE)
+            is_valid = self._execute(Command.VALIDATE) == [True]
             if is_valid:
                 self._judge_new_states(tables, symmetry)
             else:
@@ -187,7 +189,8 @@ class ReducedSearch(BoundedSearch):
             next_validation = VALIDATION_FACTOR * max(kernel.exchange.states, FIRST_VALIDATION_STATES)
 
     def _answerers(self, tables: Tables, symmetry: Symmetry) -> dict[Query, Answerer]:
-        judges = self._judges
+        # The garbage collector cannot see the kernel's memory, so no reference cycle may keep the kernel alive.
+        judges, search = self._judges, weakref.proxy(self)
         return {
             Query.MOVES: tables.encode_moves,
             Query.IGNORES: tables.ignores,
@@ -201,7 +204,7 @@ class ReducedSearch(BoundedSearch):
             Query.LOCAL_VIEW: lambda judge, local: judges[judge].local_view(local),
             Query.MEMORY_VIEW: lambda judge, memory: judges[judge].memory_view(memory),
             Query.JUDGE: lambda judge, *case: judges[judge].judge(*case),
-            Query.POLL: self._poll,
+            Query.POLL: lambda: search._poll(),
         }
 
     def _execute(self, command: Command, *arguments: int) -> list[int]:
@@ -314,6 +317,8 @@ class ReducedSearch(BoundedSearch):
             self.statistics.premises[judge.property.name] = judge.premises
         with suppress(MemoryError):
             count_occurrences(self.statistics, self._tables, self._kernel)
+        if not self.is_complete:  # the audit will not ask, and another engine may need the memory
+            self._kernel.close()
 
     @property
     def limit_description(self) -> str:
@@ -353,9 +358,14 @@ class ReducedSearch(BoundedSearch):
 
     def recall(self, worlds: Sequence[Any], atoms: Sequence[Property]) -> Recalled:
         """Return whether a complete search covers each of some worlds: their nodes, observers, messages and budgets."""
-        tables = self._tables
-        assert tables is not None
-        return [bool(self._execute(Command.IS_COVERED, *tables.encode(world))[0]) for world in worlds], {}
+        return list(map(self._covers, worlds)), {}
+
+    def _covers(self, world: World) -> bool:
+        assert self._tables is not None
+        try:
+            return self._execute(Command.IS_COVERED, *self._tables.encode(world)) == [True]
+        except NotReducibleError:  # the search would have been refused if it had met this world
+            return False
 
     def growth(self) -> None:
         """Return nothing: the search keeps no order in which a part of the state could be seen to grow."""

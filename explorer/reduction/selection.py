@@ -75,7 +75,8 @@ class DividedSearch:
 
     def recall(self, worlds: Sequence[Any], atoms: Sequence[Property]) -> Recalled:
         """Return whether each complete search has covered each of some worlds."""
-        is_covered, truths = [True] * len(worlds), {}
+        is_covered = [True] * len(worlds)
+        truths: dict[Property, Sequence[bool | None]] = {}
         for search in (self._reduced, self._other):
             if search.is_complete:
                 own, own_truths = search.recall(worlds, atoms)
@@ -154,22 +155,24 @@ def _complete(check: Check, reduced: ReducedSearch, enumerate_states: Callable[[
     decided = {
         verdict.property: verdict for verdict in reduced.verdicts() if verdict.outcome is not Outcome.UNKNOWN
     }
-    has_given_up = reduced.stopped_by in (StopReason.MAX_WORK, StopReason.NOT_REDUCIBLE)
-    left_open = [
-        prop
-        for prop in check.properties
-        if prop not in decided
-        and (has_given_up or prop in reduced.obstacles or prop not in reduced.properties)
-    ]
+    has_given_up = reduced.stopped_by in (StopReason.MAX_WORK, StopReason.NOT_REDUCIBLE) or (
+        reduced.stopped_by == StopReason.MAX_STATES and reduced.is_over_approximation
+    )
+    undecided = [prop for prop in check.properties if prop not in decided]
+    # If the table engine has to run at all, it gets everything that is undecided.
+    needs_tables = has_given_up or any(
+        prop in reduced.obstacles or prop not in reduced.properties for prop in undecided
+    )
+    left_open = undecided if needs_tables else []
     has_counterexample = any(prop.kind is not PropertyKind.POSSIBLE for prop in reduced.found)
     rest = evolve(
         check, properties=[prop for prop in check.properties if prop in left_open or prop in reduced.found]
     )
 
-    if reduced.stopped_by in _FINAL_REASONS or not (left_open or has_given_up or has_counterexample):
+    if reduced.stopped_by in _FINAL_REASONS or not (needs_tables or has_counterexample):
         reduced.add_undecided(check.properties)
         return reduced
-    if left_open or has_given_up:
+    if needs_tables:
         # For a few witnesses, the table engine need not visit the states that the reduced search has covered.
         stops = check.stop_when_decided or reduced.is_complete
         tables = enumerate_states(evolve(rest, stop_when_decided=stops))
@@ -177,7 +180,8 @@ def _complete(check: Check, reduced: ReducedSearch, enumerate_states: Callable[[
         main = reduced if is_all_known else tables
         main.statistics.engine_note = _describe_division(reduced, list(decided), left_open)
     else:
-        tables, main = enumerate_states(_small(evolve(rest, reduce=False))), reduced
+        tables = enumerate_states(_small(evolve(rest, reduce=False)))
+        main = tables if tables.is_complete and not (undecided or reduced.is_complete) else reduced
     _share_occurrences(reduced, tables, main)
     return DividedSearch(check.properties, reduced, tables, main)
 

@@ -33,7 +33,10 @@ class UnhandledCache:
         recorder, envelope = Recorder(), self._envelope
         watched = recorder.copy(0, "node", 0, state)
         for handler in message_handlers(type(state), type(envelope.message)):
-            if handler.call(watched, None, envelope.message, envelope.sender) is not None:
+            try:
+                if handler.call(watched, None, envelope.message, envelope.sender) is not None:
+                    return
+            except Exception:  # it tells the recording copy from the node, so its reads are unknown
                 return
         fields = tuple(sorted(read.field for read in recorder.reads))
         if "" not in fields:  # which stands for the whole node

@@ -1,8 +1,9 @@
 """``reduce=True`` divides a check between the reduced search and the table engine, and says why."""
 
 import pytest
+from attrs import frozen
 
-from everyway import Limits, Outcome, UsageError, check, possible
+from everyway import Limits, ModelError, Node, Outcome, Protocol, UsageError, always, check, choice, possible
 from everyway.explorer.diagrams import selection as diagram_selection
 from everyway.explorer.reduction import selection
 from everyway.models.abd import Abd
@@ -152,3 +153,25 @@ def test_a_large_check_names_the_option(monkeypatch):
 def test_reduction_is_refused_with_checkpoints(tmp_path):
     with pytest.raises(UsageError, match="reduce can neither use checkpoints"):
         check(Raft(), reduce=True, checkpoints=tmp_path)
+
+
+def test_a_limit_that_only_early_timeouts_exceed_does_not_leave_a_promise_unknown():
+    limits = Limits(max_states=check(ThreePhaseCommit(), "commit validity").statistics.states + 1)
+    assert check(ThreePhaseCommit(), "commit validity", limits=limits, reduce=True).outcome is Outcome.HOLDS
+
+
+def test_an_error_of_a_handler_is_reported_with_its_schedule():
+    @frozen
+    class Divider(Node):
+        count: int = 2
+
+        @choice
+        def divide(self):
+            return self.become(count=self.count - self.count // self.count)
+
+    class Division(Protocol):
+        def nodes(self):
+            return {"A": Divider()}
+
+    with pytest.raises(ModelError, match=r"(?s)ZeroDivisionError.*This schedule leads to it"):
+        check(Division(), always(lambda world: True, name="anything"), reduce=True)
