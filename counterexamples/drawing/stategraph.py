@@ -1,13 +1,17 @@
 """Draws the state graph around a counterexample.
 
-Graphviz does the layout. Its WebAssembly build does not support HTML-like labels, so labels are plain text, and a
-changed component is marked with a dot instead of bold type.
+Graphviz does the layout. It puts the label of an edge beside the edge, where it may be nearer to another one. So each
+step is a node of its own, and its arrow runs through its text.
+
+The WebAssembly build does not support HTML-like labels, so labels are plain text, and a changed component is marked
+with a dot instead of bold type.
 """
 
 from __future__ import annotations
 
 import re
 import textwrap
+from collections import Counter, defaultdict
 from collections.abc import Callable, Container, Hashable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -15,11 +19,14 @@ from typing import TYPE_CHECKING, Any
 import attrs
 from attrs import define, field, frozen
 
+from everyway.counterexamples.labels import message_label
 from everyway.counterexamples.parts import Parts, parts_of
 from everyway.counterexamples.render import checked_suffix
 from everyway.language.action import is_fault
+from everyway.language.network import Network
 from everyway.language.transition_system import TransitionSystem
-from everyway.support.naming import counted, truncate
+from everyway.language.world import World
+from everyway.support.naming import counted
 from everyway.support.output_files import write_file
 from everyway.support.printable import printable
 
@@ -29,10 +36,14 @@ from .theme import THEMES, Theme, ThemeName
 if TYPE_CHECKING:
     import graphviz
 
-_MAX_HORIZONTAL_STATES = 8
+_MAX_HORIZONTAL_STATES = 4
 """A path of up to this many states runs from left to right, a longer one from top to bottom."""
-_LABEL_CHARS, _PART_CHARS, _TITLE_CHARS = 32, 40, 90
+_LABEL_CHARS, _PART_CHARS, _TITLE_CHARS = 28, 36, 80
 """Maximum characters per line of an edge label, a state's component, and the title."""
+
+_MAX_PART_LINES = 5
+_MAX_PARTS_OFF_PATH = 4
+"""An off-path state with more components shows only those that its step has changed."""
 
 _ENTITY = re.compile(r"&(?=#?\w+;)")
 """Matches an ampersand that Graphviz would parse as the start of an HTML entity."""
@@ -78,6 +89,32 @@ class StateGraph:
     more: Mapping[int, int]
     """For each state, the number of its outgoing steps that are not drawn."""
     is_violation: bool = True
+    loop: int | None = None
+    """For a liveness property, the number of steps before the loop; all steps if the run stops instead."""
+
+
+def parts_with_network(state: Any) -> Parts:
+    """Return the components of a state, and what else tells worlds apart: the messages in flight and a partition."""
+    if not isinstance(state, World):
+        return parts_of(state)
+    parts = list(parts_of(state))
+    if state.is_partitioned:
+        parts.append(("partition:", " | ".join(", ".join(side) for side in state.sides)))
+    if state.cut_links:
+        parts.append(("cut:", ", ".join(f"{sender} to {to}" for sender, to in sorted(state.cut_links))))
+    receivers: dict[str, Counter[str]] = defaultdict(Counter)
+    for envelope in state.in_flight():
+        receivers[message_label(envelope.message).partition(" ")[0]][envelope.to] += 1
+    if receivers and state.network is Network.SET:  # it keeps every message
+        parts.append(("sent:", counted(len(state.in_flight()), "message")))
+    elif receivers:
+        messages = "; ".join(f"{name} to {_list_receivers(nodes)}" for name, nodes in receivers.items())
+        parts.append(("in flight:", messages))
+    return tuple(parts)
+
+
+def _list_receivers(counts: Counter[str]) -> str:
+    return ", ".join(node if count == 1 else f"{node}×{count}" for node, count in counts.items())
 
 
 def around(
@@ -90,6 +127,7 @@ def around(
     title: str = "",
     neighbours: int = 3,
     is_violation: bool = True,
+    loop: int | None = None,
 ) -> StateGraph:
     """Return the path of a counterexample, with a few successors of each of its states.
 
@@ -102,6 +140,7 @@ def around(
         title: the picture's title.
         neighbours: the number of off-path successors drawn for each state; faults are chosen last.
         is_violation: whether the last state of the path violates a property.
+        loop: as in ``StateGraph``.
     """
     drawing = _GraphBuilder(parts, label, trapped)
     for position, (action, state) in enumerate(path):
@@ -121,7 +160,7 @@ def around(
     for state in list(drawing.keys):
         if state not in spine:
             drawing.omit_steps(state, sum(after != state for _, after in system.steps(state)))
-    return drawing.graph(title, is_violation)
+    return StateGraph(title, tuple(drawing.states), tuple(drawing.edges), drawing.more, is_violation, loop)
 
 
 @define
@@ -153,7 +192,7 @@ class _GraphBuilder:
         key = self.keys[state] = len(self.keys)
         parts = self.parts(state)
         old = parts if before is None else self.parts(before)
-        changed = frozenset(name for name, value in parts if dict(old).get(name) != value)
+        changed = frozenset(name for name, _ in {*parts} ^ {*old})
         self.states.append(GraphState(key, parts, changed, position, is_broken, self._is_trapped(state)))
 
     def add_edge(self, before: Any, action: Any, after: Any, step: int | None = None) -> None:
@@ -163,9 +202,6 @@ class _GraphBuilder:
         """Record the number of steps from a state that are not drawn."""
         if steps > 0:
             self.more[self.keys[state]] = steps
-
-    def graph(self, title: str, is_violation: bool) -> StateGraph:
-        return StateGraph(title, tuple(self.states), tuple(self.edges), self.more, is_violation)
 
     def _is_trapped(self, state: Any) -> bool:
         if self.trapped is None:
@@ -179,38 +215,52 @@ def to_graphviz(graph: StateGraph, theme: ThemeName = "light") -> graphviz.Digra
 
     colours = THEMES["light" if theme == "auto" else theme]
     length = sum(state.position is not None for state in graph.states)
-    runs_right = length <= _MAX_HORIZONTAL_STATES
     drawing = graphviz.Digraph(name="states")
+    runs_right = length <= _MAX_HORIZONTAL_STATES
     drawing.attr(rankdir="LR" if runs_right else "TB", bgcolor=colours.background)
-    drawing.attr(nodesep="0.25", ranksep="0.55", pad="0.25", splines="spline")
+    drawing.attr(nodesep="0.25", ranksep="0.36", pad="0.25", splines="spline")
     drawing.attr(label=_title(graph.title), labelloc="t", labeljust="l")
-    title = colours.fault if graph.is_violation else colours.ink
+    title = colours.fault if graph.is_violation or graph.loop is not None else colours.ink
     drawing.attr(fontname="Helvetica-Bold", fontsize="15", fontcolor=title)
     drawing.attr(
         "node", fontname="Helvetica", fontsize="11", shape="box", style="rounded,filled", margin="0.13,0.08"
     )
-    drawing.attr("edge", fontname="Helvetica", fontsize="10.5", arrowsize="0.7")
+    drawing.attr("edge", arrowsize="0.7")
     for state in graph.states:
-        drawing.node(f"s{state.key}", _label(state, graph.more), **_node_style(state, colours))
-    for key, number in graph.more.items():
-        if graph.states[key].position is None:
-            continue  # an off-path state has the count in its label, to keep the graph small
-        style = {"shape": "plaintext", "style": "", "fontsize": "9", "margin": "0.03,0.01", "height": "0.2"}
-        drawing.node(f"more{key}", f"… {number} more", fontcolor=colours.soft, **style)
-        drawing.edge(f"s{key}", f"more{key}", color=colours.line, style="dotted", arrowhead="none")
+        drawing.node(f"s{state.key}", _label(state, graph), **_node_style(state, graph, colours))
+    _add_steps(drawing, graph, colours, runs_right=runs_right)
+    return drawing
+
+
+def _add_steps(drawing: graphviz.Digraph, graph: StateGraph, colours: Theme, *, runs_right: bool) -> None:
+    """Add each step as a text between two edges. All edges lead forwards, so that Graphviz makes room for them."""
     arrows: dict[tuple[int, int, int | None], list[str]] = {}
     for edge in graph.edges:
         # Off-path steps between the same two states share an arrow.
         arrows.setdefault((edge.source, edge.target, edge.step), []).append(edge.label)
-    introduced = {state.key for state in graph.states if state.position is not None}
-    for (source, target, step), labels in arrows.items():
-        style = _edge_style(graph, colours, source, target, step)
-        if step is None and target in introduced:
-            # Only the path and the first arrow to each off-path state affect the layout.
-            style["constraint"] = "false"
-        introduced.add(target)
-        drawing.edge(f"s{source}", f"s{target}", label=_edge_label(labels, step, runs_right), **style)
-    return drawing
+    enters, leaves = ("w", "e") if runs_right else ("n", "s")
+    for number, ((source, target, step), labels) in enumerate(arrows.items()):
+        name, before, after = f"a{number}", f"s{source}", f"s{target}"
+        style, text_style = _edge_style(graph, colours, source, target, step), _step_style(colours, step)
+        start, end = graph.states[source].position, graph.states[target].position
+        if step is None and end is not None:
+            # An arrow to another place of the path would cross the whole picture, so it ends in a reference.
+            drawing.node(name, _step_label(graph, labels, step, f"leads to ({end})"), **text_style)
+            drawing.edge(before, name, headport=enters, **style)
+            continue
+        is_straight = step is not None and end == step
+        if is_straight:
+            style["weight"], text_style["group"] = "50", "path"
+        drawing.node(name, _step_label(graph, labels, step), **text_style)
+        if source == target:
+            drawing.edge(before, name, dir="none", **style)
+            drawing.edge(after, name, dir="back", **style)
+        elif start is not None and end is not None and end < start:
+            drawing.edge(after, name, dir="back", headport=enters, **style)
+            drawing.edge(name, before, dir="none", tailport=leaves, **style)
+        else:
+            drawing.edge(before, name, dir="none", headport=enters, **style)
+            drawing.edge(name, after, tailport=leaves, **style)
 
 
 def _literal_label(lines: Iterable[str], end: str = "") -> str:
@@ -226,38 +276,65 @@ def _literal_label(lines: Iterable[str], end: str = "") -> str:
 
 def _title(title: str) -> str:
     # Lines that end in \l are left-aligned whatever the font metrics. The WebAssembly build underestimates the width of
-    # bold type, so pad with spaces.
-    lines = [f"{line}      " for line in textwrap.wrap(title, _TITLE_CHARS)]
+    # bold type by up to a fifth, so pad with spaces, which are half as wide as letters.
+    lines = [line + " " * (len(line) // 2) for line in textwrap.wrap(title, _TITLE_CHARS)]
     return _literal_label([*lines, " "], end="\\l") if lines else ""
 
 
-def _label(state: GraphState, more: Mapping[int, int]) -> str:
+def _label(state: GraphState, graph: StateGraph) -> str:
     """Return a state's label: its index on the path, its components, its status, and the number of omitted steps."""
-    number = [] if state.position is None else [f"({state.position})"]
-    # Do not mark changes if there is only one component.
-    changed = state.changed if len(state.parts) > 1 else frozenset()
-    lines = [f"{'● ' if name in changed else ''}{name} {value}".strip() for name, value in state.parts]
+    lines = [] if state.position is None else [f"({state.position})"]
+    parts = state.parts
+    if state.position is None and len({*dict(parts), *state.changed}) > _MAX_PARTS_OFF_PATH:
+        parts = tuple(part for part in parts if part[0] in state.changed)
+    for name, value in parts:
+        mark = "● " if name in state.changed and len(state.parts) > 1 else ""
+        lines += _wrap_part(f"{mark}{name} {value}".strip())
+    lines += [f"● {name} none" for name in sorted(state.changed - dict(state.parts).keys())]
+    if len(parts) < len(state.parts):
+        lines.append("the rest as before" if state.changed else "the same labels as before")
     if state.is_trapped:
         lines.append("goal unreachable")
     elif state.is_broken:
         lines.append("violated here")
-    if state.position is None and state.key in more:
-        steps = counted(more[state.key], "more step")
-        lines.append(f"… {steps}")
-    return _literal_label([*number, *map(_cut, lines)])
+    if _is_final(state, graph):
+        lines.append("may stay here forever")
+    elif graph.loop is not None and state.key == _key_after(graph, graph.loop):
+        lines.append("the loop begins here")
+    if state.key in graph.more:
+        lines.append(f"… {counted(graph.more[state.key], 'more step')}")
+    return _literal_label(lines)
 
 
-def _cut(line: str) -> str:
-    return truncate(printable(line), _PART_CHARS)
+def _is_final(state: GraphState, graph: StateGraph) -> bool:
+    """Return whether the counterexample of a liveness property stops in a state, instead of looping."""
+    if graph.loop is None or _key_after(graph, graph.loop + 1) is not None:
+        return False
+    return state.key == _key_after(graph, graph.loop)
 
 
-def _edge_label(labels: Sequence[str], step: int | None, runs_right: bool) -> str:
-    words = labels if step is None else [f"{step}. {labels[0]}"]
-    lines = [line for label in words for line in _wrap_evenly(label)]
-    # Add padding, because Graphviz puts labels too close to thick arrows.
-    return _literal_label(
-        [*lines, " "] if runs_right and step is not None else [f"  {line}" for line in lines]
-    )
+def _key_after(graph: StateGraph, steps: int) -> int | None:
+    """Return the key of the state after some steps of the path; None beyond its end."""
+    return next((edge.target for edge in graph.edges if edge.step == steps), None if steps else 0)
+
+
+def _wrap_part(text: str) -> list[str]:
+    """Wrap a component, if possible only after its semicolons."""
+    items = re.split("(?<=;) ", printable(text)) if len(text) > _PART_CHARS else [printable(text)]
+    lines = [line for item in items for line in textwrap.wrap(item, _PART_CHARS, break_on_hyphens=False)]
+    return lines if len(lines) <= _MAX_PART_LINES else [*lines[: _MAX_PART_LINES - 1], "…"]
+
+
+def _step_label(graph: StateGraph, labels: Sequence[str], step: int | None, *more: str) -> str:
+    if step is None:
+        texts = [labels[0], *(f"or {label}" for label in labels[1:])]
+    else:
+        texts = [f"{step}. {labels[0]}" + (" (loop)" if _is_in_loop(graph, step) else "")]
+    return _literal_label(line for text in (*texts, *more) for line in _wrap_evenly(text))
+
+
+def _is_in_loop(graph: StateGraph, step: int) -> bool:
+    return graph.loop is not None and step > graph.loop
 
 
 def _wrap_evenly(label: str) -> list[str]:
@@ -271,20 +348,27 @@ def _wrap_evenly(label: str) -> list[str]:
     return lines
 
 
-def _node_style(state: GraphState, colours: Theme) -> dict[str, str]:
+def _node_style(state: GraphState, graph: StateGraph, colours: Theme) -> dict[str, str]:
     if state.position is None:
         return {
             "fillcolor": colours.background,
-            "color": colours.fault if state.is_trapped else colours.line,
+            "color": colours.fault if state.is_trapped else colours.tones["idle"].edge,
             "fontcolor": colours.soft,
             "fontsize": "9.5",
             "style": "rounded,filled,dashed" if state.is_trapped else "rounded,filled",
         }
     style = {"fontcolor": colours.ink, "penwidth": "2.4" if state.is_broken else "1.6", "group": "path"}
-    if state.is_broken or state.is_trapped:
+    if state.is_broken or state.is_trapped or _is_final(state, graph):
         return style | {"fillcolor": colours.glow, "color": colours.fault}
     shade = colours.tones["wait" if state.position else "idle"]
     return style | {"fillcolor": shade.fill, "color": shade.edge}
+
+
+def _step_style(colours: Theme, step: int | None) -> dict[str, str]:
+    """Return the attributes of the node that carries the text of a step. Its arrow ends close to the text."""
+    ink, size = (colours.soft, "9.5") if step is None else (colours.ink, "11")
+    frame = {"style": "filled", "fillcolor": colours.card, "color": colours.line, "penwidth": "0.6"}
+    return frame | {"fontcolor": ink, "fontsize": size, "margin": "0.08,0.04", "height": "0", "width": "0"}
 
 
 def _edge_style(
@@ -293,11 +377,11 @@ def _edge_style(
     end, start = graph.states[target], graph.states[source]
     if step is not None:
         breaks = not start.is_trapped if end.is_trapped else end.is_broken
-        colour = colours.fault if breaks else colours.tones["wait"].edge
-        return {"color": colour, "fontcolor": colours.ink, "penwidth": "2.4", "weight": "50"}
+        colour = colours.fault if breaks or _is_in_loop(graph, step) else colours.tones["wait"].edge
+        return {"color": colour, "penwidth": "2.4"}
     if end.is_trapped:
-        return {"color": colours.fault, "fontcolor": colours.soft, "style": "dashed"}
-    return {"color": colours.line, "fontcolor": colours.soft}
+        return {"color": colours.fault, "style": "dashed"}
+    return {"color": colours.tones["idle"].edge}
 
 
 def save_graph(graph: StateGraph, path: str | Path, theme: ThemeName = "light") -> Path:

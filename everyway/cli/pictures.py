@@ -115,7 +115,7 @@ def save_trace_pictures(
     system: TransitionSystem, verdict: Verdict, trace: Trace, options: PictureOptions
 ) -> list[str]:
     """Save the requested pictures of one run; return the lines that announce them."""
-    from everyway.counterexamples.drawing.stategraph import around, save_graph
+    from everyway.counterexamples.drawing.stategraph import around, parts_with_network, save_graph
     from everyway.counterexamples.render import save
 
     if options.diagram is not None:
@@ -126,9 +126,11 @@ def save_trace_pictures(
         picture = around(
             system,
             path,
+            parts_with_network,
             title=title,
             trapped=verdict.trapped,
             is_violation=trace.is_violation and trace.loop is None,
+            loop=trace.loop,
         )
         save_graph(picture, options.graph, _theme(options))
     return [

@@ -107,9 +107,25 @@ def test_the_end_of_a_witness_is_not_broken():
 def test_the_path_has_thick_numbered_edges():
     source = to_graphviz(door()).source
     assert "rankdir=LR" in source
-    assert source.count("group=path") == 4
-    assert re.findall(r'label="(\d\. [A-Z ]+?)\\n', source) == ["1. CLOSE", "2. LOCK", "3. LOSE THE KEY"]
-    assert source.count("penwidth=2.4 weight=50") == 3
+    assert source.count("group=path") == 4 + 3
+    assert re.findall(r'label="(\d\. [A-Z ]+?)"', source) == ["1. CLOSE", "2. LOCK", "3. LOSE THE KEY"]
+    assert source.count("weight=50") == 2 * 3
+
+
+def test_another_way_to_a_state_of_the_path_refers_to_its_number():
+    assert re.findall(r'label="(\w+)\\nleads to \((\d)\)"', to_graphviz(door()).source) == [
+        ("OPEN", "0"),
+        ("UNLOCK", "1"),
+    ]
+
+
+def test_a_loop_and_a_final_state_are_marked():
+    lap = [*PATH[:3], ("unlock", "closed")]
+    source = to_graphviz(around(Door(), lap, parts, is_violation=False, loop=1)).source
+    assert re.findall(r"\d\. \w+ \(loop\)", source) == ["2. lock (loop)", "3. unlock (loop)"]
+    assert 's1 [label="(1)\\n● door closed\\nkey here\\nthe loop begins here"' in source
+    source = to_graphviz(around(Door(), PATH, parts, is_violation=False, loop=3)).source
+    assert ("(loop)" in source, "● key lost\\nmay stay here forever" in source) == (False, True)
 
 
 def test_a_long_path_runs_down():
@@ -117,13 +133,14 @@ def test_a_long_path_runs_down():
         def steps(self, number):
             yield "up", number + 1
 
-    path = [(None if number == 0 else "up", number) for number in range(9)]
-    assert "rankdir=LR" in to_graphviz(around(Count(), path[:8])).source
+    path = [(None if number == 0 else "up", number) for number in range(5)]
+    assert "rankdir=LR" in to_graphviz(around(Count(), path[:4])).source
     assert "rankdir=TB" in to_graphviz(around(Count(), path)).source
 
 
 def test_steps_from_one_state_to_another_one_share_an_arrow():
-    assert re.findall(r"s3 -> s4 \[label=(.*?) color", to_graphviz(door()).source) == ['"  WAIT\\n  RAIN"']
+    source = to_graphviz(door()).source
+    assert ('[label="WAIT\\nor RAIN"' in source, source.count("-> s4")) == (True, 1)
 
 
 def test_changes_and_trapped_states_are_marked_in_the_labels():
@@ -137,7 +154,7 @@ def test_changes_and_trapped_states_are_marked_in_the_labels():
 def test_the_step_that_breaks_the_promise_is_red():
     lines = to_graphviz(around(Door(), PATH, parts)).source.splitlines()
     red = [line.strip().partition(" [")[0] for line in lines if "->" in line and "#c4001a" in line]
-    assert red == ["s2 -> s3"]
+    assert red == ["s2 -> a2", "a2 -> s3"]
 
 
 ODD = ["<b>bold</b>", "<only angles>", 'say "hi"', "back\\slash", "a & b", "&lt;", "x|{y}", "\\N", "ünïcödé"]
@@ -163,14 +180,15 @@ def test_special_characters_are_drawn_literally(engine, tmp_path, monkeypatch):
 def test_long_values_are_cut_and_long_labels_wrapped():
     graph = StateGraph(
         "a title that is told " * 9,
-        (GraphState(0, (("field", "value " * 20),)),),
+        (GraphState(0, (("field", "value " * 40),)),),
         (GraphEdge(0, 0, "a step that takes rather a lot of words to be told"),),
         {},
     )
     source = to_graphviz(graph).source
-    assert 's0 [label="field value value value value value val…"' in source
-    assert '"  a step that takes rather\\n  a lot of words to be told"' in source
-    assert len(re.findall("a( |      .{2})title", source)) == 9
+    lines = ["field" + " value" * 5, *["value" + " value" * 5] * 3, "…"]
+    assert 's0 [label="{}"'.format("\\n".join(lines)) in source
+    assert '"a step that takes rather\\na lot of words to be told"' in source
+    assert len(re.findall("a( | +.{2})title", source)) == 9
     assert source.count("\\l") == 4
 
 
@@ -181,11 +199,12 @@ def test_the_theme_sets_the_background(theme, ground):
     assert f'bgcolor="{ground}"' in to_graphviz(door(), theme).source
 
 
-def test_an_off_path_state_counts_its_omitted_steps_in_its_label():
+def test_a_state_counts_its_omitted_steps_in_its_label():
     source = to_graphviz(around(Door(), PATH[:1], parts)).source
     assert 's1 [label="● door closed\\nkey here\\n… 2 more steps"' in source
-    assert "more1" not in source
-    assert "more1" in to_graphviz(door(neighbours=0)).source
+    assert (
+        's1 [label="(1)\\n● door closed\\nkey here\\n… 1 more step"' in to_graphviz(door(neighbours=0)).source
+    )
 
 
 def test_a_graph_without_a_title_has_no_room_for_one():

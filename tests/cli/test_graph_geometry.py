@@ -1,0 +1,122 @@
+"""In the state graph as Graphviz lays it out, each text belongs to one arrow, and no other comes near it."""
+
+import itertools
+import math
+import re
+from xml.etree import ElementTree
+
+import pytest
+
+from everyway import Faults, System
+from everyway.counterexamples.drawing.converters import graphviz_svg
+from everyway.counterexamples.drawing.metrics import text_width
+from everyway.counterexamples.drawing.stategraph import around, parts_with_network, to_graphviz
+from everyway.models.two_phase_commit import TwoPhaseCommit
+
+SVG = "{http://www.w3.org/2000/svg}"
+TOUCHING, CLEAR = 3.0, 5.0
+"""Distances in points. The outline of an arrowhead ends before its target, by the width of the pen."""
+
+
+def points_of(element):
+    numbers = [float(text) for text in re.findall(r"-?[\d.]+", element.get("points") or element.get("d"))]
+    return list(zip(numbers[::2], numbers[1::2], strict=True))
+
+
+def along(controls):
+    """Yield points along a chain of cubic Bézier curves."""
+    for start in range(0, len(controls) - 1, 3):
+        curve = controls[start : start + 4]
+        for t in (step / 40 for step in range(41)):
+            weights = [math.comb(3, power) * t**power * (1 - t) ** (3 - power) for power in range(4)]
+            yield tuple(
+                sum(w * point[axis] for w, point in zip(weights, curve, strict=True)) for axis in (0, 1)
+            )
+
+
+def distance(point, box):
+    (x, y), (left, top, right, bottom) = point, box
+    return math.hypot(max(left - x, 0, x - right), max(top - y, 0, y - bottom))
+
+
+def find_flaws(svg):
+    boxes, lines, flaws = {}, [], []
+    for group in ElementTree.fromstring(svg).iter(f"{SVG}g"):
+        name = group.findtext(f"{SVG}title")
+        shapes = [shape for shape in group if shape.tag in (f"{SVG}path", f"{SVG}polygon")]
+        if group.get("class") == "node":
+            xs, ys = zip(*points_of(shapes[0]), strict=True)
+            boxes[name] = (min(xs), min(ys), max(xs), max(ys))
+            for text in group.iter(f"{SVG}text"):
+                if float(text.get("textLength", 0)) > max(xs) - min(xs):
+                    flaws.append(f"{text.text!r} overflows {name}")
+        elif group.get("class") == "edge":
+            heads = [point for shape in shapes[1:] for point in points_of(shape)]
+            lines.append((re.findall(r"[as]\d+", name), [*along(points_of(shapes[0])), *heads]))
+        elif group.get("class") == "graph":
+            right = max(x for x, _ in points_of(shapes[0]))
+            for text in group.findall(f"{SVG}text"):
+                if float(text.get("x")) + text_width(text.text.strip(), 15, bold=True) > right:
+                    flaws.append(f"the title {text.text!r} is cut off")
+    assert boxes
+    for (ends, points), (name, box) in itertools.product(lines, boxes.items()):
+        gap = min(distance(point, box) for point in points)
+        if name.startswith("a") and name in ends and gap > TOUCHING:
+            flaws.append(f"{ends} does not reach {name}")
+        elif name not in ends and gap < (CLEAR if name.startswith("a") else 0.01):
+            flaws.append(f"{ends} comes within {gap:.1f} of {name}")
+    for (first, a), (second, b) in itertools.combinations(boxes.items(), 2):
+        if a[0] < b[2] and b[0] < a[2] and a[1] < b[3] and b[1] < a[3]:
+            flaws.append(f"{first} overlaps {second}")
+    return flaws
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        "2pc --crashes 1",
+        "3pc --partitions 1 --property agreement",
+        "duel --crashes 0",
+        "job-table --variant read-then-write",
+        "election --crashes 0",
+        "leader-workers --crashes 1",
+    ],
+)
+def test_the_graph_of_a_library_model(arguments, everyway, tmp_path):
+    everyway("check", *arguments.split(), "--graph", tmp_path / "graph.svg")
+    assert find_flaws((tmp_path / "graph.svg").read_text(encoding="utf-8")) == []
+
+
+class Ring:
+    """Counts round a ring, in which every state can also wait, skip ahead, or leave."""
+
+    def __init__(self, size):
+        self.size = size
+
+    def steps(self, number):
+        if number >= 0:
+            yield "go on to the next number", (number + 1) % self.size
+            yield "skip the next number", (number + 2) % self.size
+            yield "leave by the door that all share", -1
+            yield "leave by a door of its own", -2 - number
+
+
+@pytest.mark.parametrize("size", [1, 2, 4, 9])
+def test_loops_and_shared_successors(size):
+    path = [(None, 0), *(("go on to the next number", (n + 1) % size) for n in range(size))]
+    graph = around(Ring(size), path, is_violation=False, loop=0)
+    assert find_flaws(graphviz_svg(to_graphviz(graph).source)) == []
+
+
+def test_worlds_that_differ_only_in_their_messages_look_different():
+    system = System(TwoPhaseCommit(), Faults(crashes=1))
+    [start] = system.initial()
+    crashed = [
+        after for _, after in system.steps(start) if not after.is_up("C") and str(after["C"]) == "WAITING"
+    ]
+    assert sorted(dict(parts_with_network(after)).get("in flight:", "") for after in crashed) == [
+        "",
+        "prepare to P1",
+        "prepare to P2",
+    ]
