@@ -120,7 +120,8 @@ def _messages(system: System, statistics: Statistics) -> Iterator[tuple[type, Fi
     }
     arrived = {action.message for action in statistics.action_counts if action.kind is Kind.DELIVERY}
     for message in handled:
-        if not any(issubclass(sent, message) for sent in statistics.sent):
+        # One that is in flight at the start arrives without having been sent in any step.
+        if not any(sent and issubclass(sent, message) for sent in (*statistics.sent, *arrived)):
             text = f"message {hyphenated(message.__name__)} was never sent"
             hint = f": {message.__name__} is a class of nodes" if issubclass(message, Node) else ""
             yield message, Finding("message-never-sent", text + hint)
