@@ -180,3 +180,28 @@ def test_the_commit_of_a_cause_is_not_folded_however_many_steps_are_nearer(live)
 
     report = explore(live, add, lambda: balance() == 2)
     assert str(report).count("COMMIT") == 2
+
+
+def test_a_repetition_is_not_blamed_if_the_crash_alone_does_the_damage(live):
+    store = connect_redis()
+
+    def log_in():
+        if store.incr("attempts") == 1:
+            store.expire("attempts", 60)
+
+    report = explore(live, {"a": log_in}, lambda: store.ttl("attempts") != -1, crashes=1, restarts=1)
+    assert causes(report) == [("crash after a write", "attempts")]
+
+
+def test_a_stale_read_through_a_view_is_told_from_the_valid_one(live):
+    sql("CREATE TABLE ticket (guest text); CREATE VIEW seats AS SELECT 1 - count(*) AS free FROM ticket")
+
+    def book():
+        if sql("SELECT free FROM seats")[0][0]:
+            sql("INSERT INTO ticket (guest) VALUES ('x')")
+
+    report = explore(live, book, lambda: len(sql("SELECT * FROM ticket")) == 1)
+    [conflict] = report.conflicts
+    reader = report.steps[conflict.stale_read - 1].option.actor
+    assert [step.option.actor for step in report.steps if step.summary.startswith("INSERT")][-1] == reader
+    assert f"{reader} reads free = 1 from seats" in conflict.description

@@ -288,3 +288,22 @@ def test_a_test_that_fails_only_on_postgres_is_named_with_the_option(club):
     assert club.output.splitlines()[-1].startswith("2 failed, 7 passed")
     assert club.report["passing_on_sqlite"] == ["cases.py::test_only_sqlite_has_this_function"]
     assert "--races-keep-sqlite turns that off.\n1 test fails only because of this switch" in club.output
+
+
+def test_a_remedy_fits_the_rows_the_serial_orders_and_the_code(tmp_path_factory):
+    pytest.importorskip("flask")
+    run = hunt(tmp_path_factory, "flask_remedies")
+    lock = (
+        "In one transaction, lock the parent of these rows (SELECT ... FOR UPDATE) or take an advisory lock before "
+        "the check."
+    )
+    condition = "Use an atomic update with the old {} in its WHERE, and go on only if it changed a row"
+    assert {finding["table"]: finding["remedy"] for finding in run.report["findings"]} == {
+        "ticket": f"{condition.format('stage')}; or lock the row when it is read (SELECT ... FOR UPDATE).",
+        "cart": "Add a partial unique index on cart (buyer) WHERE state = 'open' AND deleted IS NULL and handle its "
+        "error.",
+        "gift": lock,
+        "seat": lock,
+        "member": "Add a unique constraint on member (name) and handle its error.",
+        "stake": f"{condition.format('cents')}. The lock of step 1 ends before the write. Do both in one transaction.",
+    }

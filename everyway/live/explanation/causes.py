@@ -73,6 +73,8 @@ class _Investigation:
         symptoms = self._experiments.symptoms
         if candidate.fault is not None:
             symptoms &= self._experiments.remove_fault(candidate.fault)
+        if candidate.repetition is not None:
+            symptoms &= self._experiments.stop_before(candidate.repetition)
         for pair in candidate.swaps:
             symptoms = symptoms and symptoms & self._test_swap(candidate, swap, *pair)
         return symptoms

@@ -92,3 +92,5 @@ class Candidate:
     """The pairs whose order it blames. A write and its actor's crash are a pair, too."""
     fault: int | None = None
     """The fault that it blames."""
+    repetition: int | None = None
+    """The step that repeats a request after a crash. The failure must go away if its actor stops before it."""

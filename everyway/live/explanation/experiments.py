@@ -14,7 +14,7 @@ from typing import NamedTuple
 from ..events import LiveEvent
 from ..runner import Runner
 from ..search.footprint import Footprint, conflict
-from ..search.schedule import CLOCK, Move, Policy
+from ..search.schedule import CLOCK, Move, Option, Policy
 from .conflict import Swap
 from .plans import INCIDENTAL, FollowPlan, Plan, PlannedStep, plan_of
 
@@ -86,6 +86,12 @@ class Experiments:
             if crash in late.followed
             else NO_SYMPTOMS
         )
+
+    def stop_before(self, number: int) -> Symptoms:
+        """Replay the schedule with a crash in the place of a step."""
+        step = self._plan[number - 1]
+        crash = step._replace(option=Option(step.option.actor, Move.CRASH), is_forced=True)
+        return self._missing_in(self._run((*self._plan[: number - 1], crash, *self._plan[number:])))
 
     def postpone(self, first: int, second: int) -> Symptoms:
         """Replay the schedule with one step after another, without a control."""

@@ -49,11 +49,10 @@ def _repeated_write(
                 )
                 steps, culprit = (first.step, fault, again.step), fault if is_crash else again.step
                 conflict = Conflict.on(first, Pattern.REPEATED_WRITE, description, steps, culprit=culprit)
-                yield (
-                    Candidate(conflict, ((first.step, fault),))
-                    if is_crash
-                    else Candidate(conflict, fault=fault)
-                )
+                if is_crash:
+                    yield Candidate(conflict, ((first.step, fault),), repetition=again.step)
+                else:
+                    yield Candidate(conflict, fault=fault)
                 break
 
 

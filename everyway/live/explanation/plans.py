@@ -25,6 +25,8 @@ class PlannedStep(NamedTuple):
     """Steps of the same thread keep their order: those of an actor, or with ``interleave=`` of a connection."""
     nanoseconds: int
     """How much virtual time it took."""
+    is_forced: bool = False
+    """Whether it is a crash that is taken even if the budget has none left."""
 
 
 Plan = tuple[PlannedStep, ...]
@@ -72,6 +74,8 @@ class FollowPlan:
 
     def _find(self, step: PlannedStep, options: Options) -> Option | None:
         wanted = step.option
+        if step.is_forced:
+            return wanted if any(option.actor == wanted.actor for option in options) else None
         fitting = [option for option in options if (option.actor, option.move) == (wanted.actor, wanted.move)]
         if step.summary in INCIDENTAL:
             fitting = [option for option in fitting if self._summary_of(option) == step.summary]

@@ -14,7 +14,7 @@ from .conflict import Conflict, Swap
 from .operations import POSTGRES, Operation
 from .races import affects
 from .shortening import shorten_statement
-from .wording import acts, does, finds, when
+from .wording import acts, does, does_at, finds, when
 
 MAX_REQUEST_CHARACTERS = 60
 
@@ -28,7 +28,7 @@ class _Part(NamedTuple):
     operation: Operation | None = None
     stale_read: int | None = None
     is_valid_read: bool = False
-    """Whether the pair begins with a read whose actor had made all its writes before the value changed."""
+    """Whether the pair begins with a read whose actor had written something before the value changed."""
 
 
 class UnnamedCauses:
@@ -44,9 +44,9 @@ class UnnamedCauses:
         self._events, self._length, self._operations = events, length, operations
 
     def without_valid_reads(self, swaps: Sequence[Swap]) -> list[Swap]:
-        """Return the pairs without those that begin with a valid read, if another begins with a stale one."""
+        """Return the pairs without those whose read was valid when it was used, if another read was stale."""
         parts = {swap: self._describe_swap(*swap) for swap in swaps}
-        has_stale_read = any(part.stale_read for part in parts.values())
+        has_stale_read = any(part.stale_read and not part.is_valid_read for part in parts.values())
         return [swap for swap, part in parts.items() if not (has_stale_read and part.is_valid_read)]
 
     def describe(self, faults: Sequence[int], swaps: Sequence[Swap]) -> Conflict:
@@ -90,57 +90,70 @@ class UnnamedCauses:
         return _Part(sentence, (number,), number)
 
     def _describe_swap(self, first: int, second: int) -> _Part:
-        pairs = itertools.product(self._operations_at(first), self._operations_at(second))
-        related = [(a, b) for a, b in pairs if a.place == b.place and (a.is_write or b.is_write or a.locks)]
-        if not related:  # as with a view, a trigger or a function
+        pair = self._find_operations(first, second)
+        if pair is None:
             return self._describe_requests(first, second)
-        early, late = max(related, key=lambda pair: _relevance(*pair))
-        later = [own for own in self._operations if own.actor == early.actor and own.step > early.step]
-        is_read = not early.is_write and not early.has_failed
-        writes = [own.step for own in later if own.is_write]
-        is_valid = is_read and bool(writes) and max(writes) < late.step
-        if is_read and late.has_effect and not is_valid:
-            return self._describe_stale_read(early, late, [own for own in later if own.step > late.step])
+        early, late = pair
+        # A write may read too, as an UPDATE does with its conditions.
+        misses_commit = early.is_write and late.has_effect and second not in (late.step, late.ended)
+        link = "and does not see that" if misses_commit else "before"
         sentence = (
-            f"{early.actor} {acts(early, late)} {_in_step(early)}, before {late.actor} {acts(late, early)} "
+            f"{early.actor} {acts(early, late)} {_in_step(early)}, {link} {late.actor} {acts(late, early)} "
             f"{_in_step(late)}."
         )
-        return _Part(sentence, (early.step, late.step), early.step, early, is_valid_read=is_valid)
+        neutral = _Part(sentence, (early.step, late.step), early.step, early)
+        if early.is_write or early.has_failed or not late.has_effect:
+            return neutral
+        writes = [own for own in self._operations if own.actor == early.actor and own.is_write]
+        before = [own for own in writes if early.step <= own.step < late.step]
+        after = [own for own in writes if own.step > late.step]
+        if before and not after:
+            return neutral._replace(is_valid_read=True)
+        # Which write relies on the read is not tested, so only one on the same table or key is mentioned.
+        effect = next((own for own in after if own.place in (early.place, late.place)), None)
+        return self._describe_stale_read(early, late, effect)._replace(
+            is_valid_read=bool(before) and not effect
+        )
 
-    def _describe_stale_read(self, read: Operation, write: Operation, later: Sequence[Operation]) -> _Part:
-        """Describe a read that misses a write, and what its actor does next."""
+    def _find_operations(self, first: int, second: int) -> tuple[Operation, Operation] | None:
+        """Return the operations through which two steps interfere, if their text shows them."""
+        early, late = self._operations_at(first), self._operations_at(second)
+        pairs = itertools.product(early, late)
+        related = [(a, b) for a, b in pairs if a.place == b.place and (a.is_write or b.is_write or a.locks)]
+        if related:
+            return max(related, key=lambda pair: _relevance(*pair))
+        # A view or a trigger joins different tables.
+        return (early[0], late[0]) if len(early) == len(late) == 1 else None
+
+    def _describe_stale_read(self, read: Operation, write: Operation, effect: Operation | None) -> _Part:
+        """Describe a read that misses a write, and what its actor then does there."""
+        missed = does(write) if write.place == read.place else does_at(write)
         sentences = (
-            f"{read.actor} {finds(read, write)} in step {read.step}, and misses that {write.actor} {does(write)} "
+            f"{read.actor} {finds(read, write)} in step {read.step}, and misses that {write.actor} {missed} "
             f"({when(write)})."
         )
-        writes = [own for own in later if own.is_write]
-        effect = next((own for own in writes if own.place == read.place), writes[0] if writes else None)
-        rereads = [
-            own
-            for own in later
-            if own.place == read.place and not own.is_write and (effect is None or own.step < effect.step)
-        ]
-        sequel = [*rereads[-1:], *filter(None, [effect])]
+        sequel = []
+        if effect is not None:
+            between = [own for own in self._operations if write.step < own.step < effect.step]
+            rereads = [own for own in between if (own.actor, own.place) == (read.actor, read.place)]
+            sequel = [*rereads[-1:], effect]
         for own in sequel:
             sentences += f" In step {own.step}, {own.actor} {acts(own, write).removesuffix(',')}."
         steps = (read.step, write.step, *(own.step for own in sequel))
         return _Part(sentences, steps, effect.step if effect else read.step, write, read.step)
 
     def _describe_requests(self, first: int, second: int) -> _Part:
-        """Describe a pair by the text of its requests. The commit of a single write stands for that write."""
-        numbers = []
-        for number in (first, second):
-            requests = {
-                operation.step for operation in self._operations_at(number) if operation.committed == number
-            }
-            if self._events[number - 1].summary == "autocommit":
-                requests = {self._previous_request(number)}
-            numbers.append(requests.pop() if len(requests) == 1 else number)
-        early, late = numbers
-        actor, other = (self._events[number - 1].option.actor for number in numbers)
-        ending = f" in step {late}" if late <= self._length else ", which it is about to do"
-        sentence = f"{actor} {self._runs(early)} in step {early}, before {other} {self._runs(late)}{ending}."
-        return _Part(sentence, (early, late), early, next(iter(self._operations_at(early)), None))
+        """Describe a pair by the text of its requests."""
+        actor, other = (self._events[number - 1].option.actor for number in (first, second))
+        ending = f" in step {second}" if second <= self._length else ", which it is about to do"
+        sentence = (
+            f"{actor} {self._runs(first)} in step {first}, before {other} {self._runs(second)}{ending}."
+        )
+        steps = [
+            self._previous_request(number) if self._events[number - 1].summary == "autocommit" else number
+            for number in (first, second)
+        ]
+        return _Part(sentence, tuple(steps), steps[0], next(iter(self._operations_at(first)), None))
 
     def _previous_request(self, number: int) -> int:
         option = self._events[number - 1].option

@@ -58,7 +58,8 @@ def finds(read: Operation, write: Operation) -> str:
         if 0 < len(returned) <= MAX_VALUES:
             values = [format_value(read, name, value) for name, value in returned.items()]
             return f"reads {', '.join(values)} from {read.subject}"
-    if not read.rows and 0 < len(read.answer) < MAX_ANSWER_CHARACTERS:
+    has_own_answer = read.server != POSTGRES or read.answer.startswith("(")  # a subquery of a write has none
+    if not read.rows and has_own_answer and 0 < len(read.answer) < MAX_ANSWER_CHARACTERS:
         return f"gets {read.answer.removeprefix('(').removesuffix(')')} from {read.subject}"
     return f"reads {read.subject}"
 
