@@ -93,6 +93,10 @@ def _reads_again(
 
 def _swap_of(read: Operation, write: Operation) -> Swap:
     """Return the steps that decide whether a read sees a write: the one that takes its snapshot, and the commit."""
+    if (
+        read.locks and read.rows and read.step < write.step
+    ):  # once the write has begun, the read would wait for it
+        return read.step, write.step
     return min(read.step, read.snapshot), write.committed or NEXT_COMMIT
 
 
