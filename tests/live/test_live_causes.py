@@ -94,7 +94,7 @@ def test_a_race_inside_functions_is_found_without_their_text(live):
         sql("SELECT set_cents(%s)", sql("SELECT get_cents()")[0][0] + 1)
 
     report = explore(live, add, lambda: balance() == 2)
-    assert set(requests(report)) == {"SELECT get_cents()", "SELECT set_cents(1)"}
+    assert set(requests(report)) == {"SELECT get_cents()", "SELECT set_cents(1)", "commits the statement"}
 
 
 def test_a_cache_of_pickles_is_stale_too(live):

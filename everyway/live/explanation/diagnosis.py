@@ -12,7 +12,7 @@ from ..errors import DivergedError, EndlessError, OutOfTimeError
 from ..events import LiveEvent, ScheduleFailure
 from ..runner import Runner
 from ..scheduler import ScheduleResult
-from ..search.footprint import EVERYTHING
+from ..search.footprint import EVERYTHING, Footprint
 from ..search.schedule import FollowLoosely, Move, Policy
 from .causes import find_causes
 from .conflict import Conflict, Pattern
@@ -35,7 +35,7 @@ def diagnose(runner: Runner, failed: ScheduleResult) -> tuple[Conflict, ...]:
         return None
 
     next_steps = list(_find_next_steps(runner, failed))
-    footprints = [frozenset()] if failed.ticks else []
+    footprints: list[Footprint] = [frozenset()] if failed.ticks else []
     footprints += [step.footprint for step in failed.steps]
     footprints += [frozenset([EVERYTHING]) for _ in next_steps]
     events = [*failed.events, *next_steps]

@@ -168,7 +168,8 @@ class _Describer:
         if number != one.ended:
             return DataAccess(one.server, subject, "waits")
         value = _format_values(one, one.rows[0], important) if len(one.rows) == 1 else ""
-        if not value:
+        is_subquery = one.server == POSTGRES and one.answer.startswith(("INSERT", "UPDATE", "DELETE"))
+        if not value and not is_subquery:  # the answer to a write says nothing of what it has read
             is_plain = one.server != POSTGRES or not one.rows
             value = truncate(one.answer, 40) if is_plain else counted(len(one.rows), "row")
         verb = "takes" if one.is_pop else "locks" if one.locks and not one.is_empty else "reads"

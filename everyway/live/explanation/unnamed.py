@@ -134,7 +134,7 @@ class UnnamedCauses:
         )
         sequel = []
         if effect is not None:
-            between = [own for own in self._operations if write.step < own.step < effect.step]
+            between = [own for own in self._operations if max(read.step, write.step) < own.step < effect.step]
             rereads = [own for own in between if (own.actor, own.place) == (read.actor, read.place)]
             sequel = [*rereads[-1:], effect]
         for own in sequel:
@@ -153,7 +153,9 @@ class UnnamedCauses:
             self._previous_request(number) if self._events[number - 1].summary == "autocommit" else number
             for number in (first, second)
         ]
-        return _Part(sentence, tuple(steps), steps[0], next(iter(self._operations_at(first)), None))
+        return _Part(
+            sentence, (*steps, first, second), steps[0], next(iter(self._operations_at(first)), None)
+        )
 
     def _previous_request(self, number: int) -> int:
         option = self._events[number - 1].option
