@@ -12,11 +12,11 @@ from everyway.explorer.control.memory import MemoryBudget, format_size
 from everyway.invariants import Property
 from everyway.language import Protocol
 
-from .attempt import Attempt, Subject
+from .attempt import Attempt, Obstacle, Subject
 from .audit.campaign import Campaign, Uncompared, UnforeseenError
 from .audit.encoding import Mismatch
 from .saved import from_entry, to_entry
-from .search.atoms import sign_lemmas
+from .search.atoms import fixed_lengths
 from .search.lemmas import Invariant, LemmaSearch, Stage, Stuck
 from .search.witness import step_in
 from .sizes import is_listed
@@ -137,7 +137,10 @@ class _Prover:
             if is_constant:
                 return self._undecided(*gap)
             self._gap_of_hints = self._undecided(*gap)
-        return self._search(list(old or ()))
+        suggested = list(old or ())
+        if self._translation.hazards:  # these often show that an index is in range
+            suggested += fixed_lengths(self._system)
+        return self._search(suggested)
 
     def _search(self, suggested: list[Term]) -> Attempt:
         reason = "The search for lemmas reached its limit on work."
@@ -148,13 +151,16 @@ class _Prover:
             was_undecided = result.obstacle == "undecided"
             if stage.nodes > STAGES[0].nodes and not was_undecided:
                 break
+            search = self._lemma_search(stage, was_undecided, memory)
             try:
-                found = self._lemma_search(stage, was_undecided, memory).run(suggested)
+                found = search.run(suggested)
             except MemoryError:
                 reason = f"The search for lemmas reached the memory limit of {format_size(memory.limit)}."
                 return evolve(self._scope, obstacle="memory", reason=reason)
             if not isinstance(found, Stuck):
-                invariant, gap = self._with_signs({goal: [] for goal in self._system.goals} | found)
+                invariant, gap = self._with_bounds(
+                    {goal: [] for goal in self._system.goals} | found, search.granted()
+                )
                 if gap is None:
                     return self._audited(invariant)
                 result = self._undecided(*gap)
@@ -181,16 +187,16 @@ class _Prover:
         defaults = {values.term.name: getattr(protocol, values.name) for values in self._scope.ranges}
         return LemmaSearch(self._system, defaults, limited, on_progress)
 
-    def _with_signs(self, invariant: Invariant) -> tuple[Invariant, Gap | None]:
-        """Check an invariant; if it fails, with as many lemmas as possible that numbers are not negative."""
-        whole, signs = invariant, list(sign_lemmas(self._system))
+    def _with_bounds(self, invariant: Invariant, bounds: list[Term]) -> tuple[Invariant, Gap | None]:
+        """Check an invariant; if it fails, with as many of some lower bounds on numbers as possible."""
+        whole = invariant
         while (gap := self._failure(whole)) is not None:
-            has_signs = whole is not invariant
-            if has_signs and gap[0] in invariant:
+            has_bounds = whole is not invariant
+            if has_bounds and gap[0] in invariant:
                 break
-            signs = [sign for sign in signs if sign is not gap[0]]
+            bounds = [bound for bound in bounds if bound is not gap[0]]
             whole = {
-                formula: [*invariant.get(formula, invariant), *signs] for formula in (*signs, *invariant)
+                formula: [*invariant.get(formula, invariant), *bounds] for formula in (*bounds, *invariant)
             }
         return {formula: whole[formula] for formula in invariant | whole}, gap
 
@@ -237,6 +243,7 @@ class _Prover:
 
     def _stuck(self, found: Stuck) -> Attempt:
         subject, statement = self._describe(found.goal)
+        obstacle: Obstacle
         if found.is_reached:
             obstacle = "reachable"
             reason = (

@@ -108,7 +108,8 @@ class Structure:
 
     def _interval(self, variable: Term, parts: Terms, values: Values) -> range | None:
         """Return a range with all values of an integer that satisfy some conjuncts, if these bound it."""
-        lower, upper = [], []
+        lower: list[int] = []
+        upper: list[int] = []
         for part in parts:
             test = part.args[0] if part.op == "not" else part
             if test.op != "lt" or any(free not in values and free is not variable for free in test.free):

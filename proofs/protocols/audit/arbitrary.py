@@ -11,6 +11,7 @@ from attrs import evolve, frozen
 
 from everyway.language import Envelope, Map, NodeId, System, World
 from everyway.proofs.protocols.trusted.cells import NETWORK, UP, Cell, observer_name
+from everyway.proofs.protocols.trusted.interpreter.bags import LARGEST_NUMBER_IN_A_HOLE
 from everyway.proofs.protocols.trusted.terms import INT
 from everyway.proofs.protocols.trusted.translation.translation import Translation
 from everyway.proofs.protocols.trusted.values import Shape
@@ -101,7 +102,16 @@ class ArbitraryWorlds:
         return sample
 
     def _changed_once(self, sample: Sample) -> Sample:
-        weights = {"field": 8, "message": 5, "forgotten": 2, "actor": 1, "up": 1, "observer": 1, "loss": 1}
+        weights = {
+            "field": 8,
+            "message": 3,
+            "number": 4,
+            "forgotten": 3,
+            "actor": 1,
+            "up": 1,
+            "observer": 1,
+            "loss": 1,
+        }
         (kind,) = self._chance.choices(list(weights), list(weights.values()))
         name = sample.actor if self._chance.random() < 0.7 else self._some_node()
         owner, world = self._owners[name], sample.nodes
@@ -110,7 +120,9 @@ class ArbitraryWorlds:
             world = self._with_field(world, name, self._chance.choice(self._fields[owner]))
         elif kind == "forgotten" and forgotten:
             field = self._chance.choice(forgotten)
-            world = _with_value(world, name, field[1], self._real_value(field))
+            old = getattr(world[name], field[1])
+            new = self._varied(old) if old and self._chance.random() < 0.5 else self._real_value(field)
+            world = _with_value(world, name, field[1], new)
         elif kind == "up" and self._translation.steps.can_crash(owner):
             flags = [is_up != (node.id == name) for node, is_up in zip(world, world.up, strict=True)]
             world = evolve(world, up=tuple(flags))
@@ -118,6 +130,9 @@ class ArbitraryWorlds:
             world = self._with_observer(world, self._chance.choice(self._observers))
         elif kind == "actor":
             return evolve(sample, actor=self._some_node())
+        elif kind == "number" and sample.messages:
+            first, *rest = sample.messages
+            return evolve(sample, messages=(evolve(first, message=self._varied(first.message)), *rest))
         elif kind == "loss":
             return evolve(sample, messages=sample.messages[1:])
         else:
@@ -191,7 +206,22 @@ class ArbitraryWorlds:
     def _real_value(self, field: tuple[str, str]) -> Any:
         """Return a value for a field of which the translation knows nothing, not even the type."""
         value = self._chance.choice(self._real_values.get(field) or [0])
-        return self._number() if type(value) is int and self._chance.random() < 0.5 else value
+        return self._varied(value) if self._chance.random() < 0.5 else value
+
+    def _varied(self, value: Any) -> Any:
+        """Return a value in which some small integers are replaced. A large one in a message is part of its shape."""
+        if type(value) is int:
+            return (
+                self._number() if value <= LARGEST_NUMBER_IN_A_HOLE and self._chance.random() < 0.5 else value
+            )
+        if type(value) is tuple:
+            return tuple(map(self._varied, value))
+        if type(value) is frozenset:
+            return frozenset(map(self._varied, sorted(value, key=repr)))
+        if attrs.has(type(value)) and not isinstance(value, Map):
+            fields = attrs.asdict(value, recurse=False)
+            return evolve(value, **{name: self._varied(part) for name, part in fields.items()})
+        return value
 
 
 def _with_value(world: World, name: NodeId, field: str, value: Any) -> World:

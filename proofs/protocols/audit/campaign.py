@@ -38,6 +38,8 @@ _MAX_COMPARISONS = 30
 """The most samples of one instance that are compared although they run no new instruction."""
 _SAMPLES_PER_PATH = 2
 _STEPS_PER_HANDLER = 2
+_MAX_DISTANCE = 12
+"""In lines, from a missing one back to one that a sample has run."""
 _MAX_NODES_PARAMETER, _MAX_OTHER_PARAMETER = 65, 100_000
 _MAX_LARGE_SIZES, _MAX_FURTHER_INSTANCES = 2, 5
 _LARGE_NUMBER = 1_000
@@ -184,6 +186,8 @@ class _Instance:
         self._owners = {name: owner for owner, own in names.items() for name in own}
         self._worlds = ArbitraryWorlds(campaign.translation, system, names, numbers, self._chance)
         self._corpus: list[Sample] = []
+        self._reaching: dict[Line, Sample] = {}  # the latest sample that has run each line
+        self._compared_steps: set[Hashable] = set()
         self._paths: dict[Any, int] = {}  # how many samples have been compared on each path
         self._comparisons_left = self._violations_left = _MAX_COMPARISONS
         for start, world in enumerate(system.initial()):
@@ -233,8 +237,16 @@ class _Instance:
     def _next_sample(self) -> Sample:
         if self._chance.random() < 0.25:
             return self._worlds.new()
+        if self._campaign.missing and self._chance.random() < 0.7 and (near := self._near_a_missing_line()):
+            return self._worlds.changed(near)
         recent = self._corpus[-10:]  # these have got the furthest
         return self._worlds.changed(self._chance.choice(self._chance.choice([self._corpus, recent])))
+
+    def _near_a_missing_line(self) -> Sample | None:
+        """Return the latest sample that has run the last line before a missing point, as far as any has got."""
+        path, number, *_ = self._chance.choice(sorted(self._campaign.missing))
+        earlier = ((path, number - distance) for distance in range(_MAX_DISTANCE))
+        return next((self._reaching[line] for line in earlier if line in self._reaching), None)
 
     def _try_promise(self, sample: Sample, world: World) -> bool:
         """Evaluate a promise about states. If that takes a new path, compare it and return True."""
@@ -247,6 +259,7 @@ class _Instance:
             self._violations_left -= 1
             self._comparison.compare_state(sample.start, world, is_broken)
         executed.effects.add(is_broken)
+        self._reaching.update(dict.fromkeys(executed.lines, sample))
         if not self._is_worth_comparing(executed):
             return False
         self._comparison.compare_state(sample.start, world, is_broken)
@@ -263,6 +276,7 @@ class _Instance:
                 ]
         except ModelError as error:
             return self._try_exception(sample, world, executed, error)
+        self._reaching.update(dict.fromkeys(executed.lines, sample))
         executed.effects.update(
             _effect(world, action, after, is_broken) for action, after, is_broken in steps
         )
@@ -273,6 +287,11 @@ class _Instance:
                 self._corpus.insert(0, self._worlds.adopt(sample.start, after, None))
             return False
         for action, after, is_broken in self._some_of(steps):
+            # A change of a sample leaves most of its steps as they were.
+            step = (sample.start, world[sample.actor], world.up, world.memory, action, is_broken)
+            if step in self._compared_steps:
+                continue
+            self._compared_steps.add(step)
             self._comparison.compare_step(sample.start, world, action, after, is_broken)
             if not action.is_fault:
                 self._corpus.append(self._worlds.adopt(sample.start, after, action.node))
@@ -287,7 +306,7 @@ class _Instance:
             return
         for outcome in system.outcomes_of(world, name):
             if not outcome.action.is_false or translation.coverage.has("suspicions"):
-                yield from system.taken(world, outcome)
+                yield from itertools.islice(system.taken(world, outcome), 2)  # whole, and cut by a crash
         if translation.steps.can_crash(self._owners[name]):
             yield system.crash(world, name)
 

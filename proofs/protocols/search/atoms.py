@@ -222,8 +222,8 @@ class Atoms:
                 yield Atom(_is_majority(node, is_member | (is_defined & (number >= field))), FORBIDDEN, 0.4)
 
 
-def sign_lemmas(system: TransitionSystem) -> Iterator[Term]:
-    """Yield the candidates that a number is not negative, which a small instance takes for granted."""
+def lower_bounds(system: TransitionSystem, least: int) -> Iterator[Term]:
+    """Yield the candidates that a number in the state is at least this one."""
     for symbol in system.symbols.values():
         place = symbol.parameters
         if symbol.role == "member":
@@ -234,4 +234,15 @@ def sign_lemmas(system: TransitionSystem) -> Iterator[Term]:
             continue
         for number in numbers:
             if number.sort == INT:
-                yield terms.for_all(place, ~is_present | (number >= 0))
+                yield terms.for_all(place, ~is_present | (number >= least))
+
+
+def fixed_lengths(system: TransitionSystem) -> Iterator[Term]:
+    """Yield the candidates that a tuple is always as long as a parameter says. No atom compares with a parameter."""
+    parameters = [
+        symbol() for symbol in system.symbols.values() if symbol.role == "rigid" and not symbol.sorts
+    ]
+    for symbol in system.symbols.values():
+        if symbol.role == "length":
+            for parameter in parameters:
+                yield terms.for_all(symbol.parameters, equal(symbol(*symbol.parameters), parameter))

@@ -74,9 +74,9 @@ class BoundedChecker:
             constants[name] = variable.sort, instance.domains[variable.sort]
         self._numbers = {name: values for name, (sort, values) in constants.items() if sort != BOOL}
         vector = f"(_ BitVec {grounding.width})"
-        names = [*constants, *self._action_flags, "start", "step"]
+        declared = [*constants, *self._action_flags, "start", "step"]
         return "".join(
-            f"(declare-const {name} {vector if name in self._numbers else BOOL})" for name in names
+            f"(declare-const {name} {vector if name in self._numbers else BOOL})" for name in declared
         )
 
     def _facts(self) -> list[str]:

@@ -176,15 +176,13 @@ def _signs_in(
 
 
 def _lower_bounds(instance: Instance, cube: list[Term], variables: Sequence[Term]) -> list[Term]:
-    """Return literals that keep a cube from speaking of negative numbers, if the instance has none."""
-    if instance.domains[INT][0] != 0:
-        return []
+    """Return literals that keep a cube from speaking of numbers below those of the instance."""
     parts = terms.operands(terms.conj(*cube), "and")
     tied = {
         name for part in parts if part.op in ("eq", "app", "exists") and part.symbols for name in part.free
     }
     loose = {name for literal in cube for name in literal.free if name.sort == INT} - tied
-    return [variable >= 0 for variable in variables if variable in loose]
+    return [variable >= instance.domains[INT][0] for variable in variables if variable in loose]
 
 
 def _cheapest_empty(sets: list[int], costs: list[float], limit: float) -> tuple[list[int] | None, int]:

@@ -18,7 +18,7 @@ from everyway.proofs.protocols.trusted import terms
 from everyway.proofs.protocols.trusted.cells import NETWORK, Action, TransitionSystem
 from everyway.proofs.protocols.trusted.terms import Term
 
-from .atoms import Atoms
+from .atoms import Atoms, lower_bounds
 from .bounded import BoundedChecker, Counterexample, OutOfWork
 from .clauses import Clauses, Samples
 from .instance import MAX_CONSTANT, Instance, States
@@ -92,11 +92,17 @@ class LemmaSearch:
                 return reached
             if not self._clauses.samples:
                 return Stuck()
+            if self._numbers()[0] < 0:  # a marker such as -1 for "none", which most fields never hold
+                suggested = [*suggested, *lower_bounds(self._system, 0)]
             kept = [lemma for lemma in suggested if self._holds_in_samples(lemma)]
             self._lemmas = list(dict.fromkeys([*self._system.goals, *kept]))
             return self._strengthen()
         except OutOfWork:
             return self._last
+
+    def granted(self) -> list[Term]:
+        """Return candidates for what the instances take for granted: that no number is below theirs."""
+        return list(lower_bounds(self._system, self._numbers()[0]))
 
     def _report(self) -> None:
         count = len(set(self._lemmas).difference(self._system.goals))

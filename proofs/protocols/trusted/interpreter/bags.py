@@ -41,7 +41,7 @@ Items: TypeAlias = "Value | list[Any]"
 """Something to iterate over. For convenience, the interpreter may pass a Python list of values."""
 Split = tuple[Shape, tuple[Term, ...]]
 """A value's shape, and the terms in its holes."""
-_LARGEST_NUMBER_IN_A_HOLE = 9
+LARGEST_NUMBER_IN_A_HOLE = 9
 """A larger constant in a message, such as a status code, is treated like a member of an enum."""
 
 
@@ -111,7 +111,7 @@ class Bags:
         shapes: list[Shape] = []
         holes: list[Term] = []
         for part in parts:
-            if is_message and type(part) is int and part > _LARGEST_NUMBER_IN_A_HOLE:
+            if is_message and type(part) is int and part > LARGEST_NUMBER_IN_A_HOLE:
                 shapes.append(Shape("atom", (int, part)))
             else:
                 shape, own = self.split(part)

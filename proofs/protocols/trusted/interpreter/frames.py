@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ast
-from types import FunctionType
+from typing import Any
 
 from attrs import Factory, frozen
 
@@ -20,7 +20,7 @@ SELF = "<self>"
 class Frame:
     """The local variables of a call, or of a comprehension or a pattern if there is no ``definition``."""
 
-    function: FunctionType
+    function: Any
     """The outermost enclosing Python function, which provides the globals and the closure."""
     definition: Definition | None = None
     parent: Frame | None = None

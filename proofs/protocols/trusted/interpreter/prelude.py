@@ -293,7 +293,7 @@ METHODS = {
 }
 """The methods of collections, by the type and the name."""
 
-CHANGES: dict[tuple[type, str], Any] = {
+CHANGES: dict[tuple[type | None, str], Any] = {
     (list, "append"): lambda xs, x: xs + [x],  # noqa: RUF005
     (list, "extend"): lambda xs, ys: xs + list(ys),
     (list, "__setitem__"): _replaced,
