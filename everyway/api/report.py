@@ -54,7 +54,7 @@ class Report(OldReportAttributes):
     """Why the search stopped early, as text; empty if it is complete."""
     stopped_by: str = ""
     """Why the search stopped early: "max_states", "max_seconds", "max_memory", "max_disk", "max_depth", "large_round",
-    "interrupt", "decided", "audit" or "walks". Empty if it is complete."""
+    "interrupt", "decided", "audit", "max_work", "not_reducible" or "walks". Empty if it is complete."""
     findings: tuple[Finding, ...] = ()
     """Caveats to the verdicts; see ``notices`` and ``assumptions``."""
     growth: Growth | None = None

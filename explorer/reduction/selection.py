@@ -225,7 +225,7 @@ def attempt_reduced(check: Check, search: Any, on_progress: ProgressCallback | N
     if not suitable or obstacle_for_system(check.system, check.limits) or search.time_limit.left <= 0:
         return search
     seconds = search.statistics.seconds
-    reduced = _reduce(check, suitable, on_progress, MAX_ATTEMPT_WORK, seconds)
+    reduced = _reduce(evolve(check, stop_when_decided=True), suitable, on_progress, MAX_ATTEMPT_WORK, seconds)
     decided = [verdict.property for verdict in reduced.verdicts() if verdict.outcome is not Outcome.UNKNOWN]
 
     stop = f"the table engine {search.limit_description}"
