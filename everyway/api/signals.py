@@ -48,7 +48,7 @@ def _force_exit(number: int, frame: FrameType | None) -> None:
 def _is_part_of_engine(module: dict[str, Any]) -> bool:
     name = str(module.get("__name__"))
     if name.startswith("everyway."):
-        return name.startswith(("everyway.explorer.", "everyway.inspection."))
+        return name.startswith(("everyway.explorer.", "everyway.inspection.", "everyway.support."))
     return owner_of(module, ["numpy", "psutil"]) is Owner.RUNTIME
 
 

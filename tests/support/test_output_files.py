@@ -23,12 +23,13 @@ WRITE_THEIR_OWN_FILES = {
     "everyway.support.output_files",
     "everyway.automatic.frontier.journal",  # appends to the journal in a locked checkpoint folder
     "everyway.explorer.tables.checkpoints.checkpoint",  # arrays, in a locked checkpoint folder
+    "everyway.live.file_locks",  # opens a file only to test its lock
     # These write only to temporary files and folders that everyway has created.
     "everyway.cli.commands.mcp",
     "everyway.executors.cluster",
     "everyway.live.actors",
     "everyway.live.connection_log",
-    "everyway.live.races.frameworks.django_cache",
+    "everyway.live.races.frameworks",
     "everyway.live.races.isolation",
     "everyway.live.races.ledger",
     "everyway.live.races.twin",
