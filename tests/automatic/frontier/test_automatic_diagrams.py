@@ -56,6 +56,7 @@ def test_diagrams_are_abandoned_after_two_failures_except_for_the_default_config
 
 
 @pytest.mark.parametrize("is_resumed", [False, pytest.param(True, marks=pytest.mark.slow)])
+@pytest.mark.usefixtures("without_reduced_search")
 def test_the_search_decides_a_configuration_that_an_explicit_check_has_not(monkeypatch, tmp_path, is_resumed):
     monkeypatch.setattr(plan, "DIAGRAM_SAVING", 0.001)
     monkeypatch.setattr(plan, "MIN_LIMIT", 0.001)

@@ -59,6 +59,7 @@ def lines(frontier, name):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("without_reduced_search")
 def test_single_faults_come_first_and_agreement_survives_any_number(checked):
     found = search(TwoPhaseCommit(), "agreement", max_work=1.5)
     assert checked[:7] == [
@@ -227,6 +228,7 @@ class Dials(Protocol):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("without_reduced_search")
 def test_a_check_that_hits_its_limit_is_continued(monkeypatch, checked, tmp_path):
     monkeypatch.setattr(plan, "LIMIT_FACTOR", 1.5)
     monkeypatch.setattr(plan, "MIN_LIMIT", 0.01)
