@@ -148,7 +148,9 @@ class ReducedPlan:
         for assumed in space.assumed() if previous is None else ():
             add(assumed, [first])
         if len(costly) > 1:
-            self._tops[first] = add(space.with_any([axis.name for axis in costly]), highest, is_top=True)
+            top = add(space.with_any([axis.name for axis in costly]), highest, is_top=True)
+            if top.is_top:  # otherwise it equals an earlier check, which must not wait for itself
+                self._tops[first] = top
 
     def _with_faults(self, config: Configuration, faults: Configuration) -> Configuration:
         """Return a configuration whose fault budgets are raised to those of another."""
