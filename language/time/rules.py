@@ -9,6 +9,7 @@ from typing import Any, Literal
 from attrs import field, frozen
 
 from everyway.support.duration import Interval, parse_fraction, parse_interval
+from everyway.support.errors import UsageError
 
 
 @frozen(cache_hash=True)
@@ -43,6 +44,9 @@ def _timeouts(value: Any) -> tuple[Rule, ...]:
 
 
 def _named(kind: Literal["delay", "timeout"], value: Any) -> tuple[Rule, ...]:
+    if isinstance(value, str) or not isinstance(value, Iterable):
+        example = "{'participant': '50ms'}" if kind == "timeout" else "{'Vote': '1..10ms'}"
+        raise UsageError(f"Timing({kind}s=...) needs the times by name, such as {example}, not {value!r}.")
     pairs: Iterable[Any] = value.items() if isinstance(value, Mapping) else value
     return tuple(one if isinstance(one, Rule) else _rule(kind, one[0], one[1]) for one in pairs)
 

@@ -243,3 +243,10 @@ def test_rules_for_special_messages_and_channels_come_before_the_general_one() -
         "delay 1..2 ms, delay of ping 5 ms, delay of sender:R 7 ms, timeout of S 3 ms; "
         "timeouts of receiver at any moment"
     )
+
+
+@pytest.mark.parametrize("argument", ["timeouts", "delays"])
+@pytest.mark.parametrize("value", ["5ms", 5])
+def test_times_without_names_are_refused(argument, value):
+    with pytest.raises(UsageError, match=rf"Timing\({argument}=...\) needs the times by name"):
+        Timing(**{argument: value})
