@@ -76,7 +76,8 @@ class Venue(Protocol):
         return [not_overbooked]
 """
 CONDITIONS = ["$b", "$b and $b", "$i > $i + 1", "$b and a < 3", "len($t) < 0 or len($s) < 0"]
-"""The last two are false unless they raise, so that some protocols are correct."""
+CONDITIONS += ["$b or $b", "not $b", "$i <= $i", "$b != $b", "len($t) > $i", "$i in $s or $m[$i]"]
+"""The fourth and the fifth are false unless they raise, so that some protocols are correct."""
 
 
 def load(condition, path):

@@ -196,7 +196,7 @@ def test_an_exception_of_a_faulty_builtin_proves_nothing(monkeypatch):
 
 @pytest.mark.slow
 def test_no_random_protocol_with_a_bug_above_a_size_is_proved(tmp_path):
-    results = list(random_protocols.results(5, 0, tmp_path))
+    results = list(random_protocols.results(5, 1, tmp_path))
     assert [condition for condition, is_wrong, answer in results if is_wrong and answer == "proved"] == []
     assert {(is_wrong, answer) for _, is_wrong, answer in results} >= {
         (True, "not proved"),
