@@ -2,12 +2,12 @@
 
 A search returns any one interleaving, in which messages often wait for many steps, so that their arrows run side by
 side down the page. Here steps are moved until the sum of those waits has a local minimum. Each node keeps the order of
-its own steps, and a step that concerns more than one node keeps its place.
+its own steps, except where it only collects messages. A step that concerns more than one node keeps its place.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from .recording import Recording
 from .trace import Kind, TraceStep
@@ -21,11 +21,11 @@ _Wait = tuple[int, int]
 """The step that sent a message, and the one in which it ended."""
 
 
-def readable_order(recording: Recording, fixed_from: int) -> list[int] | None:
-    """Return the numbers of a run's steps in a better order; None if there is none.
+def readable_orders(recording: Recording, fixed_from: int) -> Iterator[list[int]]:
+    """Yield the numbers of a run's steps in better orders, the boldest first.
 
-    The steps from the number ``fixed_from`` on stay where they are. The caller must replay the result, because a
-    promise or an observer may see the difference.
+    The steps from the number ``fixed_from`` on stay where they are. The caller must replay each order, because a node,
+    a promise or an observer may see the difference.
     """
     steps = recording.steps
     waits = [
@@ -34,16 +34,35 @@ def readable_order(recording: Recording, fixed_from: int) -> list[int] | None:
         if message.sent_by and (end := message.delivered_by or message.lost_by)
     ]
     if len(steps) > MAX_STEPS or all(end - sent < MIN_WAIT for sent, end in waits):
-        return None
+        return
     fixed = {step.number for step in steps if step.number >= fixed_from or _is_global(step)}
-    needs = {step.number: set(step.causes) for step in steps}
-    for sent, end in waits:
-        needs[end] |= {sent} - {end}
-    for number, needed in needs.items():
-        needed.update(range(1, number) if number in fixed else (other for other in fixed if other < number))
-    order = _improved(_one_exchange_at_a_time(steps, needs, waits), needs, waits)
-    original = _total_wait(list(needs), waits)
-    return order if _total_wait(order, waits) <= (1 - MIN_SAVED_SHARE) * original else None
+    longest = (1 - MIN_SAVED_SHARE) * _total_wait([step.number for step in steps], waits)
+    for may_swap_receipts in (True, False):
+        needs = _own_predecessors(steps, may_swap_receipts=may_swap_receipts)
+        for sent, end in waits:
+            needs[end] |= {sent} - {end}
+        for number, needed in needs.items():
+            needed.update(
+                range(1, number) if number in fixed else (other for other in fixed if other < number)
+            )
+        order = _improved(_one_exchange_at_a_time(steps, needs, waits), needs, waits)
+        if _total_wait(order, waits) <= longest:
+            yield order
+
+
+def _own_predecessors(steps: Sequence[TraceStep], *, may_swap_receipts: bool) -> dict[int, set[int]]:
+    """Return the steps of the same node that each step must follow. A receipt is a delivery that sends nothing."""
+    needs: dict[int, set[int]] = {}
+    for step in steps:
+        earlier = [other for other in steps[: step.number - 1] if step.node and other.node == step.node]
+        while may_swap_receipts and earlier and _is_receipt(step) and _is_receipt(earlier[-1]):
+            earlier.pop()
+        needs[step.number] = {other.number for other in earlier}
+    return needs
+
+
+def _is_receipt(step: TraceStep) -> bool:
+    return step.kind.effects.delivers and not (step.sent or step.label)
 
 
 def _is_global(step: TraceStep) -> bool:

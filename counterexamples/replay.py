@@ -33,7 +33,7 @@ from .evidence import Evidence, find_evidence
 from .folding import unrelated_steps
 from .labels import is_built_in, with_edits
 from .narration import headline, lead, promise, sentence, subject, summary
-from .ordering import readable_order
+from .ordering import readable_orders
 from .parts import distinguishing_parts
 from .recording import Recording, record
 from .trace import Cause, Trace
@@ -155,11 +155,15 @@ def replayed(
 def _in_readable_order(
     system: TransitionSystem, prop: Property, run: Schedule, recording: Recording, loop: int | None
 ) -> list[tuple[Any, Any]] | None:
-    """Return the same steps in a more readable order, if that run has the same end and the same first violation."""
-    last = len(run) - 1
-    order = readable_order(recording, fixed_from=last if loop is None else loop + 1)
-    if order is None:
-        return None
+    """Return the same steps in a more readable order; None if there is none."""
+    orders = readable_orders(recording, fixed_from=len(run) - 1 if loop is None else loop + 1)
+    return next(filter(None, (_reordered(system, prop, run, order, loop) for order in orders)), None)
+
+
+def _reordered(
+    system: TransitionSystem, prop: Property, run: Schedule, order: Sequence[int], loop: int | None
+) -> list[tuple[Any, Any]] | None:
+    """Take the steps of a run in another order; return None unless its end and its first violation stay the same."""
     reordered = [run[0]]
     for number in order:
         steps = (step for step in system.steps(reordered[-1][1]) if step[0] == run[number][0])
@@ -169,7 +173,7 @@ def _in_readable_order(
     if reordered[-1] != run[-1]:
         return None
     if prop.kind is PropertyKind.TEMPORAL:
-        start = last if loop is None else loop
+        start = len(run) - 1 if loop is None else loop
         is_same = reordered[start][1] == run[start][1] and not lasso_satisfies(prop.formula, reordered, start)
         return reordered if is_same else None
     if prop.kind in PROGRESS_KINDS:

@@ -15,6 +15,8 @@ class Stopped:
 
     step: int
     """The step below which they are drawn."""
+    sent: int
+    """The step that sent them; 0 if they were in flight at the start."""
     sender: str
     receivers: tuple[str, ...]
     text: str
@@ -42,7 +44,16 @@ def stopped_messages(trace: Trace) -> tuple[Stopped, ...]:
         text = (
             f"{label} to {enumerated(receivers)} {'is cut off' if fate is Fate.CUT_OFF else 'never arrives'}"
         )
-        found.append(Stopped(step, sender, receivers, text, tuple(message.number for message in messages)))
+        found.append(
+            Stopped(
+                step,
+                messages[0].sent_by,
+                sender,
+                receivers,
+                text,
+                tuple(message.number for message in messages),
+            )
+        )
     return tuple(group for group in found if group.step)
 
 

@@ -130,7 +130,9 @@ class Experiments:
                 if self._ends_well(state, postponed, is_patient)
                 else None
             )
-        except EverywayError:  # also if the model fails in a state that the search had not reached yet
+        except (
+            Exception
+        ):  # also if the model fails in a state that is unreachable, or that the search had not reached
             return None
 
     @cached_property
@@ -248,11 +250,7 @@ class Experiments:
             for waiting in (others, timeouts):
                 if wanted in waiting:
                     waiting.remove(wanted)
-            if (
-                wanted in deliveries
-                and isinstance(self.system, System)
-                and self.system.is_kept(wanted.envelope)
-            ):
+            if isinstance(self.system, System) and wanted.envelope and self.system.is_kept(wanted.envelope):
                 delivered.add(wanted.envelope)
             yield step
             state = step[1]
@@ -271,7 +269,7 @@ class Experiments:
             return True
         try:
             return self.lacks_goal and self.path_to_goal(self.states[-1:]) is None
-        except EverywayError:
+        except Exception:  # too many states, or the model fails beyond its boundary
             return False
 
     def path_to_goal(self, starts: Sequence[Any]) -> tuple[Step, ...] | None:

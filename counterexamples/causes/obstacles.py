@@ -19,7 +19,6 @@ from everyway.counterexamples.trace import RootCause
 from everyway.inspection.source import definition_of
 from everyway.language.action import Action
 from everyway.language.shared import Act
-from everyway.support.errors import EverywayError
 from everyway.support.naming import counted, truncate
 
 from .experiments import Step, event_of, is_handled, reaction_of
@@ -35,7 +34,8 @@ def obstacles(run: Run) -> tuple[list[RootCause], list[RootCause]]:
     experiments = run.experiments
     if not experiments.is_trapped:
         return [], list(_missed_chance(run)) or _dead_end(run)
-    causes, facts = [], []
+    causes: list[RootCause] = []
+    facts: list[RootCause] = []
     for location in () if experiments.has_code else _lasting_writes(run):
         if len(causes) == MAX_BLOCKERS:
             break
@@ -67,7 +67,7 @@ def _point_of_no_return(run: Run) -> list[RootCause]:
                         number, f"{step.description}; the run could still go on with “{instead}” instead"
                     )
                 ]
-    except EverywayError:
+    except Exception:  # too many states, or the model fails beyond its boundary
         pass
     return []
 
@@ -100,7 +100,7 @@ def _blocker(run: Run, location: Location) -> Iterator[tuple[RootCause, bool]]:
             events = [event_of(run.step(number).action) for number in writers if number >= writer]
             is_repetition = event_of(helpful) in events
             disabled = f"“{told(helpful, experiments.system, with_writes=False)}”"
-            effect = f"so {disabled} is not repeated" if is_repetition else f"which disables {disabled}"
+            effect = f"so {disabled} does not happen again" if is_repetition else f"which disables {disabled}"
             text = f"{run.step(writers[-1]).description}; from then on {lasting}, {effect}"
             yield (
                 RootCause(writers[-1], text + _describe_guard(run, helpful, name), fields=(name,)),
@@ -145,7 +145,7 @@ def _missed_chance(run: Run) -> Iterator[RootCause]:
     looping = experiments.states[experiments.loop : -1]
     try:
         path = looping and experiments.lacks_goal and experiments.path_to_goal(looping)
-    except EverywayError:
+    except Exception:  # too many states, or the model fails beyond its boundary
         return
     if path:
         number = experiments.loop + looping.index(path[0][1]) + 1

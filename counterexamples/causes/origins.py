@@ -14,6 +14,7 @@ from attrs import evolve
 from everyway.counterexamples.expressions import format_value, shorten_value
 from everyway.counterexamples.parts import Location
 from everyway.counterexamples.trace import RootCause
+from everyway.language.map import Map
 from everyway.support.naming import counted, enumerated
 
 from .run import Run, name_of
@@ -22,12 +23,12 @@ MAX_NESTING = 3
 """How deep a value is looked for inside records and collections."""
 
 
-def origin(run: Run) -> list[RootCause]:
-    """Return the step that introduced the last wrong value, or else the one that triggered its write."""
+def origin(run: Run, *, with_trigger: bool) -> list[RootCause]:
+    """Return the step that introduced the last wrong value, or ``with_trigger`` the one that triggered its write."""
     writes = _final_writes(run)
     last = max((number for number, _ in writes), key=run.lateness, default=0)
     latest = [(number, location) for number, location in writes if number == last]
-    return _copied_value(run, latest) or _trigger(run) or _copied_value(run, writes)
+    return _copied_value(run, latest) or (_trigger(run) if with_trigger else []) or _copied_value(run, writes)
 
 
 def _final_writes(run: Run) -> list[tuple[int, Location]]:
@@ -109,7 +110,7 @@ def _sources(
         if writer := next(lacking, 0):
             try:
                 altered = _replaced(held, value, other)
-            except (TypeError, ValueError):  # a validator refuses the other value
+            except Exception:  # a validator or a converter refuses the other value
                 continue
             if is_passed_on(flow.results(number, carrier, location, altered)):
                 yield writer, location
@@ -151,8 +152,11 @@ def _replaced(container: Any, value: Any, other: Any) -> Any:
     if not _has(container, value):
         return container
     if isinstance(container, Mapping):
-        for key, item in container.items():
-            container = container.put(key, _replaced(item, value, other))
+        items = {key: _replaced(item, value, other) for key, item in container.items()}
+        if not isinstance(container, Map):
+            return items
+        for key, item in items.items():  # this keeps the map's default
+            container = container.put(key, item)
         return container
     if attrs.has(type(container)):
         fields = attrs.fields(type(container))

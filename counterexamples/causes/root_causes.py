@@ -42,7 +42,10 @@ def diagnose(run: Run) -> Diagnosis:
     if not run.experiments.is_stuck:
         causes = causes or early_timeout(run)
         causes += races(run, has_faults=bool(causes)) or undoing_write(run)
-        return Diagnosis(_in_order(causes), origins=tuple(origin(run)))
+        has_order = any(
+            cause.after for cause in causes
+        )  # then the steps after that pair only pass on its result
+        return Diagnosis(_in_order(causes), origins=tuple(origin(run, with_trigger=not has_order)))
     blockers, facts = obstacles(run)
     if run.experiments.is_trapped and not (causes or blockers):
         causes += early_timeout(run) or races(run, has_faults=False)

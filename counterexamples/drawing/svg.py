@@ -347,7 +347,7 @@ class _Painter:
         for group in layout.stopped:
             below = layout.stopped_after(group.step)
             y = layout.bottom(group.step) - STOPPED_HEIGHT * (len(below) - below.index(group) - 0.4)
-            side, sent = layout.side_of(group), self.trace.messages[group.messages[0]].sent_by
+            side, sent = layout.side_of(group), group.sent
             x = layout.columns[group.sender] + side * 7
             top = layout.y(sent) + (CHIP_HEIGHT / 2 if self.half_width.get(sent, 0) > 10 else DOT_RADIUS)
             stop = x + side * STOPPED_LENGTH

@@ -231,7 +231,7 @@ class _Run:
             ],
             "innocentWriters": sorted(innocent_writers(trace)),
             "stopped": [
-                [group.step, group.sender, group.receivers[0], group.text]
+                [group.step, group.sent, group.sender, group.receivers[0], group.text]
                 for group in stopped_messages(trace)
             ],
             "roles": trace.initial_roles,

@@ -30,6 +30,18 @@ def test_a_bug_is_reported_with_its_fewest_faults_and_its_counterexample(everywa
     assert max(map(len, result.stdout.splitlines())) <= 80
 
 
+def test_a_bug_has_the_explanation_and_the_run_page_of_a_single_check(everyway, transfer, tmp_path):
+    def explanation(*options):
+        output = everyway("check", transfer, *options).stdout
+        return output[output.index("caused by") :].partition("\n\n")[0]
+
+    page = tmp_path / "run.html"
+    automatic = explanation("--within", "100s", "--report", page)
+    assert automatic == explanation("--duplicates", 1)
+    assert "avoidable" in automatic
+    assert '<iframe srcdoc="<!doctype html>' in page.read_text(encoding="utf-8")
+
+
 @pytest.mark.slow
 def test_a_known_limit_has_its_own_mark_and_counterexample(everyway, transfer):
     result = everyway("check", transfer, "--variant", "careful", "--within", "100s", "--ascii")
