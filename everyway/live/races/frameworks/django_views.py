@@ -22,6 +22,9 @@ from ...serial.calls import is_test_file
 from .django import answer_of, reload_user, renew_connections, take_body
 from .request import Answer, Exchange, Listener, RecordedRequest
 
+MAX_DECORATORS = 20
+_WRAPPED_NAMES = ("view_func", "viewfunc", "view", "func", "function", "fn", "f", "wrapped")
+"""What decorators call the function that they wrap."""
 _SUSPENDABLE = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 _PREPARING_MODULES = (
     "django.test",
@@ -94,12 +97,15 @@ class _ViewProfiler:
         if call.is_request:
             call.exchange.status = response.status_code
             self._requests.pop(id(call.request), None)
+        elif response is not None:  # a view that raises an exception also ends with None
+            _verdicts[call.view.__code__] = False
         self._watching.close()
         if not self._requests:
             self.stop()
 
 
 _verdicts: dict[CodeType, bool] = {}
+"""Whether a function may be a view. Each call of one that may costs a fork."""
 
 
 def _may_be_view(frame: FrameType) -> bool:
@@ -137,21 +143,18 @@ def _name_view(function: FunctionType, arguments: list[Any]) -> str:
     """Return the name of the class or function behind a view and its decorators."""
     if function.__code__.co_varnames[:1] == ("self",):
         return f"{type(arguments[0]).__name__}.{function.__name__}"
-    pending, name = [function], function.__name__
-    seen = set(pending)
-    while pending:
-        current = pending.pop(0)
-        cells = dict(zip(current.__code__.co_freevars, current.__closure__ or (), strict=True))
-        for variable, cell in cells.items():
+    for _ in range(MAX_DECORATORS):
+        values = {}
+        for variable, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
             with suppress(ValueError):  # an empty cell
-                value = cell.cell_contents
-                if variable == "cls" and isinstance(value, type):
-                    return value.__name__
-                if isinstance(value, FunctionType) and value not in seen and "test" not in variable:
-                    seen.add(value)
-                    pending.append(value)
-                    name = value.__name__ if name == function.__name__ else name
-    return name
+                values[variable] = cell.cell_contents
+        if isinstance(values.get("cls"), type):  # the closure of as_view()
+            return str(values["cls"].__name__)
+        inner = [values[name] for name in _WRAPPED_NAMES if isinstance(values.get(name), FunctionType)]
+        if not inner:
+            break
+        function = inner[0]
+    return function.__name__
 
 
 class ViewCall(RecordedRequest):
@@ -160,7 +163,7 @@ class ViewCall(RecordedRequest):
     def __init__(
         self, view: FunctionType, arguments: list[Any], options: dict[str, Any], request: Any
     ) -> None:
-        self._view, self._arguments, self._options, self.request = view, arguments, options, request
+        self.view, self._arguments, self._options, self.request = view, arguments, options, request
         body = b""
         with suppress(import_module("django.http").RawPostDataException):  # the test has parsed it
             body = take_body(request)
@@ -183,7 +186,7 @@ class ViewCall(RecordedRequest):
         try:
             for user in self._users:
                 reload_user(user)
-            response = handler.make_view_atomic(self._view)(*self._arguments, **self._options)
+            response = handler.make_view_atomic(self.view)(*self._arguments, **self._options)
         except import_module("django.http").Http404:
             return Answer(404)
         except import_module("django.core.exceptions").PermissionDenied:
