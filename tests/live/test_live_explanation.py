@@ -375,7 +375,7 @@ def test_the_panel_of_the_run_page_shows_statement_answer_and_stack(live, tmp_pa
         page.open(report.save(tmp_path / "run.html"))
         panel = page.text("#detail section:not([hidden])")
         assert re.search(
-            r"(?s)UPDATE account SET cents = 1 WHERE id = 1.*UPDATE 1.*in <lambda>.*in deposit", panel
+            r"(?s)SELECT cents FROM account WHERE id = 1.*cents = 0.*in <lambda>.*in deposit", panel
         )
         page("document.querySelector('.fold').dispatchEvent(new Event('click', {bubbles: true}))")
         assert "SELECT '</pre>'" in page.text("#detail section:not([hidden])")
