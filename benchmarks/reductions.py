@@ -110,6 +110,8 @@ def main() -> None:
     if given.largest:
         find_largest(THIS_PROGRAM, ["--reduce"])
         find_largest(other, [])
+        if given.against:
+            find_largest(other, ["--reduce"])
     else:
         compare(other, given.only)
 

@@ -232,9 +232,8 @@ def assert_survives(
         trace, steps = trace_of(one), counted(one.length, "step")
         reason = f": {trace.sentence}" if trace is not None else ""
         name = one.verdict.property.name
-        raise CounterexampleFound(
-            f"{name} is broken by {one.combination.describe()} in {steps}{reason}", trace
-        )
+        cause = f"by {one.combination.describe()}".replace("by no faults", "without faults", 1)
+        raise CounterexampleFound(f"{name} is broken {cause} in {steps}{reason}", trace)
     if not found.is_done:
         raise CounterexampleFound(
             f"nothing is broken so far, but not all states could be visited within {within}: {found.check.system}"

@@ -253,6 +253,8 @@ def _why_never(kind: str, system: System, struck: Container[str], *, has_message
             return named or "no @suspect handler reacts to a node that is up and can fail"
         case "premature" if not system.has_handlers(Occasion.TIMEOUT):
             return "no node has a timeout"
+        case "premature" if system.scope.never_fail:
+            return named or "no node that can fail has a timeout pending while another step is possible"
         case "premature":
             return named or "no timeout is pending while another step is possible"
     if named or not all(is_exempt(node, kind) for node in system.node_classes):

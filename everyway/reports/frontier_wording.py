@@ -199,7 +199,10 @@ def describe_outcome(frontier: Frontier) -> str:
         others = {one.verdict.property.name for one in frontier.mistakes} - {name}
         also = f"; {counted(len(others), 'other promise')} broken too"
         what = "was never reached" if first.verdict.path is None else f"is broken {needs(first)}"
-        return f"bug found: “{name}” {what}" + also * bool(others)
+        # The result still says what the promises survive, so it names the nodes that these faults do not strike.
+        has_claims = any(standing.survived for standing in frontier.standings)
+        exemptions = frontier.scope.exemptions(_occurring(frontier)) if has_claims else ()
+        return "; ".join([f"bug found: “{name}” {what}" + also * bool(others), *exemptions])
     if frontier.fails_on_notices:
         return "no bug found, but --strict makes the check fail because of its notices"
     undecided = [one.property.name for one in frontier.standings if one.outcome is Outcome.UNKNOWN]

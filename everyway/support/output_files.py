@@ -60,8 +60,7 @@ def require_generated(path: Path) -> None:
         header, _, source = file.read(_MAX_GENERATED_BYTES).partition("\n")
     if header.strip() != _header(source).strip():
         raise UsageError(
-            f"{path} was not overwritten, because it has content that everyway did not write. Name another file, or "
-            f"delete this one."
+            f"{path} was not overwritten, because it has content that everyway did not write. Name another file."
         )
 
 

@@ -379,4 +379,6 @@ def _deferring_errors(call: Callable[[], T]) -> T:
         if error.code == "assignment":  # it has changed a cached value, so no engine can go on
             raise
         first_line = str(error).partition("\n")[0].rstrip(".")
-        raise NotReducibleError(f"it met an error of the model: {first_line}") from error
+        raise NotReducibleError(
+            f"the reduced search met an error, perhaps in an unreachable state: {first_line}"
+        ) from error

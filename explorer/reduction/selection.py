@@ -96,6 +96,8 @@ def search_with_reductions(
     """Run a check with ``reduce``. The table engine gets what is left open, and ``engine_note`` says why."""
     begun = time.monotonic()
     obstacle = obstacle_for_system(check.system, check.limits)
+    if not obstacle and check.strict and check.system.has_late_timeouts:
+        obstacle = "a strict check must know what never happens with late timeouts"
     suitable = [prop for prop in check.properties if not obstacle_for_property(prop)]
     if obstacle or (check.properties and not suitable):
         tables = enumerate_states(check, 0.0)
@@ -182,6 +184,8 @@ def _complete(check: Check, reduced: ReducedSearch, enumerate_states: Callable[[
     else:
         tables = enumerate_states(_small(evolve(rest, reduce=False)))
         main = tables if tables.is_complete and not (undecided or reduced.is_complete) else reduced
+        if main is tables:
+            main.statistics.engine_note = "after the reduced search, the table engine found the shortest runs"
     _share_occurrences(reduced, tables, main)
     return DividedSearch(check.properties, reduced, tables, main)
 

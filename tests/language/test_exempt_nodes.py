@@ -3,8 +3,22 @@
 import pytest
 from attrs import frozen
 
-from everyway import Message, Node, Outcome, Protocol, always, check, choice, durable, on, possible, timeout
+from everyway import (
+    Message,
+    Node,
+    Outcome,
+    Protocol,
+    always,
+    check,
+    choice,
+    climb,
+    durable,
+    on,
+    possible,
+    timeout,
+)
 from everyway.reports.check_json import as_json
+from everyway.reports.frontier_wording import describe_outcome
 
 
 class Charge(Message): ...
@@ -91,3 +105,17 @@ def test_the_json_lists_the_exempt_nodes():
         "never_fail": [],
         "never_crash": ["client"],
     }
+
+
+def test_the_verdict_names_them_also_beside_a_bug():
+    is_up = always(lambda world: world.is_up("client"), name="the client is up")
+    found = climb(Payment(StableClient), [once, is_up], max_work=2)
+    assert describe_outcome(found) == "bug found: “once” is broken by 1 duplicate; client does not crash"
+
+
+def test_a_notice_does_not_deny_the_timeouts_of_an_exempt_node():
+    report = check(Payment(ReliableClient), once, premature=1)
+    assert [notice.text for notice in report.notices] == [
+        "premature timeouts cannot occur in this model: no node that can fail has a timeout pending while another step "
+        "is possible"
+    ]

@@ -175,3 +175,10 @@ def test_an_error_of_a_handler_is_reported_with_its_schedule():
 
     with pytest.raises(ModelError, match=r"(?s)ZeroDivisionError.*This schedule leads to it"):
         check(Division(), always(lambda world: True, name="anything"), reduce=True)
+
+
+def test_a_strict_check_with_late_timeouts_has_the_same_notices():
+    reduced, plain = (
+        check(TwoPhaseCommit(), "agreement", strict=True, reduce=reduce) for reduce in (True, False)
+    )
+    assert (reduced.outcome, reduced.findings) == (plain.outcome, plain.findings)
