@@ -9,6 +9,23 @@ from everyway.language.faults import Faults
 from everyway.language.network import Network
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
+from everyway.support.naming import enumerated
+
+SOUND_FAULTS = frozenset(
+    {
+        "losses",
+        "duplicates",
+        "crashes",
+        "restarts",
+        "partitions",
+        "heals",
+        "suspicions",
+        "premature",
+        "cuts",
+        "wipes",
+    }
+)
+"""The faults that are known not to revive a dead message, as one that alters messages would."""
 
 
 def reducible_networks(
@@ -20,6 +37,8 @@ def reducible_networks(
     """
     if not isinstance(system, System):
         return frozenset(), "the model has no messages"
+    if unknown := system.faults.other_than(SOUND_FAULTS):
+        return frozenset(), f"it is not known to be sound under {enumerated(unknown)}"
     kinds = {prop.kind for prop in properties}
     if PropertyKind.TEMPORAL in kinds:
         return frozenset(), "fairness in a liveness property applies to every message"

@@ -28,6 +28,7 @@ from everyway.automatic.frontier import inference
 from everyway.counterexamples.render import save
 from everyway.counterexamples.terminal import to_text
 from everyway.explorer.check import as_system
+from everyway.explorer.dead_messages import applicability as dead_messages
 from everyway.explorer.diagrams import search as diagrams
 from everyway.explorer.shrinking.steps import shrink_path
 from everyway.explorer.tables.symmetry import symmetry
@@ -203,8 +204,9 @@ def test_a_shortcut_is_off_under_a_fault_that_it_does_not_list(monkeypatch):
     system = as_system(Office(), losses=1, timeouts="early")
     assert inference.can_relax(system)
     assert inference.delaying_faults(system)
-    for module in (symmetry, diagrams, inference):
+    for module in (symmetry, diagrams, inference, dead_messages):
         monkeypatch.setattr(module, "SOUND_FAULTS", module.SOUND_FAULTS - {"losses"})
+    assert dead_messages.reducible_networks(system, []) == (set(), "it is not known to be sound under losses")
     assert not inference.can_relax(system)
     assert not inference.delaying_faults(system)
     statistics = check(Office(), [], losses=1, deadlock=False, engine="diagrams").statistics
