@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ctypes
 import gc
 import os
 import signal
@@ -21,6 +22,8 @@ from .child import Child
 from .event_loops import find_background_loops
 from .identifiers import replace_libuuid
 from .threads import MissingThread, find_missing_threads, reset_executors
+
+_SET_PARENT_DEATH_SIGNAL = 1
 
 
 class Zygote:
@@ -42,9 +45,11 @@ class Zygote:
             sys.stdout.flush()
             sys.stderr.flush()
             loops = find_background_loops()
+            parent = os.getpid()
             self._pid = os.fork()
             if not self._pid:
                 try:
+                    _end_with_parent(parent)
                     for loop in loops:
                         loop.resume_on_demand()
                     reset_executors()
@@ -59,6 +64,13 @@ class Zygote:
         os.kill(self._pid, signal.SIGKILL)
         with suppress(ChildProcessError):
             os.waitpid(self._pid, 0)
+
+
+def _end_with_parent(parent: int) -> None:
+    """Have this process killed when its parent ends, which may have happened since the fork."""
+    ctypes.CDLL(None).prctl(_SET_PARENT_DEATH_SIGNAL, ctypes.c_ulong(signal.SIGKILL))
+    if os.getppid() != parent:
+        os._exit(1)
 
 
 def _serve(
