@@ -123,7 +123,10 @@ def find_evidence(
             rest = (
                 write for write in written if write not in differing and (not nodes or write[1][0] in nodes)
             )
-            headline, fields = _describe_fields([*differing, *rest][:MAX_VALUES], states)
+            listed = [*differing, *rest]
+            if not differing:
+                listed += _unchanged_peers(read, written, states[-1], operands)
+            headline, fields = _describe_fields(listed[:MAX_VALUES], states)
             found = [*(one for one in found if not one.step), *fields]
     again = (_last_rewrite(one, steps[:position]) for one in found)
     return Evidence(headline, (*notes, *queries), (*found, *filter(None, again)), read)
@@ -154,6 +157,25 @@ def _differing_values(
             by_field.setdefault(location[1].partition("[")[0], {}).setdefault(text, location)
     sides = next((found for _, found in sorted(by_field.items()) if len(found) > 1), {})
     return [(steps.get(location, 0), location) for location in sorted(sides.values())]
+
+
+def _unchanged_peers(
+    read: frozenset[Location], written: Sequence[tuple[int, Location]], end: Any, operands: Sequence[Operand]
+) -> list[tuple[int, Location]]:
+    """Return the initial values that count together with a written one, such as that of a first leader; with step 0.
+
+    They are in the same field of another node, and either equal the written value or add to a sum of that field.
+    """
+    values, changed = values_of(end), {location for _, location in written}
+    sums = " ".join(operand.source for operand in operands if operand.source.startswith("sum("))
+    summed = set(re.findall(r"sum\(\w+\.(\w+) for ", sums))
+    found = []
+    for location in sorted((read & values.keys()) - changed):
+        name, value = location[1], values[location]
+        others = [values[other] for other in changed if other[1] == name]
+        if value in others or (others and name in summed and value):
+            found.append((0, location))
+    return found
 
 
 def _hides_values(

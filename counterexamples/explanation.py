@@ -47,7 +47,10 @@ class Need:
             return f"{self.what}: {self.without} the promise holds in all {self.states:,} states"
         if self.outcome == "violated":
             steps = "" if self.length is None else f", in {counted(self.length, 'step')}"
-            return f"{self.what} is not needed: {self.without} the promise is violated too{steps}"
+            return (
+                f"this run has {self.what}, but the model has other failing runs: "
+                f"{self.without} the promise is violated too{steps}"
+            )
         return f"{self.what} may be needed: the check {self.without.rstrip(',')} did not finish"
 
 
@@ -84,9 +87,10 @@ class Explanation:
             yield "last way out", ["not computed" if self.ways_out is None else none]
 
 
-def describe_way_out(number: int, way: str) -> str:
-    """Return the text for the last step that has a safe alternative."""
-    return f"until step {number}, if instead: {way}"
+def describe_way_out(number: int, way: str, mark: str = "") -> str:
+    """Return the text for the last step that has a safe alternative. ``mark`` says how a picture marks that step."""
+    step = f"step {number} ({mark})" if mark else f"step {number}"
+    return f"until {step}, if instead: {way}"
 
 
 def cause_sections(trace: Trace) -> Iterator[tuple[str, list[str]]]:

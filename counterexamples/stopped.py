@@ -6,7 +6,7 @@ from attrs import frozen
 
 from everyway.support.naming import enumerated
 
-from .trace import Fate, Trace, TraceMessage
+from .trace import Fate, Kind, Trace, TraceMessage
 
 
 @frozen
@@ -26,12 +26,11 @@ class Stopped:
 
 
 def stopped_messages(trace: Trace) -> tuple[Stopped, ...]:
-    """Return the messages that a cause names, and on each link that is cut off the first that its receiver misses."""
+    """Return the messages that a cause names, and on each link that is cut off the first that a node misses."""
     named = {cause.message for cause in trace.root_causes}
     first: dict[tuple[str, str], TraceMessage] = {}
-    for message in trace.messages:
-        if message.fate is Fate.CUT_OFF and _is_missed(trace, message):
-            first.setdefault((message.sender, message.to), message)
+    for message in _missed_messages(trace):
+        first.setdefault((message.sender, message.to), message)
     groups: dict[tuple[int, str, str, Fate], list[TraceMessage]] = {}
     for message in trace.messages:
         is_pending = message.fate in (Fate.IN_FLIGHT, Fate.CUT_OFF)
@@ -57,10 +56,20 @@ def stopped_messages(trace: Trace) -> tuple[Stopped, ...]:
     return tuple(group for group in found if group.step)
 
 
+def _missed_messages(trace: Trace) -> list[TraceMessage]:
+    """Return the messages that are cut off and missed; all that are cut off if none is, but the cut is a cause."""
+    cut_off = [message for message in trace.messages if message.fate is Fate.CUT_OFF]
+    missed = [message for message in cut_off if _is_missed(trace, message)]
+    is_cause = any(trace.steps[cause.step - 1].kind.effects.changes_links for cause in trace.root_causes)
+    return cut_off if is_cause and not missed else missed
+
+
 def _is_missed(trace: Trace, message: TraceMessage) -> bool:
-    """Return whether the receiver of a message acts without it, or waits for ever."""
-    acts = any(step.node == message.to for step in trace.steps[message.sent_by :])
-    return acts or trace.is_stuck
+    """Return whether the receiver of a message acts without it or waits for ever, or its sender times out."""
+    later = trace.steps[message.sent_by :]
+    acts = any(step.node == message.to for step in later)
+    times_out = any(step.node == message.sender and step.kind is Kind.TIMEOUT for step in later)
+    return acts or times_out or trace.is_stuck
 
 
 def _row(trace: Trace, message: TraceMessage) -> int:

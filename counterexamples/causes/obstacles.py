@@ -19,9 +19,10 @@ from everyway.counterexamples.trace import RootCause
 from everyway.inspection.source import definition_of
 from everyway.language.action import Action
 from everyway.language.shared import Act
+from everyway.language.world import World
 from everyway.support.naming import counted, truncate
 
-from .experiments import Step, event_of, is_handled, reaction_of
+from .experiments import Step, delivery_of, event_of, is_handled, reaction_of
 from .run import Run
 
 MAX_BLOCKERS = 3
@@ -45,7 +46,8 @@ def obstacles(run: Run) -> tuple[list[RootCause], list[RootCause]]:
             is_cause = not is_repetition and experiments.avoidance(blocker.step - 1, rest, is_patient=True)
             (causes if is_cause else facts).append(blocker)
     since = [] if causes else _point_of_no_return(run) or facts[:1]
-    return causes, [*since, *_dead_end(run)]
+    deferred = [] if causes or experiments.has_code else _deferred_message(run)
+    return causes, [*since, *deferred, *_dead_end(run)]
 
 
 def _point_of_no_return(run: Run) -> list[RootCause]:
@@ -86,7 +88,6 @@ def _lasting_writes(run: Run) -> list[Location]:
 def _blocker(run: Run, location: Location) -> Iterator[tuple[RootCause, bool]]:
     """Yield the last write of a location if it disables a helpful step, and whether that step has written there."""
     experiments, writers = run.experiments, run.flow.writers(location)
-    node, name = location
     end, value = experiments.states[-1], run.flow.values[-1][location]
     for writer in writers[::-1][:MAX_EARLIER_VALUES]:
         earlier = run.flow.values[writer - 1].get(location)
@@ -96,17 +97,50 @@ def _blocker(run: Run, location: Location) -> Iterator[tuple[RootCause, bool]]:
         except Exception:  # the altered state may be unreachable, so the model need not cope with it
             continue
         if helpful is not None:
-            lasting = describe_values(f"{node}.{name}" if node else name, value, earlier)
             events = [event_of(run.step(number).action) for number in writers if number >= writer]
             is_repetition = event_of(helpful) in events
-            disabled = f"“{told(helpful, experiments.system, with_writes=False)}”"
-            effect = f"so {disabled} does not happen again" if is_repetition else f"which disables {disabled}"
-            text = f"{run.step(writers[-1]).description}; from then on {lasting}, {effect}"
-            yield (
-                RootCause(writers[-1], text + _describe_guard(run, helpful, name), fields=(name,)),
-                is_repetition,
-            )
+            yield _describe_blocker(run, location, earlier, helpful, is_repetition), is_repetition
             return
+
+
+def _deferred_message(run: Run) -> list[RootCause]:
+    """Return the last write of a lasting value because of which a handler defers a message for ever.
+
+    This is a fact and not a cause: the goal may need more than that delivery, as when a lock's holder is stuck too.
+    """
+    experiments = run.experiments
+    end, looping = experiments.states[-1], experiments.states[experiments.loop :]
+    if not isinstance(end, World):
+        return []
+    deliveries = [delivery_of(envelope) for envelope in sorted(set(end.in_flight()), key=str)]
+    for location in _lasting_writes(run):
+        earlier = run.flow.values[run.flow.writers(location)[-1] - 1].get(location)
+        for delivery in deliveries:
+            if location[0] not in ("", delivery.node):  # a handler reads only its node and shared variables
+                continue
+            try:
+                step = experiments.similar_step(with_value(end, location, earlier), delivery)
+                if step is None or not is_handled(step[0]):
+                    continue
+                is_deferred = not any(experiments.similar_step(state, delivery) for state in looping)
+            except Exception:  # the altered state may be unreachable, so the model need not cope with it
+                continue
+            if is_deferred:
+                return [_describe_blocker(run, location, earlier, step[0], is_repetition=False)]
+    return []
+
+
+def _describe_blocker(
+    run: Run, location: Location, earlier: Any, action: Any, is_repetition: bool
+) -> RootCause:
+    """Describe the last write of a location, and the action that an earlier value would enable."""
+    node, name = location
+    writer = run.flow.writers(location)[-1]
+    lasting = describe_values(f"{node}.{name}" if node else name, run.flow.values[-1][location], earlier)
+    disabled = f"“{told(action, run.experiments.system, with_writes=False)}”"
+    effect = f"so {disabled} does not happen again" if is_repetition else f"which disables {disabled}"
+    text = f"{run.step(writer).description}; from then on {lasting}, {effect}"
+    return RootCause(writer, text + _describe_guard(run, action, name), fields=(name,))
 
 
 def _first_disabled(run: Run, path: Sequence[Step]) -> Any:

@@ -299,14 +299,14 @@ def lay_out(trace: Trace, *, is_folded: bool = True) -> Layout:
         writes,
         tuple(
             line
-            for note in (*_describe_causes(trace), *trace.notes)
+            for note in (*_describe_causes(trace, hidden), *trace.notes)
             for line in wrapped(note, 12.5, width - 2 * PAD)
         ),
         stopped,
     )
 
 
-def _describe_causes(trace: Trace) -> Iterator[str]:
+def _describe_causes(trace: Trace, hidden: Container[int]) -> Iterator[str]:
     """Yield sentences with the causes and the last writes of the wrong values, unless the rings say as much."""
     if (
         trace.explaining
@@ -318,7 +318,9 @@ def _describe_causes(trace: Trace) -> Iterator[str]:
                 colon = ":" * (name == "initial values")
                 yield f"{HEADINGS[name].capitalize()}{colon} {text}."
     if trace.way_out is not None:
-        yield f"{HEADINGS['last way out'].capitalize()} {describe_way_out(*trace.way_out)}."
+        number, way = trace.way_out
+        mark = "" if number in hidden else "green ring"
+        yield f"{HEADINGS['last way out'].capitalize()} {describe_way_out(number, way, mark)}."
 
 
 def write_lines(text: str) -> list[str]:

@@ -19,11 +19,13 @@ from typing import TYPE_CHECKING, Any
 import attrs
 from attrs import define, field, frozen
 
+from everyway.counterexamples.expressions import inherits_str
 from everyway.counterexamples.labels import message_label
-from everyway.counterexamples.parts import Parts, parts_of
+from everyway.counterexamples.parts import Parts, parts_of, values_of
 from everyway.counterexamples.render import checked_suffix
 from everyway.language.action import is_fault
 from everyway.language.network import Network
+from everyway.language.node import Node
 from everyway.language.transition_system import TransitionSystem
 from everyway.language.world import World
 from everyway.support.naming import counted
@@ -98,6 +100,12 @@ def parts_with_network(state: Any) -> Parts:
     if not isinstance(state, World):
         return parts_of(state)
     parts = list(parts_of(state))
+    for position, node in enumerate(state):
+        if (
+            inherits_str(node, Node) and str(node) == "-"
+        ):  # that label lists the fields that differ from their defaults
+            words = "(default values)" if values_of(node) else ""
+            parts[position] = (node.id, parts[position][1].replace("-", words, 1).strip())
     if state.is_partitioned:
         parts.append(("partition:", " | ".join(", ".join(side) for side in state.sides)))
     if state.cut_links:
@@ -226,9 +234,13 @@ def to_graphviz(graph: StateGraph, theme: ThemeName = "light") -> graphviz.Digra
         "node", fontname="Helvetica", fontsize="11", shape="box", style="rounded,filled", margin="0.13,0.08"
     )
     drawing.attr("edge", arrowsize="0.7")
-    for state in graph.states:
-        drawing.node(f"s{state.key}", _label(state, graph), **_node_style(state, graph, colours))
+    labels = [_label(state, graph) for state in graph.states]
+    for state, label in zip(graph.states, labels, strict=True):
+        drawing.node(f"s{state.key}", label, **_node_style(state, graph, colours))
     _add_steps(drawing, graph, colours, runs_right=runs_right)
+    if any("● " in label for label in labels):
+        legend = _literal_label(["● marks what the step", "into a state has changed"])
+        drawing.node("legend", legend, style="rounded", color=colours.background, fontcolor=colours.soft)
     return drawing
 
 

@@ -2,12 +2,28 @@
 
 import re
 
-from attrs import frozen
+import pytest
+from attrs import evolve, frozen
 from test_root_causes import counterexample
 
-from everyway import Message, Node, Protocol, System, always, choice, durable, never, on
+from everyway import (
+    LATER,
+    Message,
+    Node,
+    Protocol,
+    System,
+    always,
+    choice,
+    durable,
+    eventually,
+    never,
+    on,
+    timeout,
+)
 from everyway.counterexamples.drawing.layout import lay_out
+from everyway.counterexamples.drawing.stategraph import around, parts_with_network, to_graphviz
 from everyway.counterexamples.drawing.svg import to_svg
+from everyway.counterexamples.explanation import Need, cause_sections
 from everyway.counterexamples.replay import replayed
 from everyway.counterexamples.stopped import stopped_messages
 from everyway.counterexamples.terminal import to_text
@@ -127,3 +143,139 @@ def test_a_side_of_a_partition_has_one_name_and_one_colour_in_all_its_columns():
     left, middle, right = re.findall(r'<rect [^>]*rx="9" fill="([^"]+)"', picture)
     assert left == right != middle
     assert picture.count(">A C<") == 2
+
+
+class Ping(Message): ...
+
+
+class Pong(Message): ...
+
+
+@frozen
+class Peer(Node):
+    """Answers a ping, or passes it on."""
+
+    votes: int = durable(0)
+    relays_to: str = ""
+
+    @on(Ping)
+    def answer(self):
+        return self.send(self.relays_to, Ping()) if self.relays_to else self.send("B", Pong())
+
+
+@frozen
+class Backup(Node):
+    asks: str
+    votes: int = durable(0)
+    phase: str = durable("idle")
+
+    @choice
+    def probe(self):
+        if self.phase == "idle":
+            return self.become(phase="waiting").send(self.asks, Ping())
+
+    @on(Pong)
+    def calm(self):
+        return self.become(phase="calm")
+
+    @timeout
+    def take_over(self):
+        if self.phase == "waiting":
+            return self.become(votes=1, phase="calm")
+
+
+@frozen
+class Failover(Protocol):
+    votes: int = 1
+    asks: str = "P"
+
+    def nodes(self):
+        return {"P": Peer(self.votes), "R": Peer(relays_to="P"), "B": Backup(self.asks)}
+
+
+def test_a_stopped_request_is_drawn_if_its_sender_times_out():
+    takeover = never(lambda world: world["B"].votes == 1, name="takeover")
+    trace = counterexample(Failover(), takeover, partitions=1)
+    assert [group.text for group in stopped_messages(trace)] == ["ping to P is cut off"]
+
+
+def test_a_stopped_message_between_other_nodes_is_drawn_if_the_partition_is_a_cause():
+    takeover = never(lambda world: world["B"].votes == 1 and world.can_reach("B", "R"), name="takeover")
+    trace = counterexample(Failover(asks="R"), takeover, partitions=1)
+    assert [(group.sender, group.text) for group in stopped_messages(trace)] == [
+        ("R", "ping to P is cut off")
+    ]
+
+
+@pytest.mark.parametrize("votes", [1, 2])
+def test_the_headline_has_the_initial_values_that_add_to_a_sum(votes):
+    def no_new_votes(world):
+        return sum(node.votes for node in world.live()) <= votes
+
+    trace = counterexample(Failover(votes), always(no_new_votes), partitions=1)
+    assert trace.sentence == f"B.votes = 1 and P.votes = {votes}."
+
+
+@frozen
+class Lock(Node):
+    holder: str | None = durable(None)
+
+    @on(Ping)
+    def grant(self, message, sender):
+        if self.holder is not None:
+            return LATER
+        return self.become(holder=sender).send(sender, Pong())
+
+    @on(Pong)
+    def release(self):
+        return self.become(holder=None)
+
+
+@frozen
+class User(Node):
+    phase: str = durable("idle")
+
+    @choice
+    def ask(self):
+        if self.phase == "idle":
+            return self.become(phase="waiting").send("S", Ping())
+
+    @on(Pong)
+    def work(self):
+        return self.become(phase="done").send("S", Pong())
+
+
+class Locking(Protocol):
+    def nodes(self):
+        return {"S": Lock(), "A": User(), "B": User()}
+
+
+def test_the_value_and_the_guard_that_defer_a_message_for_ever_are_named():
+    served = eventually(lambda world: all(user.phase == "done" for user in world.nodes(User)), name="served")
+    sections = dict(cause_sections(counterexample(Locking(), served, losses=1)))
+    assert sections["what broke it"] == ["step 4: The network loses pong from S to A"]
+    assert sections["what blocks it"] == [
+        "step 3: S receives ping from A and grants; from then on S.holder = A, "
+        "which disables “S receives ping from B and grants” (if self.holder is not None)"
+    ]
+
+
+def test_a_fault_that_only_this_run_needs_is_worded_as_such():
+    assert str(Need("a lost message", "without one", "violated", 9, 4)) == (
+        "this run has a lost message, but the model has other failing runs: "
+        "without one the promise is violated too, in 4 steps"
+    )
+
+
+def test_the_green_ring_is_explained():
+    trace = evolve(counterexample(Replicas(), agreement), way_out=(2, "B waits"))
+    assert "Avoidable until step 2 (green ring), if instead: B waits." in lay_out(trace).notes
+
+
+def test_a_state_graph_explains_its_dots_and_default_values():
+    system = System(Locking())
+    (start,) = system.initial()
+    graph = around(system, [(None, start), next(iter(system.steps(start)))], parts_with_network)
+    assert graph.states[0].parts == tuple((node, "(default values)") for node in "SAB")
+    assert "● marks what the step" in to_graphviz(graph).source
+    assert "●" not in to_graphviz(around(system, [(None, start)], neighbours=0)).source
