@@ -12,6 +12,7 @@ from everyway.language import UsageError
 from everyway.support.naming import counted, enumerated
 
 from .actors.messages import Exit
+from .differences import Difference
 from .errors import EndlessError, LongWaitError, OutOfTimeError, UnsupportedError
 from .events import CallSite, LiveEvent, ScheduleFailure, UnsentRequest
 from .execution import OVERSLEEP, Execution
@@ -354,6 +355,13 @@ class Scheduler:
         for name in self._unfinished():
             execution.wake(execution.actors[name])
             if execution.actors[name].process is None or self._options() != options:
+                if Difference.FILE_LOCK in execution.differences:
+                    raise UnsupportedError(
+                        f"{name} waits for another actor through the operating system, which cannot be scheduled. "
+                        f"That happens if a lock file is removed or replaced while an actor has it open. Keep the "
+                        f"file: otherwise two processes can lock different files of that name. If no actor removes "
+                        f"it, replace any other lock of the system by one in PostgreSQL or Redis."
+                    )
                 raise UnsupportedError(
                     f"{name} waits for another actor through the operating system, as with a semaphore, a lock of "
                     f"multiprocessing or a pipe. Such waits cannot be scheduled. Use a lock in PostgreSQL or Redis, "

@@ -2,9 +2,11 @@
 
 import asyncio
 import atexit
+import contextlib
 import fcntl
 import multiprocessing
 import random
+import secrets
 import signal
 import subprocess
 import sys
@@ -12,6 +14,7 @@ import threading
 import time
 import urllib.request
 import uuid
+from concurrent.futures import ThreadPoolExecutor
 from multiprocessing.pool import ThreadPool
 
 import pytest
@@ -88,12 +91,40 @@ def test_work_that_does_not_end_is_named(live):
     assert_notices(live.explore({"a": thread}, counter), "holds", "the daemon thread from tests/live/")
     cancelled = live.explore({"a": lambda: increment() or asyncio.run(leave_task())}, counter)
     assert_notices(cancelled, "holds", "the task from tests/live/")
+    assert "raise run_for= (now 2 s)" in cancelled.notices[0]
     assert_notices(live.explore({"a": program}, counter), "holds", "a child process was still running")
 
 
 def test_an_error_in_an_exit_handler_is_a_failure(live):
     report = live.explore({"a": lambda: increment() or (atexit.register(int, "x") and None)})
     assert report.failure.exception == "ValueError"
+
+
+async def discard_executor_future():
+    asyncio.get_running_loop().run_in_executor(None, int, "x")
+    await asyncio.sleep(1)
+
+
+def catch_error_of_map():
+    with ThreadPoolExecutor(1) as pool, contextlib.suppress(ValueError):
+        list(pool.map(int, "xy"))
+
+
+@pytest.mark.parametrize(
+    ("work", "exception"),
+    [
+        (lambda: ThreadPoolExecutor(1).submit(int, "x") and None, "ValueError"),
+        (lambda: setattr(increment, "kept", ThreadPoolExecutor(1).submit(int, "x")), "ValueError"),
+        (lambda: ThreadPool(1).apply_async(int, ["x"]).wait(), "ValueError"),
+        (discard_executor_future, "ValueError"),
+        (lambda: ThreadPoolExecutor(1).submit(int, "x").exception() and None, None),
+        (catch_error_of_map, None),
+    ],
+    ids=["discarded", "kept", "multiprocessing", "asyncio", "read", "map"],
+)
+def test_an_error_in_a_pool_is_a_failure_unless_it_is_read(live, work, exception):
+    report = live.explore({"a": lambda: increment() or work()}, on=1)
+    assert (report.failure and report.failure.exception) == exception
 
 
 def test_the_tests_exit_handlers_are_named_and_not_run(live):
@@ -161,6 +192,17 @@ def test_file_locks_are_steps(live, tmp_path, lock):
     assert outcomes(live, both(lambda: locked(fcntl.LOCK_EX)), counter) == [2]
     assert outcomes(live, both(lambda: locked(fcntl.LOCK_SH)), counter) == [1, 2]
     assert outcomes(live, both(lambda: locked(fcntl.LOCK_EX | fcntl.LOCK_NB)), counter) == [1, 2]
+
+
+def test_the_refusal_of_a_removed_lock_file_names_it(live, tmp_path):
+    def locked():
+        with (tmp_path / "lock").open("w") as file:
+            fcntl.flock(file, fcntl.LOCK_EX)
+            (tmp_path / "lock").unlink(missing_ok=True)
+            increment()
+
+    with pytest.raises(UnsupportedError, match="if a lock file is removed or replaced"):
+        live.explore(both(locked), on=1)
 
 
 def test_other_locks_of_the_system_are_refused(live):
@@ -238,6 +280,22 @@ def test_a_random_choice_is_named_and_a_random_id_is_not(live):
 
     assert_notices(explore(lambda: random.choice([1, 2])), "holds", "a makes a random choice at tests/live/")
     assert_notices(explore(lambda: f"{random.getrandbits(64)} {uuid.uuid4()}"), "holds")
+
+
+@pytest.mark.parametrize(
+    ("make_id", "is_named"),
+    [
+        (lambda: secrets.token_hex(1), True),
+        (lambda: uuid.uuid4().hex[:1], True),
+        (lambda: str(uuid.uuid4())[-4:], True),
+        (lambda: "".join(random.choices("0123456789", k=4)), True),
+        (lambda: secrets.token_hex(8) + uuid.uuid4().hex[:8] + secrets.token_urlsafe(), False),
+    ],
+)
+def test_a_short_random_id_is_named(live, monkeypatch, make_id, is_named):
+    monkeypatch.setattr("everyway.live.audits.variations.LARGE_SAMPLE", 1)
+    report = live.explore({"a": lambda: connect_redis().set("n", make_id())}, on=1)
+    assert_notices(report, "holds", *["a makes a random choice"] if is_named else [])
 
 
 # Timestamps.

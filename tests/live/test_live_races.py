@@ -133,7 +133,7 @@ def test_pairs_are_listed_after_the_time_limit(tmp_path, monkeypatch):
         ("1", Pattern.CHECK_THEN_INSERT, "INSERT 0 1", "Both requests compute the next n from the same MAX."),
         ("1", Pattern.CHECK_THEN_INSERT, "ERROR: duplicate key", "Both requests compute the next n"),
         ("1", None, "INSERT 0 0", "Both requests compute the next n"),
-        ("now()", Pattern.CHECK_THEN_INSERT, "INSERT 0 1", "In one transaction, lock the parent"),
+        ("now()", Pattern.CHECK_THEN_INSERT, "INSERT 0 1", "In one transaction, take an advisory"),
     ],
 )
 def test_the_remedy_for_a_number_from_max_keeps_both_rows(value, pattern, answer, start):

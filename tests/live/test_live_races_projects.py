@@ -306,4 +306,10 @@ def test_a_remedy_fits_the_rows_the_serial_orders_and_the_code(tmp_path_factory)
         "seat": lock,
         "member": "Add a unique constraint on member (name) and handle its error.",
         "stake": f"{condition.format('cents')}. The lock of step 1 ends before the write. Do both in one transaction.",
+        "wallet": "In one transaction, lock the row when it is read (SELECT ... FOR UPDATE). An increment (SET cents = "
+        "cents + ...) is enough only if its WHERE repeats each check of the row, such as a limit on cents.",
+        "tag": "In one transaction, take an advisory lock (pg_advisory_xact_lock) before the check.",
+        "plan": f"{condition.format('until')}; or lock the row when it is read (SELECT ... FOR UPDATE).",
     }
+    assert "a finds no matching row in tag in step" in " ".join(run.output.split())
+    assert ", 1 not raced in " in run.output.splitlines()[-1]

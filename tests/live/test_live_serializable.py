@@ -1,16 +1,18 @@
 """``Live.verify_serializable``: the oracle that needs no check."""
 
 import json
+import random
 import time
 import urllib.request
 import uuid
+import warnings
 from unittest import mock
 
 import pytest
 from live_support import ACCOUNTS, connect_redis, deposit, sql
 
 from everyway import UsageError
-from everyway.testing import CounterexampleFound
+from everyway.testing import CounterexampleFound, NoticeWarning
 
 pytestmark = pytest.mark.slow
 
@@ -121,3 +123,39 @@ def test_only_the_generated_parts_of_a_document_are_masked(live):
 def test_a_lost_update_in_redis_is_found(live, update):
     keys = connect_redis()
     assert anomaly(live, lambda: update(keys) and None).startswith("in a row of Redis (key = key), value is")
+
+
+def test_whether_a_key_expires_is_compared(live):
+    keys = connect_redis()
+    actors = {
+        "a": lambda: (keys.exists("z") or keys.set("z", 1, ex=60)) and None,
+        "b": lambda: keys.set("z", 1),
+    }
+    with pytest.raises(CounterexampleFound, match="z expires after 60 s instead of never"):
+        live.verify_serializable(actors, on=1)
+    assert live.verify_serializable(actors, ignore_columns=["Redis.ttl"], on=1).masked == ("Redis.ttl",)
+
+
+def test_a_lost_extension_of_a_key_is_found(live):
+    keys = connect_redis()
+    keys.set("s", 1, ex=100)
+    found = anomaly(live, lambda: keys.expire("s", keys.ttl("s") + 1))
+    assert found == "in Redis, s expires after 101 s instead of after 102 s"
+
+
+@pytest.mark.parametrize(
+    ("update", "masked"),
+    [
+        (lambda keys: keys.expire("s", 100), ()),
+        (lambda keys: time.sleep(2) or keys.expire("s", 100), ("Redis.ttl",)),
+        (lambda keys: keys.expire("s", random.randrange(100, 10**6)), ("Redis.ttl",)),
+        (lambda keys: keys.set(uuid.uuid4().hex, 1, ex=60), ("Redis.key",)),
+    ],
+    ids=["same", "after a sleep", "random", "random key"],
+)
+def test_expiries_that_depend_on_the_clock_or_the_seed_are_masked(live, update, masked):
+    keys = connect_redis()
+    keys.set("s", 1, ex=100)
+    actors = dict.fromkeys("ab", lambda: keys.incr("n") and update(keys))
+    with warnings.catch_warnings(action="ignore", category=NoticeWarning):
+        assert live.verify_serializable(actors, on=1).masked == masked

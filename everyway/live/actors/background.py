@@ -199,7 +199,7 @@ class BackgroundWork:
         self._differences.note(
             Difference.UNFINISHED_WORK,
             f"{work} was still running when {self._actor} ended, so the rest of its work was dropped. Wait for it or "
-            f"stop it in the actor, or list the actor in forever=",
+            f"stop it in the actor, raise run_for= (now {self._patience:g} s), or list the actor in forever=",
         )
 
 

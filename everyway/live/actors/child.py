@@ -25,6 +25,7 @@ from . import checker, messages, source_lines
 from .background import BackgroundWork, take_inherited_exit_handlers
 from .endings import describe_error, run_to_end, watch_coroutines
 from .files import FileObserver
+from .futures import DiscardedErrors, is_from_thread_pool
 from .messages import Ending, Exit, Launch
 from .nondeterminism import NondeterminismWatch
 from .private_files import OpenFiles
@@ -147,8 +148,12 @@ class Child:
         self._pid, log = os.getpid(), asyncio.BaseEventLoop.default_exception_handler
 
         def handle(loop: asyncio.BaseEventLoop, context: dict[str, Any]) -> None:
-            if isinstance(context.get("future"), asyncio.Task):
-                self._fail(context.get("exception"))
+            error = context.get("exception")
+            is_pool_work = (
+                not self._scenario.is_recorded and "future" in context and is_from_thread_pool(error)
+            )
+            if is_pool_work or isinstance(context.get("future"), asyncio.Task):
+                self._fail(error)
             log(loop, context)
 
         threading.excepthook = lambda arguments: self._fail(arguments.exc_value)
@@ -241,16 +246,18 @@ class Child:
         watch_coroutines(self._end if self._launch.name in self._scenario.forever else forgotten.append)
         self._guard.watch_new_results()
         function = code if callable(code) else partial(self._run_command, code)
-        background = None
+        background = discarded = None
         if self._nondeterminism:
             self._nondeterminism.actor = self._launch.name
             background = BackgroundWork(self._launch.name, self._scenario.run_for, self._differences)
+            discarded = DiscardedErrors(self._fail)
             function = background.wrap(function, self._scenario.raises)
         ending = run_to_end(function, self._scenario.raises)
         if os.getpid() != pid:  # a fork of the actor's has returned
             os._exit(ending.exit is Exit.FAILED)
-        if ending.exit is not Exit.FAILED and background:
+        if ending.exit is not Exit.FAILED and background and discarded:
             background.finish(self._fail)
+            discarded.finish()
             self._name_inherited_exit_handlers()
         elif ending.exit is not Exit.FAILED:
             threading._shutdown()  # type: ignore[attr-defined]  # waits for its threads, as the interpreter would

@@ -12,10 +12,14 @@ import enum
 import functools
 import gc
 import itertools
+import linecache
+import os
 import random
+import re
 import secrets
 import sys
 import traceback
+import uuid
 from collections.abc import Callable, Collection, Iterable
 from types import BuiltinMethodType, CodeType, FrameType, FunctionType, MethodType
 from typing import Any
@@ -38,6 +42,14 @@ _DRAWS = (
     "getrandbits",
 )
 _DISTRIBUTIONS = ("triangular", "gauss", "normalvariate", "expovariate")
+_ID_MAKERS = (
+    (secrets, ("token_bytes", "token_hex", "token_urlsafe", "randbits")),
+    (os, ("urandom",)),
+    (random, ("randbytes",)),
+    (uuid, ("uuid4",)),
+)
+_SLICE = re.compile(rb"(?:\.hex(?:\(\))?|\))?\[(?:0?:(\d+)|-(\d+):)\]")
+"""What follows the call in ``uuid4().hex[:4]`` or ``str(uuid4())[-4:]``."""
 _ITERATORS = {type(iter(set[str]())): set, type(iter(list[str]())): list, type(iter(())): list}
 _ADVICE = "All actors have the test's hash seed, while real processes each have their own (PYTHONHASHSEED)"
 
@@ -76,6 +88,11 @@ class NondeterminismWatch:
                 if _is_original(original := getattr(module, name)):  # and not the test's mock
                     wrappers[original] = self._wrap_draw(name, original)
                     setattr(module, name, wrappers[original])
+        for module, names in _ID_MAKERS:
+            for name in names:
+                if _is_original(original := getattr(module, name)):
+                    wrappers[original] = self._wrap_id_maker(name, original)
+                    setattr(module, name, wrappers[original])
         for namespace in namespaces:
             for variable, value in list(namespace.items()):
                 if _is_original(value) and value in wrappers:  # from random import choice
@@ -91,7 +108,7 @@ class NondeterminismWatch:
                 self._is_seeded = any(argument is not None for argument in arguments)
             elif self.actor and not self._is_seeded:
                 self._differences.note(Difference.DRAWS_NUMBERS)
-                if (line := user_line(sys._getframe(1))) and not _makes_id(name, arguments):
+                if (line := user_line(sys._getframe(1))) and not _makes_id(name, arguments, result):
                     self._differences.note(
                         Difference.RANDOM_CHOICE, describe_choice(self.actor, f"at {line}")
                     )
@@ -99,6 +116,18 @@ class NondeterminismWatch:
 
         # Like the bound method that it replaces, this does not become a method when a class stores it.
         return functools.update_wrapper(functools.partial(draw), function)
+
+    def _wrap_id_maker(self, name: str, function: Callable[..., Any]) -> Callable[..., Any]:
+        def make_id(*arguments: Any, **options: Any) -> Any:
+            result, caller = function(*arguments, **options), sys._getframe(1)
+            if self.actor and (line := user_line(caller)):
+                size = next(iter((*arguments, *options.values())), None)
+                if _count_ids(name, size, caller) < MANY_OUTCOMES:
+                    place = f"of a short id at {line}"
+                    self._differences.note(Difference.RANDOM_CHOICE, describe_choice(self.actor, place))
+            return result
+
+        return functools.update_wrapper(functools.partial(make_id), function)
 
     # The hash seed.
 
@@ -155,9 +184,28 @@ def _is_original(value: Any) -> bool:
     return type(value) in (MethodType, BuiltinMethodType, FunctionType)
 
 
-def _makes_id(name: str, arguments: tuple[Any, ...]) -> bool:
+def _count_ids(name: str, size: int | None, caller: FrameType) -> int:
+    """Return how many values a call can give, up to 2 ** 64, including a slice that directly follows it."""
+    bits = [64]
+    if size is not None:
+        bits.append(size if name == "randbits" else 8 * size)
+    positions = itertools.islice(caller.f_code.co_positions(), caller.f_lasti // 2, None)
+    _, line, _, column = next(positions)
+    if line and column:
+        rest = linecache.getline(caller.f_code.co_filename, line).encode()[column:]
+        if found := _SLICE.match(rest):
+            is_hexadecimal = name in ("uuid4", "token_hex") or rest.startswith(b".hex")
+            bits_per_item = 4 if is_hexadecimal else 6 if name == "token_urlsafe" else 8
+            bits.append(bits_per_item * int(found[1] or found[2]))
+    return 1 << min(bits)
+
+
+def _makes_id(name: str, arguments: tuple[Any, ...], result: Any) -> bool:
     if name in ("choice", "choices", "sample") and arguments:
-        return isinstance(arguments[0], str) and len(arguments[0]) >= MIN_ALPHABET
+        if not isinstance(arguments[0], str) or len(arguments[0]) < MIN_ALPHABET:
+            return False
+        # The length of an id that is made of single choices is not known.
+        return name == "choice" or len(arguments[0]) ** min(len(result), 64) >= MANY_OUTCOMES
     if name == "getrandbits" and arguments:
         return bool(2 ** arguments[0] >= MANY_OUTCOMES)
     return name in ("randint", "randrange", "randbelow") and max(arguments, default=0) >= MANY_OUTCOMES

@@ -105,7 +105,7 @@ class Operation:
         """The row, table or key in words. If a read returned no row, ``…`` stands for its other conditions."""
         if self.server == POSTGRES:
             is_shortened = len(self.conditions) > len(fixed_values(self.conditions))
-            rest = "…" if is_shortened and not (self.is_write or self.rows) else ""
+            rest = "…" if is_shortened and self.row and not (self.is_write or self.rows) else ""
             where = ", ".join(filter(None, [self.row, rest]))
             return f"{self.target} ({where})" if where else self.target
         return f"the key {self.target}" if self.server == REDIS else f"{self.server}{self.target}"

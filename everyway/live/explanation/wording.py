@@ -48,6 +48,8 @@ def when(write: Operation) -> str:
 
 def finds(read: Operation, write: Operation) -> str:
     """Return a read as a predicate, with the columns that a write changes."""
+    if read.is_empty and read.server == POSTGRES and read.conditions and not read.row:
+        return f"finds no matching row in {read.subject}"
     if read.is_empty:
         return f"finds {'no row in' if read.server == POSTGRES else 'nothing at'} {read.subject}"
     row = next(filter(write.selects, read.rows), {}) if write.place == read.place else {}

@@ -15,12 +15,12 @@ from ..runner import Runner
 from ..search.footprint import Mode, conflict
 from ..search.schedule import Option, Options, Policy, Taken, default_choice
 from ..serial.observer import Observation, ObservedRun, Observer
-from ..serial.oracle import Oracle
 from .anomalies import ACTORS, Anomaly, SerialOutcomes
 from .capture import SESSION_TABLES
 from .constraints import UniqueIndex, separates
 from .findings import Diagnosis, RaceFinding
 from .frameworks.request import FIRST_REFUSAL, Exchange
+from .oracle import RaceOracle
 
 MAX_SPLITS = 8
 """For each request, at how many places the other one overtakes it."""
@@ -83,7 +83,7 @@ class Race:
         self._generated_marks: set[str] = set()
         self._statuses, self._give_up = dict(zip(ACTORS, statuses, strict=False)), give_up
         self._clean_up, self._after_first_run = clean_up, after_first_run
-        self.observer, self.oracle = Observer(runner), Oracle(runner.stores.start.now, SESSION_TABLES)
+        self.observer, self.oracle = Observer(runner), RaceOracle(runner.stores.start.now, SESSION_TABLES)
         self._runner = runner
         self._unvaried: dict[str, ObservedRun] = {}
         self.findings: list[RaceFinding] = []
@@ -106,6 +106,7 @@ class Race:
         explained: set[str] = set()
         for policy in self._policies({actor: runs[actor].result.steps for actor in sorted(runs)}):
             run = self._finish(self.observer.run(policy, self._give_up))
+            self.oracle.unmask_timestamps(_outcome_of(run), orders)
             if _find_anomaly(run, serial).tables:
                 self._find_generated_values()
             if not _name_damage(run, serial) <= explained:
@@ -142,7 +143,9 @@ class Race:
             )
         if answer.status != expected and not (actor == "b" and answer.status < FIRST_REFUSAL <= expected):
             cause = f" ({answer.error})" * bool(answer.error)
-            raise RequestDiffersError(f"{when} gets {answer.status} instead of {expected}{cause}")
+            # A copy of a request that answers differently has met state that was not restored, such as a file.
+            error = UnsupportedError if len(self._statuses) == 1 else RequestDiffersError
+            raise error(f"{when} gets {answer.status} instead of {expected}{cause}")
         if not any(one.table not in SESSION_TABLES for one in alone.changes) and actor == "b":
             raise RequestDiffersError(f"{when} changes no row")
         if not any(Mode.COMMIT in (access.mode for access in one.footprint) for one in run.result.steps):

@@ -8,7 +8,7 @@ from decimal import Decimal
 
 from ..events import LiveEvent
 from ..explanation import Conflict, Operation, Pattern, operations_of
-from ..explanation.conditions import equal, is_number
+from ..explanation.conditions import equal, fixed_values, is_number
 from ..explanation.operations import POSTGRES, REDIS
 from ..serial.observer import Observation
 from .capture import SESSION_TABLES
@@ -20,6 +20,7 @@ _LOCK_PARENT = (
     "In one transaction, lock the parent of these rows (SELECT ... FOR UPDATE) or take an advisory lock before the "
     "check."
 )
+_LOCK_ADVISORY = "In one transaction, take an advisory lock (pg_advisory_xact_lock) before the check."
 
 
 def find_aggregate(conflict: Conflict, steps: Sequence[LiveEvent]) -> str:
@@ -75,7 +76,9 @@ class Remedies:
         if conflict.pattern is Pattern.STALE_CACHE:
             return "Invalidate the key after the commit, and put the row's version into the key, or let it expire soon."
         if read.server == REDIS:
-            return "Use one atomic command, such as INCR or SET NX, or WATCH the key."
+            return (
+                "WATCH the key, or use one atomic command, such as INCR or SET NX, and decide by its answer."
+            )
         if conflict.pattern is Pattern.READ_SKEW:
             return "Read both in one statement, or in one REPEATABLE READ transaction."
         if conflict.pattern is Pattern.CHECK_THEN_INSERT:
@@ -100,7 +103,7 @@ class Remedies:
 
     def _for_insert(self, conflict: Conflict, read: Operation) -> str:
         function, index = find_aggregate(conflict, self._steps), UniqueIndex.for_check(read)
-        lock = "" if self._holds_lock(read) else _LOCK_PARENT
+        lock = self._for_missing_rows(read)
         if index is None or function not in ("", "count") or not self._is_safe(index):
             return lock
         if function == "count":  # the limit may be higher for other rows than for those of the test
@@ -112,7 +115,12 @@ class Remedies:
         if conflict.pattern is Pattern.LOST_UPDATE and equal(conflict.read, conflict.written[-1]):
             remedy = "Write only the columns that the request changes (update_fields in Django)"
         elif self._is_additive(conflict):
-            remedy = f"Use an atomic update (SET {column} = {column} + ...)"
+            # The statements do not show whether the code has compared the value with a limit.
+            lock = self._for_stale_read(conflict, read) if read.locks else f"In one transaction, {_LOCK_ROW}."
+            return (
+                f"{lock} An increment (SET {column} = {column} + ...) is enough only if its WHERE repeats each "
+                f"check of the row, such as a limit on {column}."
+            ).lstrip()
         else:
             remedy = (
                 f"Use an atomic update with the old {column} in its WHERE, and go on only if it changed a row"
@@ -147,10 +155,20 @@ class Remedies:
         if locked:
             return f"The row is locked only in step {locked[0].step}. Use the values that this step reads."
         if read.is_empty or _AGGREGATE.search(read.request):
-            return "" if self._holds_lock(read) else _LOCK_PARENT
+            return self._for_missing_rows(read)
         if conflict.pattern is Pattern.WRITE_SKEW:
             return "In one transaction, lock the rows that the decision depends on (SELECT ... FOR UPDATE)."
         return f"In one transaction, {_LOCK_ROW}, and handle a row that has changed or gone."
+
+    def _for_missing_rows(self, read: Operation) -> str:
+        """Return the lock for a check that misses new rows. They have a parent only if it selects them by an id."""
+        if self._holds_lock(read):
+            return ""
+        has_parent = any(
+            column != "id" and (column.endswith("_id") or is_number(value))
+            for column, value in fixed_values(read.conditions).items()
+        )
+        return _LOCK_PARENT if has_parent else _LOCK_ADVISORY
 
     def _holds_lock(self, read: Operation) -> bool:
         """Return whether the actor has taken a lock before a read, in the same transaction or as an advisory one."""

@@ -11,11 +11,15 @@ from typing import Any, Literal, NamedTuple
 from ..explanation.operations import REDIS
 from ..postgres.snapshot import FIRST_USER_OID, read_rows
 from ..postgres.wire import split_messages
+from ..redis.expiry import list_expiries
 from ..redis.resp import Connection
+from ..shim import MILLISECOND
 from ..stores import Stores
 
 NULL = "\\N"
 """How COPY writes it."""
+TTL = f"{REDIS}.ttl"
+"""The name under which the expiries of keys are masked or ignored."""
 _COLUMNS = f"""
 SELECT attrelid, attname, coalesce(attnum = ANY (indkey), false)
 FROM pg_attribute LEFT JOIN pg_index ON indrelid = attrelid AND indisprimary
@@ -77,7 +81,7 @@ class ContentReader:
 
     def list_names(self, stores: Stores) -> set[str]:
         """Return each table, and each column as ``table.column``. Call ``read`` first."""
-        names = {REDIS, f"{REDIS}.key", f"{REDIS}.value"}
+        names = {REDIS, f"{REDIS}.key", f"{REDIS}.value", TTL}
         for database, columns in self._columns.items():
             for oid, one in stores.postgres.databases[database].snapshot.relations.items():
                 table = plain_name(one.root or one.name)
@@ -89,10 +93,9 @@ class ContentReader:
         rows: list[_Row] = []
         for database in re.findall(rb"^db(\d+):", admin.call("INFO", "keyspace"), re.M):
             admin.call("SELECT", database)
-            suffix = f" (database {int(database)})" if int(database) else ""
             for key in admin.call("KEYS", "*"):
                 if (value := self._read_key(admin, key)) is not None:
-                    rows.append((_decode(key) + suffix, value))
+                    rows.append((_name_key(key, database), value))
         return rows
 
     def _read_database(self, stores: Stores, database: str) -> Iterator[RowChange]:
@@ -112,6 +115,21 @@ class ContentReader:
                 yield from _compare(
                     plain_name(one.root or one.name), columns, _parse(old - new), _parse(new - old)
                 )
+
+
+def read_expiries(stores: Stores, now: int) -> tuple[tuple[str, float], ...]:
+    """Return the keys and fields of Redis that will expire, each with the seconds from the start until then."""
+    if not stores.has_changed_redis and not stores.start.redis.commands:
+        return ()
+    found = []
+    for expiry in list_expiries(stores.redis.server.admin, now) + stores.list_field_expiries(now):
+        name = " field ".join([_name_key(expiry.key, expiry.database), *map(_decode, expiry.field)])
+        found.append((name, (expiry.deadline // MILLISECOND - stores.start.now // MILLISECOND) / 1000))
+    return tuple(found)
+
+
+def _name_key(key: bytes, database: bytes) -> str:
+    return _decode(key) + (f" (database {int(database)})" if int(database) else "")
 
 
 def _parse(messages: Counter[bytes]) -> list[_Row]:

@@ -7,6 +7,7 @@ weakest mask under which two variations of a schedule agree.
 from __future__ import annotations
 
 import json
+import math
 import re
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterator
@@ -17,7 +18,8 @@ from typing import Any
 
 from ..explanation.operations import REDIS
 from ..shim import SECOND
-from .contents import NULL, RowChange
+from .contents import NULL, TTL, RowChange
+from .expiries import pair_expiries, tolerance
 from .observer import Observation
 from .oracle import MASK, TIMESTAMP, Oracle, parts_of_results
 
@@ -52,6 +54,34 @@ class ExactOracle(Oracle):
         self._time = re.compile(rf"{TIMESTAMP}|\b{str(self._start)[:2]}\d{{8}}(\d{{3}}){{0,3}}(\.\d+)?\b")
         self._masks: defaultdict[str, _Mask] = defaultdict(lambda: _Mask.NOTHING)
         self._longest_seconds = 0.0
+        self._random_expiries: set[str] = set()
+        """The shapes of the keys of which it only counts whether they expire."""
+
+    def learn(self, first: Observation, second: Observation) -> None:
+        """See ``Oracle``."""
+        super().learn(first, second)
+        for pair in pair_expiries(first, second, self._mask_key):
+            if pair.distance > tolerance(first, second):
+                self._random_expiries.add(_shape(pair.key))
+        if self._random_expiries or (first.seconds and first.expiries):
+            self._partly_masked.add(TTL)
+
+    def _describe_expiries(self, outcome: Observation, serial: Observation) -> list[str]:
+        if self._generated & {REDIS, TTL}:
+            return []
+        differences = []
+        for pair in pair_expiries(outcome, serial, self._mask_key):
+            is_random = _shape(pair.key) in self._random_expiries and math.isfinite(pair.distance)
+            if not is_random and pair.distance > tolerance(outcome, serial):
+                differences.append(str(pair))
+            elif pair.distance >= 1:  # less comes from the ticking clock of the audit
+                self._partly_masked.add(TTL)
+        return differences
+
+    def _mask_key(self, key: str) -> str:
+        column = f"{REDIS}.key"
+        place = f"{column} {_shape(key.partition(' field ')[0])}"
+        return MASK if column in self._generated else self._mask_leaf(place, key)
 
     def _learn_values(self, first: Observation, second: Observation) -> None:
         self._longest_seconds = max(self._longest_seconds, first.seconds)

@@ -19,7 +19,7 @@ from ..search.schedule import CLOCK, Move, Option, Options, Policy, Taken, defau
 from ..shim import MILLISECOND, SECOND
 from ..variation import MICROSECOND, Variation
 from .calls import CountedResult
-from .contents import ContentReader, RowChange
+from .contents import ContentReader, RowChange, read_expiries
 
 DELAY_NANOSECONDS = SECOND + MILLISECOND + MICROSECOND
 """A start this much later changes a timestamp of any resolution up to a second."""
@@ -36,6 +36,8 @@ class Observation:
     changes: tuple[RowChange, ...]
     seconds: float = 0
     """How much virtual time has passed."""
+    expiries: tuple[tuple[str, float], ...] = ()
+    """The keys and fields of Redis that will expire, each with the seconds from the start until then."""
 
     @property
     def total_calls(self) -> Counter[str]:
@@ -79,11 +81,12 @@ class _InTurn:
 class Observer:
     """Adds the outcome to the schedules of a runner whose actors a ``CallCounter`` has wrapped.
 
-    If it ``is_exact``, it reads all values in Redis, and each variation starts later, as ``ExactOracle`` needs.
+    For ``ExactOracle``, if it ``is_exact``, it reads all values and expiries in Redis, and each variation starts later.
     """
 
     def __init__(self, runner: Runner, *, is_exact: bool = False) -> None:
         self._runner, self._reader = runner, ContentReader(reads_all_keys=is_exact)
+        self._is_exact = is_exact
         self._delay = DELAY_NANOSECONDS if is_exact else 0
         self._reader.note_start(runner.stores)
         self.schedules = 0
@@ -105,7 +108,8 @@ class Observer:
                     value, calls[name] = value.value, value.calls
                 results[name] = value
         seconds = (execution.now - execution.stores.start.now) / SECOND
-        return Observation(results, calls, self._reader.read(execution.stores), seconds)
+        expiries = read_expiries(execution.stores, execution.now) if self._is_exact else ()
+        return Observation(results, calls, self._reader.read(execution.stores), seconds, expiries)
 
     def run(
         self, policy: Policy, give_up: float, variation: int = 0, *, is_recording: bool = False

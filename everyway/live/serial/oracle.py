@@ -152,10 +152,14 @@ class Oracle:
             ]
             if self.results(outcome) != self.results(other):
                 parts.append(f"the actors return {shown(outcome.results)} instead of {shown(other.results)}")
-            return parts
+            return parts or self._describe_expiries(outcome, other)
 
         closest: list[str] = min(map(differences, serial), key=len)
         return "; ".join(closest)
+
+    def _describe_expiries(self, outcome: Observation, serial: Observation) -> list[str]:
+        """Return how the expiries of keys differ between two outcomes that are otherwise equal."""
+        return []
 
 
 def describe_calls(name: str, count: int, usual: int) -> str:

@@ -1,3 +1,5 @@
+from pathlib import Path
+
 import pytest
 from service import app, sql
 
@@ -10,11 +12,18 @@ TABLES = {
     "seats": "CREATE TABLE seat (id serial, hall int)",
     "join": "CREATE TABLE member (id serial, name text)",
     "double": "CREATE TABLE stake AS SELECT 1 AS id, 5 AS cents",
+    "spend": "CREATE TABLE wallet AS SELECT 1 AS id, 100 AS cents",
+    "tag": "CREATE TABLE tag (id serial, name text)",
+    "extend": "CREATE TABLE plan (id int PRIMARY KEY, until timestamptz); INSERT INTO plan VALUES (1, '2090-01-01')",
+    "visit": """CREATE TABLE visit (id int PRIMARY KEY, soon timestamptz, later timestamptz);
+        INSERT INTO visit VALUES (1)""",
+    "purge": "CREATE TABLE upload AS SELECT 1 AS id",
 }
 
 
 @pytest.fixture(scope="module", autouse=True)
 def tables():
+    Path("upload.bin").touch()
     sql("; ".join(TABLES.values()))
 
 

@@ -1,6 +1,8 @@
 """Each route has a race for which the obvious remedy is wrong."""
 
 import os
+import random
+from datetime import timedelta
 
 import psycopg
 from flask import Flask, request
@@ -61,4 +63,47 @@ def double():
     """The lock ends with its statement, and the change is no increment."""
     [[cents]] = sql("SELECT cents FROM stake WHERE id = 1 FOR UPDATE")
     sql("UPDATE stake SET cents = %s WHERE id = 1", 2 * cents)
+    return "ok"
+
+
+@app.post("/spend")
+def spend():
+    """An increment alone would overdraw the wallet."""
+    [[cents]] = sql("SELECT cents FROM wallet WHERE id = 1")
+    if cents >= 40:
+        sql("UPDATE wallet SET cents = %s WHERE id = 1", cents - 40)
+    return "ok"
+
+
+@app.post("/tag")
+def tag():
+    """A tag has no parent."""
+    if not sql("SELECT id FROM tag WHERE upper(name) = upper('Tea')"):
+        sql("INSERT INTO tag (name) VALUES ('Tea')")
+    return "ok"
+
+
+@app.post("/extend")
+def extend():
+    """Only a date is lost."""
+    [[until]] = sql("SELECT until FROM plan WHERE id = 1")
+    sql("UPDATE plan SET until = %s WHERE id = 1", until + timedelta(days=30))
+    return "ok"
+
+
+@app.post("/visit")
+def visit():
+    """There is no race, although the two dates may come from different requests."""
+    for column in ("soon", "later"):
+        sql(
+            f"UPDATE visit SET {column} = now() + %s WHERE id = 1", timedelta(seconds=random.randrange(10**6))
+        )
+    return "ok"
+
+
+@app.post("/purge")
+def purge():
+    """It cannot be sent again, since its file is gone."""
+    sql("DELETE FROM upload")
+    os.remove("upload.bin")
     return "ok"
