@@ -128,7 +128,7 @@ def test_the_remedy_after_a_sum_is_a_lock_and_no_constraint(django):
         refund
         == "Add a partial unique index on store_entry (kind) WHERE kind = 'refund' and handle its error."
     )
-    assert ("lock the parent" in spend, "unique" in spend) == (True, False)
+    assert ("advisory lock" in spend, "parent" in spend, "unique" in spend) == (True, False, False)
 
 
 def test_the_masked_columns_are_reported(django):

@@ -21,7 +21,7 @@ import sys
 import traceback
 import uuid
 from collections.abc import Callable, Collection, Iterable
-from types import BuiltinMethodType, CodeType, FrameType, FunctionType, MethodType
+from types import BuiltinMethodType, CodeType, FrameType, FunctionType, MethodType, ModuleType
 from typing import Any
 
 from ..differences import Difference, Differences, describe_choice
@@ -42,7 +42,7 @@ _DRAWS = (
     "getrandbits",
 )
 _DISTRIBUTIONS = ("triangular", "gauss", "normalvariate", "expovariate")
-_ID_MAKERS = (
+_ID_MAKERS: tuple[tuple[ModuleType, tuple[str, ...]], ...] = (
     (secrets, ("token_bytes", "token_hex", "token_urlsafe", "randbits")),
     (os, ("urandom",)),
     (random, ("randbytes",)),
@@ -88,8 +88,8 @@ class NondeterminismWatch:
                 if _is_original(original := getattr(module, name)):  # and not the test's mock
                     wrappers[original] = self._wrap_draw(name, original)
                     setattr(module, name, wrappers[original])
-        for module, names in _ID_MAKERS:
-            for name in names:
+        for module, makers in _ID_MAKERS:
+            for name in makers:
                 if _is_original(original := getattr(module, name)):
                     wrappers[original] = self._wrap_id_maker(name, original)
                     setattr(module, name, wrappers[original])
