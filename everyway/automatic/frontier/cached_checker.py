@@ -88,6 +88,10 @@ def _load_effort(stored: Effort | Mapping[str, Any]) -> Effort:
     return Effort(**stored) if isinstance(stored, Mapping) else stored
 
 
+def _names(names: Iterable[str]) -> frozenset[str]:
+    return frozenset(names)
+
+
 @frozen
 class CheckResult:
     """The result of one check."""
@@ -130,7 +134,7 @@ class CheckResult:
     """For each promise, the parts of a world that it has read, such as "node" and "left"."""
     is_from_reduced_search: bool = False
     """Whether ``reduced_checks.py`` ran it. Its states are then no measure of size, and it knows of no spent budget."""
-    irreducible: frozenset[str] = field(default=frozenset(), converter=frozenset)
+    irreducible: frozenset[str] = field(default=frozenset(), converter=_names)
     """The names of the promises that the reduced search cannot decide, however long it runs."""
 
     def revised(self, audited: Audit) -> CheckResult:

@@ -55,7 +55,7 @@ def check_with_reductions(
         audited = audit(system, search, verdicts, purity, min_work=None if is_sampled else MIN_AUDIT_WORK)
     stopped_by = search.stopped_by or ("" if audited.is_finished else StopReason.MAX_SECONDS)
     held = [verdict.property.name for verdict in verdicts if verdict.outcome is Outcome.HOLDS]
-    irreducible = properties if search.obstacle else list(search.obstacles)
+    irreducible = [prop.name for prop in properties if search.obstacle or prop in search.obstacles]
     return CheckResult(
         search.statistics.states,
         not stopped_by,
@@ -68,5 +68,5 @@ def check_with_reductions(
         effort=effort,
         max_work=max_work if search.is_out_of_work else 0,
         is_from_reduced_search=True,
-        irreducible=frozenset(prop.name for prop in irreducible),
+        irreducible=frozenset(irreducible),
     ).revised(audited)
