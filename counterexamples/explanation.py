@@ -128,7 +128,7 @@ def blamed_steps(trace: Trace) -> Iterator[tuple[int, str]]:
         if number and trace.steps[number - 1].edits:
             # A field says more than an expression that it is part of.
             found = [cause for cause in found if "(" not in cause.field] or found
-        wrote = [describe_write(cause) + _until(trace, cause) for cause in found]
+        wrote = list(dict.fromkeys(describe_write(cause) + _until(trace, cause) for cause in found))
         story = trace.steps[number - 1].description if number else ""
         yield number, enumerated(wrote) if wrote else story
 

@@ -20,8 +20,9 @@ from everyway.language.assumption import check_assumptions
 from everyway.language.faults import FAULTS
 from everyway.proofs.hints import supplied_hints
 from everyway.proofs.protocols.attempt import Attempt
+from everyway.proofs.protocols.history import with_history
 from everyway.proofs.protocols.prover import Promises, Settings, attempt, read
-from everyway.proofs.protocols.sizes import resized
+from everyway.proofs.protocols.sizes import fields_at_computed_default, resized
 from everyway.proofs.protocols.trusted.faults import COVERED, Coverage
 from everyway.proofs.protocols.trusted.paths import Refusal
 from everyway.proofs.protocols.trusted.translation.declarations import ranges_of
@@ -226,7 +227,8 @@ def _answer(
     made = attempt(protocol, promises, result.coverage, settings, entry)
     if not made.obstacle:
         return evolve(result, attempt=made)
-    if not made.hints_read_history:
+    may_read_history = made.hints_read_history or made.obstacle == "unreadable"
+    if not may_read_history:
         checked += hints
     found = violation(_AFTER_ANY_FAILURE, _MORE_STATES)
     states = max(int(_MORE_STATES * settings.effort), _FEW_STATES)
@@ -235,6 +237,11 @@ def _answer(
             found = violation(_AT_A_SUSPECTED_SIZE, states // 4, values)
     if not found and made.obstacle in ("reachable", "undecided", "audit", "raises"):
         found = violation(_AFTER_A_SUSPICIOUS_STEP, states)
+    if not found and may_check and hints and may_read_history:
+        checks = (*_AFTER_ANY_FAILURE, (1, _NO_FAULTS))
+        found = find_violation(
+            protocol, hints, result.coverage, settings, checks, states // 4, has_history=True
+        )
     return evolve(result, attempt=made, violation=found)
 
 
@@ -246,18 +253,27 @@ def find_violation(
     checks: Checks = _AFTER_ANY_FAILURE,
     states: int = _MORE_STATES,
     values: Mapping[str, int] | None = None,
+    *,
+    has_history: bool = False,
 ) -> Report | None:
-    """Return a small check that breaks one of the promises under covered faults, of as few kinds as possible."""
+    """Return a small check that breaks one of the promises under covered faults, of as few kinds as possible.
+
+    With ``has_history`` the promises are hints, which see the messages that were ever sent.
+    """
     ranges = ranges_of(protocol, settings.fixed).values()
+    recomputed = fields_at_computed_default(protocol, settings.fixed)
     for extra, wanted in checks:
-        small = resized(protocol, promises, ranges, values or {}, extra)
+        small = resized(protocol, promises, ranges, values or {}, extra, recomputed)
         if small is None:
             continue
         settings.on_progress(f"checking {small.protocol}")
         budgets = _covered_budgets(wanted, coverage)
-        for promise in small.promises:
-            if found := _check(small.protocol, promise, budgets, Limits(max_states=states)):
-                return _with_fewer_faults(found, small.protocol, promise, budgets)
+        model, checked = small.protocol, small.promises
+        if has_history:
+            model, checked = with_history(model, checked, coverage)
+        for promise in checked:
+            if found := _check(model, promise, budgets, Limits(max_states=states)):
+                return _with_fewer_faults(found, model, promise, budgets)
     return None
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Collection, Sequence
 from functools import partial
 from pathlib import Path
@@ -10,7 +11,7 @@ from typing import TYPE_CHECKING, Any, overload
 from everyway.invariants.property import Property
 from everyway.language import EverywayError, Protocol, UsageError
 from everyway.support.quantity import Duration, parse_duration
-from everyway.testing import CounterexampleFound
+from everyway.testing import AssumptionWarning, CounterexampleFound
 
 if TYPE_CHECKING:
     from everyway.proofs.api import ProtocolProof
@@ -61,6 +62,9 @@ def assert_proved(
         without: kinds of fault to assume away, besides those in the protocol's ``assumes``.
         fixed: the integer parameters that keep their values. The others range over all values.
         lemmas: a file that ``everyway prove --save-lemmas`` wrote. There is no search if its lemmas suffice.
+
+    Warns:
+        AssumptionWarning: if the proof leaves open whether some lines raise an exception.
 
     Raises:
         PromiseViolated: if a run of the protocol breaks a promise. It has that trace.
@@ -133,6 +137,11 @@ def _assert_protocol_proved(
     if proof.is_interrupted:
         raise KeyboardInterrupt
     if proof.outcome is ProofOutcome.PROVED:
+        for proved in proof.promises:
+            if proved.attempt.unchecked:
+                warnings.warn(
+                    f"'{proved.promise.name}' is {headline(proved)}.", AssumptionWarning, stacklevel=3
+                )
         return proof
     result = next((result for result in proof.promises if result.outcome is proof.outcome), None)
     if result is None:

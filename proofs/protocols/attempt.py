@@ -18,6 +18,7 @@ Obstacle = Literal[
     "no lemmas",  # the search found none that exclude a step
     "memory",  # the search reached the memory limit
     "undecided",  # the lemmas of small sizes failed the final check
+    "unchecked",  # an operation that is not modelled may raise
     "audit",  # the translation differs from the real code
     "raises",  # the real code raises an exception that the translation lacks
     "uncompared",  # the audit could not run a line
@@ -50,11 +51,11 @@ class Attempt:
     unmodelled: tuple[str, ...] = ()
     """What the translation replaced by arbitrary values."""
     unchecked: tuple[Line, ...] = ()
-    """The lines with an operation that is not modelled, and may raise an exception."""
+    """The lines that may raise because the prover has lost track of a value. The theorem is conditional on them."""
     unlisted: tuple[str, ...] = ()
     """The safety promises that the protocol lists only for other parameters."""
     hints_read_history: bool = False
-    """Whether a hint speaks of all messages that were ever sent, which a check does not keep."""
+    """Whether a hint speaks of all messages that were ever sent, which a check keeps only with an observer."""
     lemmas: tuple[str, ...] = ()
     entry: Any = None
     """The lemmas as they are saved."""

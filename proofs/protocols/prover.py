@@ -25,7 +25,7 @@ from .trusted.cells import Action
 from .trusted.faults import Coverage
 from .trusted.induction import Gap, Induction
 from .trusted.interpreter.statements import UNFORESEEN
-from .trusted.paths import Refusal, format_line
+from .trusted.paths import Refusal, Unchecked, format_line
 from .trusted.smt import Solver
 from .trusted.terms import FALSE, TRUE, Term, subterms
 from .trusted.translation.translation import Translation
@@ -107,7 +107,6 @@ class _Prover:
             restriction="" if restriction is TRUE else self._wording.formula(restriction),
             rejects_parameters=translation.declarations.may_reject,
             unmodelled=tuple(translation.state.doubts),
-            unchecked=tuple(sorted(translation.unchecked_lines)),
             hints_read_history=translation.messages.hints_read_history,
             unlisted=tuple(translation.promises.unlisted),
         )
@@ -204,6 +203,9 @@ class _Prover:
         """Return the proof by an invariant that has passed the final check, if the translation passes the audit."""
         assert all(goal in invariant for goal in self._system.goals)
         settings = self._settings
+        obstacles, open_lines = self._translation.reachable_unchecked(list(invariant))
+        if obstacles:
+            return self._may_raise(obstacles[0])
         try:
             lines = Campaign(self._translation, self._promises[0], invariant, settings.on_progress).run(
                 settings.effort
@@ -227,7 +229,21 @@ class _Prover:
             settings.on_query((f"{self._promises[0].name} {title}", text))
         lemmas = [self._wording.lemma(formula) for formula in invariant if formula not in self._system.goals]
         entry = to_entry(invariant, self._translation)
-        return evolve(self._scope, lemmas=tuple(lemmas), entry=entry, compared_lines=lines)
+        return evolve(
+            self._scope, lemmas=tuple(lemmas), entry=entry, compared_lines=lines, unchecked=tuple(open_lines)
+        )
+
+    def _may_raise(self, operation: Unchecked) -> Attempt:
+        reason = (
+            f"The promise holds unless an exception is raised, but the prover cannot show that none is: it does not "
+            f"model an operation in {format_line(operation.line)}."
+        )
+        if operation.reasons:
+            reason += f" An operand may have any value, because of {operation.reasons[0]}."
+        source = linecache.getline(*operation.line).strip()
+        return evolve(
+            self._scope, obstacle="unchecked", reason=reason, source=source, subject=Subject.EXCEPTION
+        )
 
     def _describe(self, formula: Term | None) -> tuple[Subject, str]:
         """Return what a formula stands for, and the statement that it holds."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterable
 from typing import Any
 
@@ -66,7 +67,16 @@ def headline(result: PromiseProof) -> str:
     if attempt.lemmas:
         means.append(counted(len(attempt.lemmas), "saved lemma" if attempt.is_repeated else "lemma"))
     support = f"with {enumerated(means)}" if means else "without lemmas"
-    return f"proved for {sizes if attempt.ranges else 'runs of any length'}, {support}"
+    return f"proved for {sizes if attempt.ranges else 'runs of any length'}, {support}{_unless(attempt)}"
+
+
+def _unless(attempt: Attempt) -> str:
+    """Return the exceptions that a proof leaves open, as the end of its headline."""
+    if not attempt.unchecked:
+        return ""
+    (path, number), *others = attempt.unchecked
+    more = f", or {counted(len(others), 'other line')}" if others else ""
+    return f", unless line {number} raises ({os.path.basename(path)}){more}"
 
 
 def reason(result: PromiseProof) -> str:
@@ -115,8 +125,8 @@ def _exceptions(attempt: Attempt) -> str:
     if len(attempt.unchecked) > _MAX_SHOWN_LINES:
         places.append(f"{len(attempt.unchecked) - _MAX_SHOWN_LINES} more")
     return (
-        f"Operations that the prover does not model may raise an exception ({'; '.join(places)}). The proof does "
-        f"not rely on that, and no other step raises one."
+        f"Operations on values that are too complex to follow may raise an exception ({'; '.join(places)}). The "
+        f"proof does not rely on that, and no other step raises one."
     )
 
 
@@ -130,7 +140,7 @@ def advice(protocol: Protocol, result: PromiseProof) -> list[str]:
     """Return what the user can try about a promise that is violated or not proved."""
     if result.violation is not None:
         if result.outcome is not ProofOutcome.VIOLATED:
-            return ["Correct the hint, or leave it out."]
+            return ["The hint is false. Correct it, or leave it out."]
         return [
             f"If it need not survive {FAULTS[kind].plural}, declare `assumes = (assume({kind}=0),)`, or pass "
             f"--without {kind}."
@@ -146,6 +156,11 @@ def advice(protocol: Protocol, result: PromiseProof) -> list[str]:
             return ["Raise --memory, or shorten the search: write why the promise holds as a --hint."]
         case "uncompared":
             return ["Raise --effort, which tries more states. If the line can never run, remove it."]
+        case "unchecked":
+            return [
+                "Rewrite the line with what the prover reads exactly; `everyway learn proofs` lists that. To see "
+                "whether it raises, try `everyway check --climb`."
+            ]
         case "raises":
             return ["If that state is reachable, the model has a bug. If not, exclude it with a --hint."]
     return [*_approximations(protocol, result), *_next_steps(protocol, result)]
@@ -183,6 +198,8 @@ def _next_steps(protocol: Protocol, result: PromiseProof) -> list[str]:
     hint = f"If you know {why}, write that as an @always and pass --hint NAME. Or raise --effort."
     if attempt.subject is Subject.LEMMA:
         return ["The lemma was a guess from small sizes, so this says nothing against the promise.", hint]
+    if attempt.obstacle == "reachable" and attempt.subject is Subject.HINT:
+        return ["No lemma can help. Weaken the hint, or leave it out."]
     if attempt.obstacle == "reachable":
         return [f"No lemma can help. To look for a real run, try `everyway check --climb` {where}."]
     found = ["The promise is proved only together with its hints."] if attempt.subject is Subject.HINT else []

@@ -62,10 +62,38 @@ def test_an_exception_that_the_interpreter_lacks_is_found_by_the_audit():
     assert found.obstacle == "raises"
 
 
-def test_an_operation_that_may_raise_unnoticed_is_named():
-    breaks = lambda self, seen, guest: [int(guest[1:])] == []  # noqa: E731
+UNMODELLED = {
+    "a divisor": lambda self, seen, guest: [100 // (len(seen) * len(seen) - 49)] == [],
+    "a substring": lambda self, seen, guest: ["g0 g1 g2 g3".index(guest)] == [],
+    "a conversion": lambda self, seen, guest: [int(guest[1:])] == [],
+    "a format": lambda self, seen, guest: [f"{len(seen) if len(seen) < 70 else None:d}"] == [],
+    "a join": lambda self, seen, guest: [",".join([guest if len(seen) < 70 else None])] == [],
+    "an order": lambda self, seen, guest: [sorted([*seen, guest if len(seen) < 70 else None])] == [],
+    "a sum": lambda self, seen, guest: [sum(2 if len(seen) < 70 else None for _ in seen)] == [],
+}
+
+
+@pytest.mark.parametrize("name", UNMODELLED)
+def test_an_unmodelled_operation_that_may_raise_is_not_proved(name):
+    found = attempt(with_host(breaks=UNMODELLED[name]))
+    assert found.obstacle == "unchecked"
+    assert f"test_fail_closed.py, line {UNMODELLED[name].__code__.co_firstlineno}." in found.reason
+
+
+def makes_labels(self, seen, guest):
+    area = len(seen) * len(seen) + 1
+    return [f"{area // 2:03d} {seen!r}" + ", ".join(sorted(seen)).upper()] == []
+
+
+def raises_on_no_path(self, seen, guest):
+    return len(seen) < 1 and ["abc".index(guest)] == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("breaks", [makes_labels, raises_on_no_path])
+def test_unmodelled_operations_that_cannot_raise_leave_no_condition(breaks):
     found = attempt(with_host(breaks=breaks))
-    assert (found.obstacle, found.unchecked) == ("", ((__file__, breaks.__code__.co_firstlineno),))
+    assert (found.obstacle, found.unchecked) == ("", ())
 
 
 @frozen
@@ -135,6 +163,22 @@ class Named(Party):
 def test_a_default_that_is_computed_from_a_parameter_is_refused():
     assert "names, whose default is computed from the parameters" in attempt(Named()).reason
     assert prove_protocol(Named(), settings=Settings(fixed=["guests"])).promises[0].attempt.ranges == ()
+
+
+@frozen
+class Quorate(Party):
+    quorum: int = Factory(lambda self: self.guests, takes_self=True)
+
+    def promises(self):
+        return [always(lambda world: len(world["host"].seen) <= self.quorum, name="bounded")]
+
+
+def test_small_checks_compute_an_integer_default_again():
+    (result,) = prove_protocol(Quorate()).promises
+    assert result.violation is None
+    assert "quorum, whose default is computed from the parameters" in result.attempt.reason
+    (result,) = prove_protocol(Quorate(quorum=1), settings=Settings(fixed=["quorum"])).promises
+    assert result.violation.system.protocol == Quorate(guests=2, quorum=1)
 
 
 def is_never_compared(self, seen, guest):

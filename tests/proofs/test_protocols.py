@@ -31,7 +31,7 @@ from everyway.proofs.protocols.attempt import Attempt
 from everyway.proofs.protocols.trusted import terms
 from everyway.proofs.protocols.trusted.translation.messages import Messages
 from everyway.proofs.reports.protocol_proof import headline
-from everyway.testing import NotProved, PromiseViolated, assert_proved
+from everyway.testing import AssumptionWarning, NotProved, PromiseViolated, assert_proved
 
 HERE = Path(__file__).parent
 
@@ -435,7 +435,8 @@ def test_wrong_variants_are_not_proved(variant):
 @pytest.mark.slow
 def test_rafts_election_safety_is_proved_from_saved_lemmas(monkeypatch):
     monkeypatch.setattr(prover, "STAGES", ())
-    proof = assert_proved(find_target("raft"), "election safety", lemmas=HERE / "raft_lemmas.json")
+    with pytest.warns(AssumptionWarning, match=r"saved lemmas, unless line \d+ raises \(raft_server.py\)"):
+        proof = assert_proved(find_target("raft"), "election safety", lemmas=HERE / "raft_lemmas.json")
     assert proof.promises[0].attempt.is_repeated
 
 

@@ -43,6 +43,14 @@ def senders_are_done(world):
     return all(world[one.sender].is_done for one in world.in_flight(Ping))
 
 @always
+def pings_go_back(world):
+    return all(any(sent.to == name for sent in world.in_flight(Ping)) for name in world["server"].heard)
+
+@always
+def pings_were_sent(world):
+    return all(any(sent.sender == name for sent in world.in_flight(Ping)) for name in world["server"].heard)
+
+@always
 def deaf(world):
     return not world["server"].heard
 
@@ -133,6 +141,22 @@ def test_a_hint_replaces_the_search_and_a_false_one_is_refuted(everyway, model, 
     result = everyway("prove", model(), "--hint", "deaf")
     assert result.exit_code == 3
     assert "The hint 'deaf' is violated without faults." in result.stdout
+
+
+@pytest.mark.slow
+def test_small_checks_read_a_hint_with_all_messages_that_were_sent(everyway, model, monkeypatch):
+    monkeypatch.setattr(prover, "STAGES", ())
+    monkeypatch.setattr("everyway.proofs.api._AFTER_A_SUSPICIOUS_STEP", ())
+    result = everyway("prove", model(), "--hint", "pings-were-sent", "--hint", "pings-go-back")
+    assert result.exit_code == 3
+    assert "The hint 'pings go back' is violated without faults." in squeezed(result.stdout)
+    assert "The hint is false." in result.stdout
+
+
+def test_a_value_that_never_changed_is_listed_once(everyway, model):
+    condition = 'not world["server"].heard or all(client.is_done for client in world.nodes(Client))'
+    result = everyway("prove", model('all(world[name].is_done for name in world["server"].heard)', condition))
+    assert "never changed c1.is_done = no avoidable" in squeezed(result.stdout)
 
 
 def test_the_search_stops_at_the_memory_limit(everyway, model):

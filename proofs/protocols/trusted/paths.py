@@ -72,6 +72,14 @@ class Failure:
     line: Line
 
 
+class Unchecked(NamedTuple):
+    """An operation that is not modelled, and not known never to raise."""
+
+    line: Line
+    reasons: tuple[str, ...]
+    """Why its operands are unknown, as far as they are."""
+
+
 @define(eq=False)
 class Visits:
     """What an exploration has evaluated of the model's code."""
@@ -79,8 +87,8 @@ class Visits:
     conditions: dict[Point, dict[tuple[Term, Term], None]] = Factory(dict)
     """For each point, the conditions of the enclosing runs and of the path at each visit."""
     codes: set[CodeType] = Factory(set)
-    unchecked: set[Line] = Factory(set)
-    """The lines with an operation that is not modelled, and may raise an exception."""
+    unchecked: dict[Unchecked, dict[Term, None]] = Factory(dict)
+    """For each operation that is not modelled and may raise an exception, the condition at each visit."""
 
 
 class _Remembered(NamedTuple):
@@ -166,22 +174,24 @@ class Paths:
                 return cause.why
         return self.located(what)
 
-    def unknown(self, what: str, *causes: object) -> Unknown:
-        """Return an arbitrary value, as the result of an operation that cannot raise."""
-        return Unknown(self.why(what, *causes))
+    def unknown(self, what: str, *causes: object, of_type: type | None = None) -> Unknown:
+        """Return an arbitrary value, as the result of an operation that is known never to raise."""
+        return Unknown(self.why(what, *causes), known_type=of_type)
 
     def unmodelled(self, what: str, *causes: object) -> Unknown:
         """Like ``unknown``, for an operation that may also raise an exception."""
-        self.may_raise()
+        self.may_raise(*causes)
         return self.unknown(what, *causes)
 
     def maybe(self, what: str, *causes: object) -> Term:
         """Like ``unknown``, for a condition."""
         return terms.maybe(self.why(what, *causes))
 
-    def may_raise(self) -> None:
-        """Note that the current line may raise although the path goes on. The theorem names such lines."""
-        self.visits.unchecked.add(self.line)
+    def may_raise(self, *operands: object) -> None:
+        """Note that the current line may raise although the path goes on. A proof must then exclude this path."""
+        reasons = tuple(operand.why for operand in operands if isinstance(operand, Unknown))
+        conditions = self.visits.unchecked.setdefault(Unchecked(self.line, reasons), {})
+        conditions[self.path.outer & self.path.guard] = None
 
     def fail(self, exception: str) -> NoReturn:
         """End the path with an exception of the model."""

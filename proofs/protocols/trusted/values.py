@@ -13,7 +13,7 @@ from enum import Enum
 from types import FunctionType, ModuleType
 from typing import Any, Literal, TypeAlias, TypeVar
 
-from attrs import evolve, frozen
+from attrs import evolve, field, frozen
 
 from everyway.invariants import Property
 from everyway.language import Map
@@ -168,6 +168,8 @@ class Unknown(Symbolic):
     """Any value at all. Every test of it goes both ways."""
 
     why: str
+    known_type: type | None = field(default=None, kw_only=True)
+    """``int`` or ``str``, if it is certainly one. This serves only to show that an operation cannot raise."""
 
 
 @frozen(eq=False)
@@ -277,6 +279,21 @@ def kind_of(value: object) -> Any:
     return type(value) if is_atom(value) or type(value) is tuple else Callable
 
 
+def known_type(value: object) -> Any:
+    """Like ``kind_of``, but also for an unknown value whose type is certain."""
+    return value.known_type if isinstance(value, Unknown) else kind_of(value)
+
+
+def are_integers(*values: object) -> bool:
+    """Return whether some values, known or not, are certainly integers."""
+    return all(known_type(value) in (int, bool) for value in values)
+
+
+def are_strings(*values: object) -> bool:
+    """Return whether some values, known or not, are certainly strings."""
+    return all(known_type(value) is str for value in values)
+
+
 def expect(cls: type[T], value: object) -> T:
     """Return a value that must be of a class. If it is not, the interpreter's ``TypeError`` becomes a refusal."""
     if not isinstance(value, cls):
@@ -363,6 +380,8 @@ def _copied(value: Any, names: Mapping[Term, Term]) -> Any:
         return scalar(terms.substitute(value.term, names))
     if isinstance(value, Text):
         return text(value.parts, [terms.substitute(hole, names) for hole in value.holes])
+    if type(value) is Unknown:
+        return evolve(value)
     if isinstance(value, Symbolic):
         return type(value)(*(_copied(getattr(value, name), names) for name in value.__match_args__))
     if isinstance(value, dict):

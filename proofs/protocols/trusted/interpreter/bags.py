@@ -197,7 +197,7 @@ class Bags:
         bag = self.members(value) if kind in (set, frozenset) else self.items(value)
         for source in bag.generators:
             if source.guard.doubt and type(source.value) is Unknown:  # any number of any values
-                return source.value
+                return Unknown(source.value.why)
         if kind is tuple and bag.fixed is not None:
             return tuple(bag.fixed)
         return bag.as_kind(kind)
@@ -307,7 +307,7 @@ class Bags:
         guards: dict[tuple[Term, ...], list[Term]] = {}
         for source in map(Generator.simplified, self.paths.opened(bag.generators)):
             if source.guard.doubt:
-                return Unknown(source.guard.doubt)
+                return Unknown(source.guard.doubt, known_type=int)
             names = {old: terms.variable(f"counted{k}", old.sort) for k, old in enumerate(source.variables)}
             guards.setdefault(tuple(names.values()), []).append(terms.substitute(source.guard, names))
         total = ZERO

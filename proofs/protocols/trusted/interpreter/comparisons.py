@@ -146,8 +146,8 @@ class Comparisons:
             family = self._names.families.get(a.term.sort)
             if family is not None:  # "n10" < "n2", so any total order is allowed
                 return family.number(a.term, "rank") < family.number(b.term, "rank")
-        if kind_of(a) is not str or kind_of(b) is not str:
-            self.paths.may_raise()
+        if not values.are_strings(a, b) and not values.are_integers(a, b):
+            self.paths.may_raise(a, b)
         return self.paths.maybe("the order of such values", a, b)
 
     def _less_tuples(self, a: tuple[Value, ...], b: tuple[Value, ...]) -> Term:
@@ -188,7 +188,7 @@ class Comparisons:
         """Raise an exception of the model where a value is certainly false, and go on wherever it may be true."""
         formula = self.formula(value)
         if formula.doubt:
-            self.paths.may_raise()
+            self.paths.may_raise(values.Unknown(formula.doubt))
         if not self.paths.holds(terms.upper(formula), asks=True):
             self.paths.fail(exception)
 
@@ -197,9 +197,8 @@ class Comparisons:
     def enumerated(self, bag: Bag) -> Bag:
         """Return the pairs of a position and a member."""
         if bag.length is None:
-            return bag.each(
-                lambda member: (self.paths.unknown("a position in a collection without order"), member)
-            )
+            why = "a position in a collection without order"
+            return bag.each(lambda member: (self.paths.unknown(why, of_type=int), member))
         pairs = (source.of((values.scalar(source.position), source.value)) for source in bag.generators)
         return Bag(list, tuple(pairs), bag.length)
 

@@ -207,15 +207,19 @@ class Expressions:
         for part in parts:
             more = self.value(part, frame)
             if kind_of(result) is None or kind_of(more) is None:
-                result = self.paths.unknown("", result, more)
+                result = self.paths.unknown("", result, more, of_type=str)
             else:
                 result = self._operators.binary("__add__", result, more)
         return result
 
     def _formatted(self, node: ast.FormattedValue, frame: Frame) -> Value:
         value = self.value(node.value, frame)
-        is_plain = self.value(node.format_spec, frame) is None and node.conversion == -1
-        return self._operators.string(value) if is_plain else self.paths.unknown("a formatted value")
+        specification = self.value(node.format_spec, frame)
+        if node.conversion != -1:  # !r, !s or !a
+            value = self._operators.formatted(value)
+        if specification is None:
+            return self._operators.string(value)
+        return self._operators.formatted(value, specification)
 
     # Collections and calls.
 

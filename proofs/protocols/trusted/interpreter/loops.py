@@ -39,6 +39,7 @@ from .source import assigned_in, is_rebound
 
 Exit = tuple[type[ast.stmt], Value] | None
 """How an iteration leaves its loop: ``ast.Break`` or ``ast.Return``, and the returned value. None if it stays."""
+CHANGED_BY_LOOP = "which a loop changes"
 _ORDER = "the order of a loop"
 
 
@@ -123,7 +124,7 @@ class Loops:
 
     def _mark(self, node: ast.For, name: str, old: Value) -> Growing:
         """Return the unknown value that a variable has at the start of an iteration."""
-        why = self.paths.located(f"{name}, which a loop changes")
+        why = self.paths.located(f"{name}, {CHANGED_BY_LOOP}")
         kind = None if is_rebound(node, name) else type_of_variable(old)
         return Growing(
             why, kind, identity=self.paths.variable("mark").name, operation="", operands=listed([])
@@ -137,8 +138,10 @@ class Loops:
             return end.operation if isinstance(end, Growing) and end.identity == mark.identity else None
 
         changed = [source for source in ends.generators if operation_of(source.value) != ""]
-        if type(old) is Unknown or not changed:
+        if not changed:
             return old
+        if type(old) is Unknown:
+            return Unknown(old.why)  # the loop may also have changed its type
         first: Value = changed[0].value
         if is_atom(first) and all(source.value is first for source in changed):
             return first if self.paths.holds(any_of(changed)) else old

@@ -50,8 +50,17 @@ Run = Callable[[Closure, tuple[Value, ...], dict[str, Value]], Value]
 """Runs a function's body with positional and named arguments."""
 _UNCHANGED = (FunctionType, BuiltinFunctionType, ModuleType, Property, values.Opaque)
 _CACHED_FUNCTION = type(functools.cache(len))
-_TOTAL_METHODS = ("join", "lower", "upper", "title", "strip", "startswith", "endswith", "replace")
-"""The methods of strings that raise no exception, given arguments of the right types."""
+_TOTAL_METHODS = {
+    "lower": str,
+    "upper": str,
+    "title": str,
+    "strip": str,
+    "replace": str,
+    "join": str,
+    "startswith": None,
+    "endswith": None,
+}
+"""The methods of strings that never raise if they are given strings, with the type of the result if it is ``str``."""
 _signature = cache(inspect.signature)
 
 
@@ -70,7 +79,8 @@ class Objects:
             (paths, "refuse unknown unmodelled"),
             (self.comparisons, "decides enumerated less require with_others"),
             (self.bags, "collected is_fixed items joined keyed merged ordered pairs shuffled size the"),
-            (self.operators, "as_bool is_instance range rounded select sort string type_of"),
+            (self.operators, "arbitrary_sum as_bool formatted is_instance range"),
+            (self.operators, "rounded select sort string type_of"),
             (self, "attribute broken call_total evolved has_attribute name_of"),
         ):
             self._primitives |= {name: getattr(owner, name) for name in methods.split()}
@@ -183,8 +193,12 @@ class Objects:
             return self.natively(getattr(value, name), *arguments, **named)
         if kind_of(value) is None and Callable in map(kind_of, given):
             self.paths.refuse(f"a call that depends on {self.paths.why('', value)}")
-        if kind_of(value) is str and name in _TOTAL_METHODS:
-            return self.paths.unknown(f"the method .{name}")
+        if values.are_strings(value) and name in _TOTAL_METHODS:
+            if name == "join":
+                given = [source.value for part in given for source in self.bags.members(part).generators]
+            if not values.are_strings(*given):
+                self.paths.may_raise(*given)
+            return self.paths.unknown(f"the method .{name}", value, of_type=_TOTAL_METHODS[name])
         return self.paths.unmodelled(f"the method .{name}", value)
 
     def has_attribute(self, value: Value, name: Value) -> Value:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import itertools
 import math
 import operator
 from collections.abc import Callable, ItemsView, KeysView
@@ -52,6 +53,8 @@ OPERATORS: dict[type, str] = {
     ast.BitXor: "__xor__",
 }
 _DIVISIONS = ("__truediv__", "__floordiv__", "__mod__")
+_TOTAL_ON_INTEGERS = ("__add__", "__sub__", "__mul__", "__or__", "__and__", "__xor__")
+"""The operators that give an integer for any two integers, and never raise."""
 _NEGATED: dict[type, type] = {ast.NotEq: ast.Eq, ast.IsNot: ast.Is, ast.NotIn: ast.In}
 _GENERIC_TYPES = (frozenset, set, tuple, list, dict, Map)
 
@@ -152,6 +155,12 @@ class Operators:
             return self._concatenated(self._as_text(a), self._as_text(b))
         if (a is None or b is None) and (is_number(a) or is_number(b)):
             self.paths.fail("TypeError")
+        if values.are_integers(a, b):
+            is_safe_division = name in ("__floordiv__", "__mod__") and type(b) is int and b != 0
+            if name in _TOTAL_ON_INTEGERS or is_safe_division:
+                return self.paths.unknown("this operator", a, b, of_type=int)
+        if name == "__add__" and values.are_strings(a, b):
+            return self.paths.unknown("this operator", a, b, of_type=str)
         return self._on_collections(name, a, b)
 
     def _with_term(self, value: Value) -> Value:
@@ -190,7 +199,7 @@ class Operators:
             return self._divided(name, x, y)
         if name == "__pow__":
             return self.paths.unmodelled("this power")
-        return self.paths.unknown("this arithmetic")
+        return self.paths.unknown("this arithmetic", of_type=int)
 
     def _divided(self, name: str, x: Term, y: Term) -> Value:
         if y.op == "const" and y.name > 0:
@@ -204,7 +213,7 @@ class Operators:
                 return scalar(x + y)
             return scalar(x - y if self.paths.holds(x >= y, asks=True) else x)
         self._comparisons.require(scalar(y), "ZeroDivisionError")
-        return self.paths.unknown("this arithmetic")
+        return self.paths.unknown("this arithmetic", of_type=None if name == "__truediv__" else int)
 
     def subscript(self, value: Value, index: Value) -> Value:
         """Return ``value[index]``."""
@@ -220,7 +229,7 @@ class Operators:
             return self._item(value, index)
         method = METHODS.get((kind_of(value), "slice" if isinstance(index, slice) else "__getitem__"))
         if method is None or (isinstance(index, slice) and index.step is not None):
-            return self.paths.unmodelled("this subscript", value)
+            return self.paths.unmodelled("this subscript", value, index)
         return self._calls.call(method, value, *parts[:2])
 
     def _item(self, sequence: Any, index: Any) -> Value:
@@ -238,7 +247,13 @@ class Operators:
             return str(value)
         if kind_of(value) is int:
             return Text(("", ""), (term_of(value),))
-        return value if kind_of(value) is str else self.paths.unknown("a formatted value", value)
+        return value if kind_of(value) is str else self.paths.unknown("a formatted value", value, of_type=str)
+
+    def formatted(self, value: Value, specification: Value = "") -> Value:
+        """Return ``format(value, specification)`` as an arbitrary string."""
+        if specification != "" and not _accepts_format(values.known_type(value), specification):
+            self.paths.may_raise(value, specification)
+        return self.paths.unknown("a formatted value", of_type=str)
 
     def range(self, *bounds: Value) -> Value:
         """Return ``range(*bounds)``."""
@@ -271,7 +286,8 @@ class Operators:
     def select(self, condition: Value, a: Value, b: Value) -> Value:
         """Return ``a if condition else b``; for integers if possible without a branch."""
         if kind_of(a) is None or kind_of(b) is None:
-            return self.paths.unknown("", a, b)
+            are_integers = all(values.known_type(value) is int for value in (a, b))
+            return self.paths.unknown("", a, b, of_type=int if are_integers else None)
         test = self._comparisons.formula(condition)
         is_open = not test.doubt and not self.paths.is_implied(test) and not self.paths.is_implied(~test)
         if is_open and kind_of(a) is int and kind_of(b) is int:
@@ -287,7 +303,17 @@ class Operators:
             and is_concrete(*members, reverse)
         ):
             return self._calls.natively(sorted, members, reverse=reverse)
+        compared = bag if keys is None else self._bags.members(keys)
+        for first, second in itertools.combinations_with_replacement(compared.generators, 2):
+            self._comparisons.less(first.value, second.value)  # this notes a comparison that may raise
         return self._bags.shuffled(bag)
+
+    def arbitrary_sum(self, summands: Value) -> Value:
+        """Return any value in place of the sum of a collection."""
+        members = [source.value for source in self._bags.members(summands).generators]
+        if values.are_integers(*members):
+            return self.paths.unknown("a sum of many numbers", of_type=int)
+        return self.paths.unmodelled("a sum of many numbers", *members)
 
     def as_bool(self, value: Value = False) -> Value:
         """Return ``bool(value)``."""
@@ -307,3 +333,16 @@ class Operators:
         if isinstance(kind, type) and all(type(option) in (type, EnumType) for option in options):
             return issubclass(kind, classes)
         return self.paths.unknown("such a class", kind, classes)
+
+
+def _accepts_format(kind: Any, specification: Value) -> bool:
+    """Return whether every value of a type can be formatted with a specification."""
+    if kind not in (bool, int, float, str) or type(specification) is not str:
+        return False
+    if specification.endswith("c"):  # only some integers are characters
+        return False
+    try:
+        format(kind(), specification)
+    except ValueError:
+        return False
+    return True

@@ -55,8 +55,9 @@ def _sum(xs: Any, start: Any = 0) -> Any:
         return start
     if type(start) not in (int, bool):
         return kernel.unmodelled("a sum of such values")
-    is_count = all(type(x) in (int, bool) and 0 <= x <= 1 for x in xs)
-    return start + len([0 for x in xs if x]) if is_count else kernel.unknown("a sum of many numbers")
+    if all(type(x) in (int, bool) and 0 <= x <= 1 for x in xs):
+        return start + len([0 for x in xs if x])
+    return kernel.arbitrary_sum(xs)
 
 
 def _at(xs: Any, index: Any) -> Any:
@@ -210,7 +211,8 @@ FUNCTIONS: dict[Any, Any] = {
     broken: "broken",
     **{cls: lambda xs=(), *, cls=cls: kernel.collected(cls, xs) for cls in (tuple, list, set, frozenset)},
     **{how: lambda x, *, how=how: kernel.rounded(how, x) for how in (int, math.floor, math.ceil)},
-    **dict.fromkeys([repr, format, enumerated], lambda *_, **__: kernel.unknown("a formatted value")),
+    format: "formatted",
+    **dict.fromkeys([repr, enumerated], lambda *_, **__: kernel.unknown("a formatted value", of_type=str)),
     round: lambda *_: kernel.unmodelled("round()"),
     print: lambda *_, **__: None,
     typing.cast: lambda _, value: value,
@@ -319,7 +321,9 @@ def accumulated(old: Any, operation: str, parts: Any) -> Any:
         return old | dict(pair for part in parts for pair in part.items())
     if type(old) in (_SETS if operation == "__or__" else _LISTS):
         return type(old)([*old, *(x for part in parts for x in part)])
-    return sum(parts, old) if (operation, type(old)) == ("__add__", int) else kernel.unknown("a loop")
+    if (operation, type(old)) == ("__add__", int):
+        return sum(parts, old)
+    return kernel.unmodelled("a loop", old)
 
 
 def grouped(pairs: Any, kind: Any) -> Any:

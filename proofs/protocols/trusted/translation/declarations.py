@@ -39,13 +39,22 @@ class Range:
         return value >= self.least and (self.most is None or value <= self.most)
 
 
+def computed_defaults(protocol: Protocol, fixed: Collection[str]) -> dict[str, Callable[[Protocol], Any]]:
+    """Return the factory of each field whose default depends on other fields, unless the field is fixed."""
+    return {
+        field.name: field.default.factory
+        for field in attrs.fields(type(protocol))
+        if getattr(field.default, "takes_self", False) and not (field.init and field.name in fixed)
+    }
+
+
 def ranges_of(protocol: Protocol, fixed: Collection[str]) -> dict[str, Range]:
-    """Return the range of each integer parameter that is not fixed. Without a declared minimum it starts at 1."""
-    ranges = {}
+    """Return the range of each integer parameter that is neither fixed nor computed. By default it starts at 1."""
+    ranges, computed = {}, computed_defaults(protocol, fixed)
     for parameter in protocol.parameters():
         value, (low, high) = getattr(protocol, parameter.name), parameter.bounds
         is_field = parameter.name in attrs.fields_dict(type(protocol))  # a deprecated parameter is none
-        if is_field and type(value) is int and parameter.name not in fixed:
+        if is_field and type(value) is int and parameter.name not in (*fixed, *computed):
             least = min(value, 1) if low is None else math.ceil(low)
             most = None if high is None or high == math.inf else math.floor(high)
             ranges[parameter.name] = Range(parameter.name, least, most)
@@ -62,7 +71,7 @@ class Declarations:
         """A condition on the parameters, besides their ranges, without which ``nodes()`` fails."""
         self.may_reject = False
         """Whether ``nodes()`` may also fail for other parameters, in an operation that is not modelled."""
-        self._refuse_computed_defaults()
+        self._refuse_computed_defaults(fixed)
         for values in self.ranges.values():
             self._paths.facts += values.facts()
         fields = {
@@ -71,13 +80,13 @@ class Declarations:
         fields |= {name: Scalar(values.term) for name, values in self.ranges.items()}
         self._symbolic = Record(type(protocol), fields)
 
-    def _refuse_computed_defaults(self) -> None:
+    def _refuse_computed_defaults(self, fixed: Collection[str]) -> None:
         """Refuse a field that would keep its present value in the translation, but changes with the parameters."""
-        for field in attrs.fields(type(self.protocol)):
-            if self.ranges and field.name not in self.ranges and getattr(field.default, "takes_self", False):
-                self._paths.point_to(field.default.factory)
+        for name, factory in computed_defaults(self.protocol, fixed).items():
+            if self.ranges:
+                self._paths.point_to(factory)
                 self._paths.refuse(
-                    f"{field.name}, whose default is computed from the parameters; make it a property"
+                    f"{name}, whose default is computed from the parameters; make it a property"
                 )
 
     def results(self, method: str, convert: Callable[[Value], Any]) -> list[Generator]:

@@ -208,7 +208,7 @@ class Nodes:
         """Return the owner and the variable of the node with a name; of any node, if the name is not known."""
         name = self._bags.as_node(name)
         if isinstance(name, Unknown):
-            self._paths.may_raise()
+            self._paths.may_raise(name)
             name = self._bags.the(self.everybody(), name.why)
         if isinstance(name, str) and name in self.singles:
             return self.singles[

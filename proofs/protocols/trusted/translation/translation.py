@@ -17,8 +17,9 @@ from everyway.proofs.protocols.trusted.cells import GHOST, NETWORK, Cell, Symbol
 from everyway.proofs.protocols.trusted.faults import Coverage
 from everyway.proofs.protocols.trusted.interpreter.classes import fields_of
 from everyway.proofs.protocols.trusted.interpreter.interpreter import Interpreter
+from everyway.proofs.protocols.trusted.interpreter.loops import CHANGED_BY_LOOP
 from everyway.proofs.protocols.trusted.interpreter.node_names import NUMBERINGS
-from everyway.proofs.protocols.trusted.paths import Failure, Infeasible, Line, Paths, Visits
+from everyway.proofs.protocols.trusted.paths import Failure, Infeasible, Line, Paths, Unchecked, Visits
 from everyway.proofs.protocols.trusted.smt import Query, Solver
 from everyway.proofs.protocols.trusted.terms import INT, TRUE, Term
 from everyway.proofs.protocols.trusted.values import Generator, Record, Stored, any_of
@@ -34,6 +35,7 @@ from .steps import Steps
 _WORK_PER_STEP, _WORK_PER_WATCHED_STEP = 10_000, 50_000
 """After this much work on one step, its node's complex collections are forgotten."""
 _MAX_HOLES_IN_A_SIMPLE_KEY = 2
+_TOO_COMPLEX = "which takes too many paths to follow"
 _EFFORT_PER_QUERY = 200_000
 _WITHOUT_HANDLER = {Kind.DELIVERY: "ignore", Kind.CRASH: "crash", Kind.RESTART: "restart"}
 _CONSTANTS = ("network", "links", "timeouts", "assumes")
@@ -107,7 +109,24 @@ class Translation:
     @property
     def unchecked_lines(self) -> set[Line]:
         """The lines that may raise an exception for which there is no goal."""
-        return {line for visits in self.visits for line in visits.unchecked}
+        return {operation.line for visits in self.visits for operation in visits.unchecked}
+
+    def reachable_unchecked(self, invariant: Sequence[Term]) -> tuple[list[Unchecked], list[Line]]:
+        """Return the operations that may raise without a goal in a state that an invariant allows, in two groups.
+
+        The first prevent a proof. The second are the lines on which a proof is conditional: their operations are
+        modelled, but the prover has lost track of an operand. That is a field that was forgotten to save work or, in
+        the promise, a variable that a loop changes.
+        """
+        obstacles, conditional = set(), set()
+        for visits in self.visits:
+            excuses = [_TOO_COMPLEX, CHANGED_BY_LOOP] if visits is self._visits_of_promise else [_TOO_COMPLEX]
+            for operation, conditions in visits.unchecked.items():
+                if any(excuse in reason for excuse in excuses for reason in operation.reasons):
+                    conditional.add(operation.line)
+                elif not self.is_impossible(terms.upper(terms.disj(*conditions)), invariant):
+                    obstacles.add(operation)
+        return sorted(obstacles), sorted(conditional)
 
     def is_impossible(self, condition: Term, premises: Sequence[Term] = ()) -> bool:
         """Return whether z3 shows that a condition is false in all states that satisfy some premises."""
@@ -227,7 +246,7 @@ class Translation:
                 and (cell.kind is tuple or has_large_keys)
                 and field not in self._read_by_promises
             ):
-                self.state.forget(field, f"the field {cell.name}, which takes too many paths to follow")
+                self.state.forget(field, f"the field {cell.name}, {_TOO_COMPLEX}")
 
     def _hazards(self, steps: Sequence[_Explored]) -> dict[Term, Hazard]:
         conditions: dict[Hazard, list[Term]] = {}
