@@ -60,8 +60,8 @@ class Mutant:
     def applied(self) -> Iterator[bool]:
         """Apply the change for the duration of the context; yield whether it could be applied."""
         undo = self._change()
-        _clear_caches(self.file)
         try:
+            _clear_caches(self.file)  # this takes long enough for a time limit to abort it
             yield undo is not None
         finally:
             if undo is not None:

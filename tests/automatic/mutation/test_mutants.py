@@ -96,3 +96,18 @@ def test_a_model_that_violates_all_its_promises_is_not_mutated() -> None:
     found = strength(Transfer(), within="300s", workers=1)
     assert found.broken == ("no money from nowhere",)
     assert (found.attempts, found.left) == ((), len(CHANGES))
+
+
+def test_a_mutation_is_undone_if_a_time_limit_aborts_its_preparation(monkeypatch):
+    def abort(file):
+        monkeypatch.undo()
+        raise KeyboardInterrupt
+
+    generous = next(
+        mutant for mutant in mutants_of(Transfer()) if mutant.words.startswith("takes 'self.euros' for")
+    )
+    monkeypatch.setattr("everyway.automatic.mutation.mutants._clear_caches", abort)
+    with pytest.raises(KeyboardInterrupt), generous.applied():
+        pass
+    system = System(Transfer())
+    assert [after["ann"].euros for _, after in system.steps(next(system.initial()))] == [0, 1]
