@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterable, Iterator, Sequence
 
-from attrs import frozen
+from attrs import fields_dict, frozen
 
 from everyway.invariants.property import Property, PropertyKind
 from everyway.invariants.unused import unused_promises
@@ -87,6 +87,7 @@ def vacuity(
         found += [
             *(_mark_if_unused(expected, *found) for found in _messages(system, statistics)),
             *(_mark_if_unused(expected, *found) for found in _handlers(system, statistics, expected)),
+            *_exemptions_as_fields(system),
             *_faults(system, statistics, is_complete=is_complete and not statistics.pruned),
             *dict.fromkeys(one for node in system.start.values() for one in node._findings(system.start)),
         ]
@@ -185,6 +186,18 @@ def _handlers(
             else ""
         )
         yield "timeouts", Finding("timeouts-never-fired", f"no timeout ever fired{late}")
+
+
+def _exemptions_as_fields(system: System) -> Iterator[Finding]:
+    """An annotation makes ``can_fail`` or ``can_crash`` a field of the state, which exempts the node from nothing."""
+    for kind in system.node_classes:
+        for name in ("can_fail", "can_crash"):
+            if name in fields_dict(kind):
+                yield Finding(
+                    "unread-setting",
+                    f"{kind.__name__}.{name} is a field, so faults still strike the node; write {name} = False "
+                    f"without an annotation",
+                )
 
 
 def _faults(system: System, statistics: Statistics, *, is_complete: bool) -> Iterator[Finding]:

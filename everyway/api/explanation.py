@@ -127,12 +127,13 @@ def _steps(system: TransitionSystem, state: Any) -> list[tuple[Any, Any]]:
 
 
 def _timed_ways_out(
-    check: Check, verdict: Verdict, search: TimedSearch, seconds: float
+    check: Check, verdict: Verdict, search: TimedSearch | None, seconds: float
 ) -> tuple[tuple[str, ...], ...] | None:
     """Return the ways out in a timed check, where the safety of a state depends on its clocks."""
     from everyway.explorer.timed.ways_out import ways_out
 
-    found = ways_out(search, verdict.property, seconds)
+    # The automatic search keeps no zones, so its ways out are unknown.
+    found = None if search is None else ways_out(search, verdict.property, seconds)
     if found is None:
         return None
     return tuple(tuple(dict.fromkeys(told(action, check.system) for action in ways)) for ways in found)

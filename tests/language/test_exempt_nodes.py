@@ -119,3 +119,13 @@ def test_a_notice_does_not_deny_the_timeouts_of_an_exempt_node():
         "premature timeouts cannot occur in this model: no node that can fail has a timeout pending while another step "
         "is possible"
     ]
+
+
+def test_an_exemption_with_an_annotation_gets_a_notice():
+    @frozen
+    class Annotated(Client):
+        can_crash: bool = False
+
+    assert [notice.text for notice in check(Payment(Annotated), once).notices] == [
+        "Annotated.can_crash is a field, so faults still strike the node; write can_crash = False without an annotation"
+    ]

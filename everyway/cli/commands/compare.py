@@ -90,6 +90,9 @@ def _print(found: Comparison, out: Console) -> None:
 
     first, second = found.names
     write(f"{first} compared with {second}", "bold", column=0)
+    for place, frontier in zip(("first", "second"), found.frontiers, strict=True):
+        for exemption in frontier.scope.exemptions(frontier.kinds):
+            write(f"in the {place}, {exemption}", column=0)
     out.print()
     for name in dict.fromkeys(one.promise for one in found.differences):
         write(name, "bold", " ≠" if supports_unicode(out) else " !=", 3)
