@@ -169,7 +169,7 @@ def test_the_page_has_a_diagram_of_every_counterexample_and_every_witness():
     ]
     assert shown
     assert page.count("data:image/svg+xml;base64,") == len(shown)
-    assert "http" not in page.replace("http://www.w3.org", "")
+    assert "http" not in page.replace("http://www.w3.org", "").replace("<meta http-equiv=", "")
 
 
 # The generated documentation.

@@ -189,6 +189,7 @@ def crossed(reads, worlds, others) -> list[World]:
                 memory=mixed("observer", "memory"),
                 start=(world if ("start", 0) in read else other).start,
                 cells=chosen("variable", "cells"),
+                cut_links=(world if ("cut_links", 0) in read else other).cut_links,
             )
         )
     return made
