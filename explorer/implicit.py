@@ -12,8 +12,7 @@ import attrs
 from attrs import frozen
 
 from everyway.invariants.property import Property
-from everyway.language.system import System
-from everyway.language.transition_system import TransitionSystem
+from everyway.language.transition_system import TransitionSystem, initial_nodes
 
 from .verdict import Outcome, Verdict
 
@@ -25,7 +24,7 @@ class ImplicitPromise(Property):
 
 def promises_of_nodes(system: TransitionSystem) -> list[Property]:
     """Return the properties that the nodes of a system promise implicitly."""
-    nodes = system.start.values() if isinstance(system, System) else ()
+    nodes = initial_nodes(system).values()
     return list(dict.fromkeys(prop for node in nodes for prop in node._implicit_promises()))
 
 

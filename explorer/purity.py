@@ -21,7 +21,7 @@ from everyway.language.purity.determinism import PURITY_RULE, SetOrder, rebuild,
 from everyway.language.purity.model_code import ModelCode
 from everyway.language.shared import ActionRunner, Shared, State, acts
 from everyway.language.system import System
-from everyway.language.transition_system import TransitionSystem
+from everyway.language.transition_system import TransitionSystem, initial_nodes
 from everyway.language.watchable import Watchable
 from everyway.language.world import World
 from everyway.support.errors import ModelError
@@ -100,7 +100,7 @@ class Purity:
             one in self._system_code.functions for one in watched
         )
         """Whether steps depend on model code besides handlers, whose calls are all repeated anyway."""
-        nodes = system.start if isinstance(system, System) else {}
+        nodes = initial_nodes(system)
         self._verifiers = [
             make(nodes) for make in dict.fromkeys(type(node)._verifier for node in nodes.values())
         ]

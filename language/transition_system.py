@@ -6,13 +6,16 @@ defaults for everything else; ``is_fault`` and ``is_repair`` in ``action.py`` do
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Protocol
 
 from everyway.support.errors import ModelError
 
 from .action import is_fault, is_repair
 from .boundary import boundary_of
+from .faults import Faults
+from .message import NodeId
+from .node import Node
 from .system import System
 
 
@@ -34,6 +37,16 @@ class TransitionSystem(Protocol):
 def model_of(system: TransitionSystem) -> Any:
     """Return the object that the user wrote: the protocol of a ``System``, and any other system itself."""
     return system.protocol if isinstance(system, System) else system
+
+
+def initial_nodes(system: TransitionSystem) -> Mapping[NodeId, Node]:
+    """Return the initial state of each node by name. Only a ``System`` has nodes."""
+    return system.start if isinstance(system, System) else {}
+
+
+def fault_budgets(system: TransitionSystem) -> Faults:
+    """Return the budgets of the faults that may strike. Only a ``System`` has any."""
+    return system.faults if isinstance(system, System) else Faults()
 
 
 class SearchedSystem:

@@ -86,7 +86,13 @@ app = typer.Typer(
     name="everyway",
     cls=Program,
     help="Check a distributed protocol in every way it can go: every interleaving, loss, crash and timeout.",
-    epilog="To check an application with pytest, see `everyway learn races` and `everyway learn live`.",
+    epilog=(
+        "Examples:\n\n"
+        "everyway check 2pc --crashes 1\n"
+        "everyway check path/to/model.py\n"
+        "everyway learn tutorial\n\n"
+        "To check an application with pytest, see `everyway learn races` and `everyway learn live`."
+    ),
     no_args_is_help=True,
     pretty_exceptions_enable=False,
     context_settings={"help_option_names": ["-h", "--help"]},

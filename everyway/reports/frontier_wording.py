@@ -34,7 +34,7 @@ from everyway.invariants.property import PropertyKind
 from everyway.language import FAULT_KINDS, Model, Network, System
 from everyway.language.faults import FAULTS
 from everyway.language.time.timing import Bounds
-from everyway.language.transition_system import TransitionSystem, model_of
+from everyway.language.transition_system import TransitionSystem, fault_budgets, model_of
 from everyway.support.naming import counted, enumerated
 
 from .wording import fairness_arguments, subject
@@ -467,7 +467,7 @@ def deciding_commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]
     changed = {name: now for name, (now, usual) in values.items() if isinstance(now, int) and now != usual}
     is_goal = all(prop.kind is PropertyKind.POSSIBLE for prop in undecided)
     options += _parameter_arguments(changed)
-    for kind, budget in getattr(system, "faults", ()):
+    for kind, budget in fault_budgets(system):
         count = exceeded.get(kind, budget.count)
         if kind == "restarts":
             count = min(count, exceeded.get("crashes", count))

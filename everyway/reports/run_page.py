@@ -30,7 +30,7 @@ from everyway.explorer.distance import ABORT_AFTER_SECONDS, NEVER, UNKNOWN
 from everyway.explorer.shrinking.violations import is_broken_by
 from everyway.invariants.property import Property, PropertyKind, always
 from everyway.language import EverywayError, Model, System, UsageError
-from everyway.language.transition_system import model_of
+from everyway.language.transition_system import initial_nodes, model_of
 from everyway.support.duration import fitting_unit, format_time
 
 from .regression import as_test
@@ -122,7 +122,7 @@ def _space(report: Report, runs: Sequence[_Run]) -> Space:
     for run in sorted(runs, key=lambda run: run.verdict is not shown):  # match the colours of the diagram
         for word, tone in run.trace.tones.items() if run.trace is not None else ():
             tones.setdefault(word, tone)
-    names = report.system.roster.names if isinstance(report.system, System) else ()
+    names = tuple(initial_nodes(report.system))
 
     def distances(states: Sequence[Any]) -> list[tuple[int, ...]]:
         columns = []

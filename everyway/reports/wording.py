@@ -15,7 +15,7 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.searching import RESUMABLE_REASONS
 from everyway.invariants.property import PropertyKind
 from everyway.language import Fairness, Kind, System, Timeouts
-from everyway.language.transition_system import TransitionSystem
+from everyway.language.transition_system import TransitionSystem, fault_budgets
 from everyway.models.catalogue import PLACES, model
 from everyway.support.errors import ModelError
 from everyway.support.naming import counted, enumerated, hyphenated, spaced
@@ -220,8 +220,8 @@ def describe_coverage(report: Report) -> Iterator[str]:
         longer = [f"'{one.property.name}'" for one in report.verdicts if one.length and not one.is_shortest]
         if longer:
             yield f"a shorter schedule may exist for {enumerated(longer)}"
-    if isinstance(report.system, System) and report.statistics.engine != "reduced":
-        for kind, budget in report.system.faults:
+    if report.statistics.engine != "reduced":
+        for kind, budget in fault_budgets(report.system):
             if budget and not budget.is_unlimited:
                 spent = report.statistics.spent[kind]
                 yield f"{kind} ≤ {budget}: used up in {spent:,} of {states}"

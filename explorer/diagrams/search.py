@@ -23,6 +23,7 @@ from everyway.invariants.property import Property, PropertyKind
 from everyway.language.boundary import boundary_of
 from everyway.language.shared import Shared
 from everyway.language.system import System
+from everyway.language.transition_system import fault_budgets
 from everyway.support.errors import ModelError
 from everyway.support.naming import counted, enumerated
 
@@ -109,7 +110,7 @@ class DiagramSearch(BoundedSearch):
     def _search(self) -> None:
         if boundary_of(self.system) is not None:
             raise UnsupportedError("the model has a boundary")
-        if isinstance(self.system, System) and (unknown := self.system.faults.other_than(SOUND_FAULTS)):
+        if unknown := fault_budgets(self.system).other_than(SOUND_FAULTS):
             raise UnsupportedError(f"they are not known to be sound under {enumerated(unknown)}")
         if any(prop.kind is PropertyKind.TEMPORAL for prop in self.properties):
             raise UnsupportedError("liveness properties need the graph of all states")

@@ -22,7 +22,7 @@ from everyway.language.node import Process
 from everyway.language.purity.model_code import ModelCode
 from everyway.language.shared import Shared, layout_of
 from everyway.language.system import System
-from everyway.language.transition_system import TransitionSystem
+from everyway.language.transition_system import TransitionSystem, fault_budgets
 
 REVISION = 4
 """Stored with every search. ``everyway-checkpoint/6`` and ``everyway-climb/1`` have revision 1."""
@@ -192,6 +192,6 @@ def corrections_since(
     """Return the corrections after ``revision`` that affect a stored result. ``faults`` overrides those of the
     system."""
     if faults is None:
-        faults = system.faults if isinstance(system, System) else Faults()
+        faults = fault_budgets(system)
     subject = Subject(system, properties, faults, may_have_livelocks)
     return [one for one in CORRECTIONS if one.revision > revision and one.applies(subject)]

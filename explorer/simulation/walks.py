@@ -24,8 +24,7 @@ from everyway.explorer.verdict import Outcome, Path, Verdict, Visit
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.action import is_fault
 from everyway.language.fairness import fairness_classes
-from everyway.language.faults import Faults
-from everyway.language.transition_system import SearchedSystem, TransitionSystem
+from everyway.language.transition_system import SearchedSystem, TransitionSystem, fault_budgets
 from everyway.language.world import is_progress
 from everyway.support.naming import counted
 
@@ -144,8 +143,7 @@ class Walks(BoundedSearch):
     @property
     def _has_faults(self) -> bool:
         """Whether the system has any fault budget."""
-        faults = getattr(self.system, "faults", None)
-        return isinstance(faults, Faults) and any(budget for _, budget in faults)
+        return any(budget for _, budget in fault_budgets(self.system))
 
     def verdicts(self) -> tuple[Verdict, ...]:
         """Return the verdicts. Walks can find violations and witnesses; everything else is unknown."""

@@ -47,6 +47,14 @@ _NODE_NAMES = {
 
 def misspelt_declarations(system: TransitionSystem) -> Iterator[Finding]:
     """Yield a notice for each unused attribute of a model or a node that resembles one that everyway reads."""
+    for cls, name, meant in misspelt_attributes(system):
+        yield Finding(
+            "misspelt-name", f"the name {name} in {cls.__name__} has no effect. Rename it to '{meant}'"
+        )
+
+
+def misspelt_attributes(system: TransitionSystem) -> Iterator[tuple[type, str, str]]:
+    """Yield the class, the name and the intended name of each such attribute."""
     classes: dict[type, Collection[str]] = {}
     if isinstance(system, System):
         classes[type(system.protocol)] = _OF_ALL_MODELS + _OF_PROTOCOLS
@@ -63,10 +71,7 @@ def misspelt_declarations(system: TransitionSystem) -> Iterator[Finding]:
             if name not in used and not name.startswith("_") and (meant := _near_miss(name, known)):
                 sources = (current_source(namespace_of(one).get("__file__") or "").text for one in bases)
                 if meant not in vars(base) and not any(re.search(rf"[.'\"]{name}\b", one) for one in sources):
-                    yield Finding(
-                        "misspelt-name",
-                        f"the name {name} in {base.__name__} has no effect. Rename it to '{meant}'",
-                    )
+                    yield base, name, meant
 
 
 def misspelt_name(field: str, owners: Iterable[type], written: ast.expr, system: TransitionSystem) -> str:

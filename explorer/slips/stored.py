@@ -15,8 +15,7 @@ import attrs
 from everyway.inspection.references import closure_of
 from everyway.inspection.source import definition_of
 from everyway.language.shared import State
-from everyway.language.system import System
-from everyway.language.transition_system import TransitionSystem
+from everyway.language.transition_system import TransitionSystem, initial_nodes, model_of
 from everyway.language.world import World
 
 from .expressions import ANYTHING, DISPLAYS, UNRESOLVED, fallbacks_in, resolve
@@ -102,7 +101,7 @@ class StoredValues:
     @cached_property
     def _runs_production_code(self) -> bool:
         """Whether nodes run production code, which computes its results in any way."""
-        return isinstance(self.system, System) and any(node._runs() for node in self.system.start.values())
+        return any(node._runs() for node in initial_nodes(self.system).values())
 
     @cached_property
     def _writes(self) -> Writes:
@@ -154,8 +153,7 @@ class StoredValues:
         promises = {site.function for site in self._record.sites()}
         found: list[Any] = []
         # Code reads parameters, the configuration of nodes and class attributes through self.
-        system = self.system
-        for owner in [system.protocol, *system.start.values()] if isinstance(system, System) else [system]:
+        for owner in [model_of(self.system), *initial_nodes(self.system).values()]:
             classes = [one for one in type(owner).__mro__ if one.__module__ != "builtins"]
             shared = [
                 value for one in classes for name, value in vars(one).items() if not name.startswith("_")

@@ -13,8 +13,12 @@ from everyway.explorer.control.limits import Limits
 from everyway.inspection.ownership import Owner, namespace_of, owner_of_class
 from everyway.language import Budget, Fairness, Faults, Network, Observer, Shared, System, Timeouts, Timing
 from everyway.language.assumption import Assumption
+from everyway.language.faults import FAULTS
 from everyway.language.finding import Finding
+from everyway.language.protocol import Protocol
 from everyway.language.transition_system import TransitionSystem
+
+from .misspellings import misspelt_attributes
 
 _PASS_FAULTS = (
     "Give fault budgets to the check, as in --losses 1, or limit them with assumes = (assume(...),)"
@@ -31,28 +35,34 @@ _ADVICE: dict[type, str] = {
     Observer: "A protocol returns its observers from observers()",
 }
 """For each type of setting, how to give it effect."""
+_ADVICE_BY_NAME = {
+    **dict.fromkeys(("faults", *FAULTS), _PASS_FAULTS),
+    "limits": _ADVICE[Limits],
+    "can_fail": "Set can_fail = False in the class of each node that no fault may strike",
+    "can_crash": "Set can_crash = False in the class of each node that never crashes",
+}
+"""The same for attributes of a protocol whose value does not show that they are settings, such as properties."""
 _READ_OF_PROTOCOLS = ("fairness", "network", "links", "timeouts", "assumes")
 
 
 def unread_settings(system: TransitionSystem) -> Iterator[Finding]:
     """Yield a notice for each attribute of a model or node that holds a setting which has no effect."""
+    misspelt = [name for _, name, _ in misspelt_attributes(system)]  # these have a notice of their own
     if isinstance(system, Shared):
-        yield from _unread(system, ("fairness",))
+        yield from _unread(system, ["fairness", *misspelt])
     elif isinstance(system, System):
-        has_timing = system.protocol.declared_timing() is not None
-        yield from _unread(
-            system.protocol, (*_READ_OF_PROTOCOLS, "timing") if has_timing else _READ_OF_PROTOCOLS
-        )
+        skipped = [*_READ_OF_PROTOCOLS, *misspelt]
+        if system.protocol.declared_timing() is not None:
+            skipped.append("timing")
+        yield from _unread(system.protocol, skipped)
         for node in {type(node): node for node in system.start.values()}.values():
-            yield from _unread(node, (), also_read_by=type(system.protocol))
+            yield from _unread(node, misspelt, also_read_by=type(system.protocol))
 
 
-def _unread(
-    owner: object, read_by_everyway: Collection[str], also_read_by: type = object
-) -> Iterator[Finding]:
+def _unread(owner: object, skipped: Collection[str], also_read_by: type = object) -> Iterator[Finding]:
     own_classes = _users_classes(type(owner))
     for name in dict.fromkeys(name for cls in own_classes for name in vars(cls)):
-        advice = "" if name in read_by_everyway or name.startswith("__") else _advice(owner, name)
+        advice = "" if name in skipped or name.startswith("__") else _advice(owner, name)
         if advice and not any(_is_read(name, cls) for cls in (*own_classes, *_users_classes(also_read_by))):
             place = f"{type(owner).__name__}.{name}"
             yield Finding("unread-setting", f"{place} has no effect, because nothing reads it. {advice}")
@@ -65,6 +75,8 @@ def _users_classes(cls: type) -> list[type]:
 def _advice(owner: object, name: str) -> str:
     """Return how to give effect to an attribute that holds a setting, or several; empty for any other attribute."""
     value = inspect.getattr_static(owner, name)  # runs no property
+    if isinstance(owner, Protocol) and name in _ADVICE_BY_NAME and name not in _parameter_names(owner):
+        return _ADVICE_BY_NAME[name]
     if isinstance(value, MemberDescriptorType):
         value = getattr(owner, name, None)
     if name == "timing" and (isinstance(value, (str, dict)) or inspect.isfunction(value)):
@@ -73,6 +85,10 @@ def _advice(owner: object, name: str) -> str:
         value.values() if isinstance(value, dict) else value if isinstance(value, (tuple, list)) else [value]
     )
     return next((advice for item in items for kind, advice in _ADVICE.items() if isinstance(item, kind)), "")
+
+
+def _parameter_names(protocol: Protocol) -> set[str]:
+    return {parameter.name for parameter in protocol.parameters()}
 
 
 def _is_read(name: str, cls: type) -> bool:

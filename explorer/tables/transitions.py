@@ -17,6 +17,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from everyway.explorer.control.memory import MemoryBudget
+from everyway.language.action import is_fault, is_repair
 from everyway.language.purity.equality import refuse_difference
 
 from .arrays import NONE, GrowingArray, RowSet, slices
@@ -395,14 +396,11 @@ class TransitionTables:
                 flags = (False,) * 7
             else:
                 if action is not previous:
-                    is_fault, is_repair = (
-                        getattr(action, "is_fault", False),
-                        getattr(action, "is_repair", False),
-                    )
+                    fault_flags = is_fault(action), is_repair(action)
                     writes, previous = bool(getattr(action, "writes", ())), action
                 may_sleep = not is_cut and not (is_same and puts)
                 is_simple = may_sleep and run == 1 and not writes
-                flags = is_fault, is_repair, is_cut, writes, may_sleep, is_simple and is_same, is_simple
+                flags = *fault_flags, is_cut, writes, may_sleep, is_simple and is_same, is_simple
             records.append(_pack_move(run, then, put, len(puts), awaits, *flags, is_optional))
             all_puts += puts
         self.moves.add(np.frombuffer(b"".join(records), MOVE))

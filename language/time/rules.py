@@ -44,11 +44,23 @@ def _timeouts(value: Any) -> tuple[Rule, ...]:
 
 
 def _named(kind: Literal["delay", "timeout"], value: Any) -> tuple[Rule, ...]:
-    if isinstance(value, str) or not isinstance(value, Iterable):
+    if isinstance(value, Mapping):
+        pairs = list(value.items())
+    elif isinstance(value, Iterable) and not isinstance(value, str):
+        pairs = list(value)
+    else:
+        pairs = [value]
+    if not all(map(_is_named_time, pairs)):
         example = "{'participant': '50ms'}" if kind == "timeout" else "{'Vote': '1..10ms'}"
         raise UsageError(f"Timing({kind}s=...) needs the times by name, such as {example}, not {value!r}.")
-    pairs: Iterable[Any] = value.items() if isinstance(value, Mapping) else value
-    return tuple(one if isinstance(one, Rule) else _rule(kind, one[0], one[1]) for one in pairs)
+    return tuple(pair if isinstance(pair, Rule) else _rule(kind, *pair) for pair in pairs)
+
+
+def _is_named_time(value: object) -> bool:
+    match value:
+        case Rule() | [str(), _]:
+            return True
+    return False
 
 
 def _drift(value: Any) -> Fraction:

@@ -191,6 +191,27 @@ def test_a_setting_that_nothing_reads_gets_a_notice():
     ]
 
 
+def test_a_setting_of_a_protocol_is_also_recognized_by_its_name():
+    class Hopeful(Untimed):
+        can_crash = False
+        crashes = 1
+
+        @property
+        def faults(self):
+            raise AssertionError("a property is not evaluated")
+
+    assert notices_of(Hopeful()) == [f"Hopeful.{name}" for name in ("can_crash", "crashes", "faults")]
+
+
+def test_a_misspelt_setting_gets_one_notice():
+    class Hasty(Untimed):
+        timings = bounds(16)
+
+    assert [notice.text for notice in check(Hasty()).notices if "no effect" in notice.text] == [
+        "the name timings in Hasty has no effect. Rename it to 'timing'"
+    ]
+
+
 def test_a_setting_that_the_model_reads_gets_none():
     class Tidy(Patient):
         reliable_links = assume(losses=0)

@@ -40,6 +40,12 @@ def test_the_examples_of_a_command_can_be_typed_as_they_are(everyway, name):
                 find_target(model)
 
 
+def test_the_examples_of_the_program_can_be_typed_as_they_are(everyway):
+    lines = [line.split() for line in everyway("--help").stdout.partition("Examples:")[2].splitlines()]
+    examples = [words[1:] for words in lines if words[:1] == ["everyway"] and "path/to/" not in words[-1]]
+    assert [(words[0], everyway(*words).exit_code) for words in examples] == [("check", 1), ("learn", 0)]
+
+
 @pytest.mark.parametrize("old_name", ["frontiers", "state-counts"])
 def test_learn_accepts_the_page_names_of_earlier_releases(everyway, old_name):
     result = everyway("learn", old_name)

@@ -98,7 +98,9 @@ class StaleRequest(Protocol):
         return [always(complete)]
 
 
-@pytest.mark.parametrize("order", itertools.permutations(["leader", "registry", "member"]), ids="-".join)
+@pytest.mark.parametrize(
+    "order", list(itertools.permutations(["leader", "registry", "member"])), ids="-".join
+)
 def test_the_fault_and_the_order_are_named_in_any_order_of_the_nodes(order):
     trace = counterexample(StaleRequest(order), wipes="1:member")
     handlers = ["", *(step.action.handler for step in trace.steps)]

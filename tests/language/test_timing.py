@@ -246,7 +246,7 @@ def test_rules_for_special_messages_and_channels_come_before_the_general_one() -
 
 
 @pytest.mark.parametrize("argument", ["timeouts", "delays"])
-@pytest.mark.parametrize("value", ["5ms", 5])
+@pytest.mark.parametrize("value", ["5ms", "", 5, ["5ms"], [5], [("leader",)], {int: "5ms"}], ids=repr)
 def test_times_without_names_are_refused(argument, value):
     with pytest.raises(UsageError, match=rf"Timing\({argument}=...\) needs the times by name"):
         Timing(**{argument: value})

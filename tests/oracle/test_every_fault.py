@@ -1,17 +1,21 @@
-"""Every entry of ``FAULTS`` in every engine, reduction and picture. A new kind of fault is tested without an edit."""
+"""Every entry of ``FAULTS`` in every engine, reduction, proof and picture. A new kind is tested without an edit."""
 
+import math
 from functools import cache
 
 import pytest
 from attrs import frozen
+from reducible_systems import compare
 
 from everyway import (
+    Faults,
     Kind,
     Message,
     Node,
     Outcome,
     Protocol,
     Timing,
+    always,
     check,
     choice,
     durable,
@@ -23,6 +27,7 @@ from everyway import (
     timeout,
     volatile,
 )
+from everyway.api.frontier import survival
 from everyway.api.schedules import replay_schedule, spell
 from everyway.automatic.frontier import inference
 from everyway.counterexamples.render import save
@@ -30,10 +35,13 @@ from everyway.counterexamples.terminal import to_text
 from everyway.explorer.check import as_system
 from everyway.explorer.dead_messages import applicability as dead_messages
 from everyway.explorer.diagrams import search as diagrams
+from everyway.explorer.reduction.conditions import obstacle_for_system
 from everyway.explorer.shrinking.steps import shrink_path
 from everyway.explorer.tables.symmetry import symmetry
 from everyway.language.action import EFFECTS
 from everyway.language.faults import FAULTS
+from everyway.proofs.api import ProofOutcome, prove_protocol
+from everyway.proofs.reports.protocol_proof import theorem
 from everyway.reports.run_page import run_page
 
 every_fault = pytest.mark.parametrize("kind", FAULTS)
@@ -171,6 +179,38 @@ def test_every_engine_and_reduction_reaches_the_same_states(kind, options):
     report = check(Office(), unreached, deadlock=False, **budgets(kind), **options)
     assert report.is_complete
     assert violated(report) == expected
+
+
+@every_fault
+def test_the_reduced_search_reaches_the_same_states_or_names_the_fault(kind):
+    system = as_system(Office(), **budgets(kind))
+    if obstacle := obstacle_for_system(system):
+        assert kind in obstacle
+    else:
+        assert compare(system, len(reachable(kind)))["compared"]
+
+
+@every_fault
+def test_the_automatic_search_breaks_the_same_promises(kind):
+    unreached, expected = promises(kind)
+    found = survival(Office(), unreached, Faults(**budgets(kind)), math.inf, deadlock=False)
+    assert {standing.property.name for standing in found.standings if standing.breaks} == expected
+
+
+@always
+def calm(world):
+    """Only a fault that alters a message breaks this."""
+    return all(worker.mood not in ("rushed", "warned") for worker in world.nodes(Worker))
+
+
+def test_a_theorem_excludes_each_fault_that_breaks_its_promise():
+    (proof,) = prove_protocol(Office(), [calm], checks_first=False).promises
+    assert proof.outcome is ProofOutcome.PROVED
+    scope = theorem(Office(), proof)
+    for kind, fault in FAULTS.items():
+        if fault.plural not in scope["not for"]:
+            assert all(map(calm.predicate, reachable(kind))), kind
+            assert fault.plural in scope["under"] or kind in ("heals", "premature")
 
 
 @every_fault

@@ -34,7 +34,7 @@ from everyway.cli.preparation import (
 )
 from everyway.cli.progress import progress
 from everyway.cli.summary import print_report
-from everyway.language import System
+from everyway.language.transition_system import fault_budgets
 from everyway.reports.check_json import exit_code
 from everyway.support.naming import counted
 
@@ -128,9 +128,8 @@ def _coverage(report: Simulation) -> Iterator[str]:
     yield f"not the whole space: {report.stopped}"
     if any(verdict.path is not None and verdict.length for verdict in report.verdicts):
         yield "a violating walk is shrunk; a shorter schedule may exist, and `everyway check` would find it"
-    if isinstance(report.system, System):
-        first = "the first " if report.distinct is None else ""
-        for kind, budget in report.system.faults:
-            if budget and not budget.is_unlimited:
-                spent = report.statistics.spent[kind]
-                yield f"{kind} ≤ {budget}: used up in {spent:,} of {first}{report.statistics.states:,} states"
+    first = "the first " if report.distinct is None else ""
+    for kind, budget in fault_budgets(report.system):
+        if budget and not budget.is_unlimited:
+            spent = report.statistics.spent[kind]
+            yield f"{kind} ≤ {budget}: used up in {spent:,} of {first}{report.statistics.states:,} states"

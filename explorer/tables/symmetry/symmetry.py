@@ -25,6 +25,7 @@ from everyway.language.handler_outcome import HandlerOutcome
 from everyway.language.observer import Event, Observer
 from everyway.language.shared import Shared, groups_of
 from everyway.language.system import System
+from everyway.language.transition_system import fault_budgets
 from everyway.support.naming import enumerated, spaced
 
 from .canonical import Canonicalizer
@@ -429,7 +430,7 @@ def symmetric_groups(system: System | Shared) -> list[list[str]]:
         groups += [group for group in alike.values() if len(group) > 1]
     if len({name for group in groups for name in group}) != sum(map(len, groups)):
         raise NotSymmetricError("a node is in two groups")
-    if groups and isinstance(system, System) and (unknown := system.faults.other_than(SOUND_FAULTS)):
+    if groups and (unknown := fault_budgets(system).other_than(SOUND_FAULTS)):
         raise NotSymmetricError(f"it is not known to be sound under {enumerated(unknown)}")
     return groups
 
