@@ -14,7 +14,7 @@ from everyway.live.races.accepted import SCHEMA, Acceptance, append_accepted, re
 from everyway.live.races.anomalies import Anomaly, SerialOutcomes
 from everyway.live.races.environment import find_database_url
 from everyway.live.races.findings import Harm, RaceFinding
-from everyway.live.races.frameworks.request import Answer
+from everyway.live.races.frameworks.request import Answer, RecordedRequest
 from everyway.live.races.hunter import OUT_OF_TIME
 from everyway.live.races.ledger import MAX_ATTEMPTS, Ledger, RaceRecord, RequestTally
 from everyway.live.races.plugin import find_options_with_value, repeatable_arguments
@@ -119,7 +119,8 @@ def test_pairs_are_listed_after_the_time_limit(tmp_path, monkeypatch):
     recorder = Recorder(SimpleNamespace(log=log), ledger, "", seconds=0)
     exchange = make_class("Exchange", ["method", "name", "status"])
     for name in ("POST /a", "POST /b"):
-        request = SimpleNamespace(exchange=exchange("POST", name, 200), finish=lambda: None, is_request=True)
+        request = RecordedRequest()
+        request.exchange = exchange("POST", name, 200)
         with recorder.watching(request):
             log.on_statement("UPDATE t SET n = 1")
     assert {one.name: one.reason for one in report(ledger.read()[0]).not_raced} == dict.fromkeys(

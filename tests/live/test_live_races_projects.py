@@ -290,6 +290,24 @@ def test_a_test_that_fails_only_on_postgres_is_named_with_the_option(club):
     assert "--races-keep-sqlite turns that off.\n1 test fails only because of this switch" in club.output
 
 
+def test_each_direct_call_of_a_view_is_raced_or_counted(tmp_path_factory):
+    for module in ("pytest_django", "rest_framework"):
+        pytest.importorskip(module)
+    run = hunt(tmp_path_factory, "django_views")
+    assert [found[:2] for found in findings(run)] == [
+        ("lost-update", "POST add_point()"),
+        ("double-success", "POST Codes.redeem()"),
+    ]
+    assert raced(run) == ["POST AddPoint.post()", "POST Codes.redeem()", "POST Reset()", "POST add_point()"]
+    assert {record["requests"][0]: record["reason"] for record in run.report["not_raced"]} == {
+        "POST Reset.reset()": "the test calls only a part of the view, which does not receive the request",
+        "POST add_code_and_fail()": "the view raises an exception in the test",
+        "POST add_code_and_refuse()": "the view raises an exception in the test",
+        "Views that tests call themselves": "another profiler is running",
+    }
+    assert run.output.splitlines()[-1].startswith("8 passed, 4 not raced in ")
+
+
 def test_a_remedy_fits_the_rows_the_serial_orders_and_the_code(tmp_path_factory):
     pytest.importorskip("flask")
     run = hunt(tmp_path_factory, "flask_remedies")

@@ -8,6 +8,7 @@ import os
 import signal
 import socket
 import sys
+import threading
 import time
 import traceback
 import warnings
@@ -137,6 +138,7 @@ class Hunter:
             gc.disable()  # a destructor might remove a file of the test
             sys.settrace(None)
             sys.setprofile(None)
+            threading.setprofile(None)
             os.setsid()
             signal.set_wakeup_fd(-1)
             inodes = replace_descriptors(channel.fileno())

@@ -130,12 +130,18 @@ class Recorder:
                 self._note_overlap(request)
         finally:
             self._tally.counts["requests"] += request.is_request
-            _is_inside_request.reset(token)
+            with suppress(ValueError):  # an async view that has not ended is abandoned from another context
+                _is_inside_request.reset(token)
             if is_alone:
                 self._lock.release()
 
+    def note_unseen(self, name: str, reason: str) -> None:
+        """See ``Listener``."""
+        record = RaceRecord(make_key(name), self._test or "", (name,), MAX_ATTEMPTS)
+        self._failures[name] = record.failed(reason)
+
     def _note_overlap(self, request: RecordedRequest) -> None:
-        if request.exchange.method not in ("GET", "HEAD", "OPTIONS"):
+        if request.is_request and request.exchange.method not in ("GET", "HEAD", "OPTIONS"):
             with without_mocks(), suppress(Exception):
                 request.finish()
                 for record in self._claim(make_key(request.exchange.name), request.exchange.name):
@@ -183,9 +189,7 @@ class Recorder:
                         sent = self._describe(request, capture, frozenset(map(sql.mask, statements)))
                         self._plan(sent, hunter, [name for name in [*sys.modules] if name not in modules])
                 except Exception as error:  # the test must not notice
-                    name = request.exchange.name
-                    record = RaceRecord(make_key(name), self._test or "", (name,), MAX_ATTEMPTS)
-                    self._failures[name] = record.failed(describe_error(error))
+                    self.note_unseen(request.exchange.name, describe_error(error))
                 self._statements = None
                 if isinstance(hunter, Hunter):
                     self._release(hunter)
@@ -223,6 +227,10 @@ class Recorder:
         exchange = sent.request.exchange
         claimed = self._claim(sent.key, sent.name) if sent.written else []
         races = [Assignment(record, exchange, imported) for record in claimed]
+        if sent.request.obstacle:
+            for record in claimed:
+                self._ledger.add(record.failed(sent.request.obstacle))
+            return
         if exchange.status == SERVER_ERROR:
             for record in claimed:
                 self._ledger.add(evolve(record, reason=f"it gets {SERVER_ERROR} in the test"))

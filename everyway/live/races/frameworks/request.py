@@ -109,6 +109,8 @@ class RecordedRequest:
     exchange: Exchange
     is_request = True
     """False once it has turned out to be a call of something other than a view."""
+    obstacle = ""
+    """Why everyway cannot send it again, if it cannot."""
 
     def finish(self) -> None:
         """In the test, complete ``exchange`` after the application has answered."""
@@ -130,6 +132,9 @@ class Listener(Protocol):
 
     def watching(self, request: RecordedRequest) -> AbstractContextManager[None]:
         """Return the context in which the application handles a request."""
+
+    def note_unseen(self, name: str, reason: str) -> None:
+        """List requests that cannot be watched as not raced."""
 
     def after_each_test(self, function: Callable[[], None]) -> None:
         """Have a function called when a test has ended."""
