@@ -49,6 +49,8 @@ class ConnectionLog:
         self.descriptor = self._file.fileno()
         self.scripts: dict[bytes, None] = {}
         """The Lua scripts that have been loaded into Redis."""
+        self.users: set[str] = set()
+        """The roles that have logged in to PostgreSQL."""
         self.on_statement: Callable[[str], None] = lambda sql: None
         """Is called by ``update`` with the SQL that was executed."""
         self._histories: dict[int, tuple[int, PostgresHistory | RedisHistory]] = {}
@@ -75,6 +77,9 @@ class ConnectionLog:
                 self._histories[inode] = route, history
             with suppress(ValueError, struct.error):  # malformed, which the server has rejected
                 self._histories[inode][1].add(data[position - size : position])
+        for _, history in self._histories.values():
+            if isinstance(history, PostgresHistory) and history.has_new_statements:
+                self.users.add(history.user)
         still_open = set(open_sockets().values())
         self._histories = {inode: one for inode, one in self._histories.items() if inode in still_open}
 

@@ -322,11 +322,6 @@ def test_a_reopened_order_comes_before_a_second_empty_basket():
     assert [cause.finding.table for cause in causes] == ["order", "token", "basket", "tag"]
 
 
-def test_row_level_security_is_named_only_after_a_failure():
-    assert "superuser" in " ".join(report(**{"row security": 1}).lines())
-    assert "superuser" not in " ".join(report(failed=True).lines())
-
-
 def test_an_error_does_not_hide_a_repeated_call():
     orders, concurrent = serial(400, 1, a_mails=1), outcome(200, 500, 1, a_mails=1, b_mails=1)
     assert orders.find_anomaly(concurrent, {"a", "b"}) == Anomaly(failed=("b",), calls=("mail",))

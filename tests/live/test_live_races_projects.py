@@ -308,6 +308,27 @@ def test_each_direct_call_of_a_view_is_raced_or_counted(tmp_path_factory):
     assert run.output.splitlines()[-1].startswith("8 passed, 4 not raced in ")
 
 
+ROLES = """
+import psycopg, pytest
+
+@pytest.mark.parametrize("role", ["app", "owner"])
+def test_notes(role):
+    with psycopg.connect(f"postgresql://{role}@localhost/{role}") as db:
+        assert db.execute("SELECT 'ENABLE ROW LEVEL SECURITY'").fetchone()
+"""
+
+
+@pytest.mark.parametrize("has_policy", [True, False])
+def test_superusers_are_named_exactly_if_a_table_has_row_level_security(tmp_path, has_policy):
+    (tmp_path / "test_roles.py").write_text(ROLES)
+    setup = "CREATE ROLE app LOGIN; CREATE TABLE note ()"
+    if has_policy:
+        setup += "; ALTER TABLE note ENABLE ROW LEVEL SECURITY"
+    text = " ".join(run_pytest(tmp_path, "-q", "--races", f"--races-setup=psql -c '{setup}'").output.split())
+    assert "2 passed" in text
+    assert ("superuser" in text, "log in as a superuser (owner)," in text) == (has_policy, has_policy)
+
+
 def test_a_remedy_fits_the_rows_the_serial_orders_and_the_code(tmp_path_factory):
     pytest.importorskip("flask")
     run = hunt(tmp_path_factory, "flask_remedies")

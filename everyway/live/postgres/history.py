@@ -8,7 +8,7 @@ from collections.abc import Callable
 from .catalog import may_change_settings
 from .sql import mask, split
 from .statements import Statements
-from .wire import SYNC, Backend, database_of, message, simple_query, split_messages
+from .wire import SYNC, Backend, database_of, message, settings_of, simple_query, split_messages
 
 UNREADABLE = [b""]
 """The requests of a connection whose state is not known."""
@@ -50,6 +50,11 @@ class PostgresHistory:
     def database(self) -> str:
         """The name of the connection's database."""
         return database_of(self._startup)
+
+    @property
+    def user(self) -> str:
+        """The role that has logged in; "" before that."""
+        return settings_of(self._startup).get("user", "")
 
     def add(self, data: bytes) -> None:
         """Follow bytes that the client sent."""

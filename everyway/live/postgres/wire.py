@@ -98,10 +98,15 @@ def startup_message(database: str) -> bytes:
     return struct.pack("!II", len(body) + 8, 3 << 16) + body
 
 
+def settings_of(startup: bytes) -> dict[str, str]:
+    """Return the parameters of a StartupMessage, such as ``user``."""
+    words = startup[8:].decode(errors="replace").split("\0")
+    return dict(zip(words[::2], words[1::2], strict=False))
+
+
 def database_of(startup: bytes) -> str:
     """Return the database that a StartupMessage asks for."""
-    words = startup[8:].decode(errors="replace").split("\0")
-    settings = dict(zip(words[::2], words[1::2], strict=False))
+    settings = settings_of(startup)
     return settings.get("database") or settings.get("user", "")
 
 

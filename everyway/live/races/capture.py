@@ -113,6 +113,12 @@ class ServerReader:
             query = "SELECT FROM pg_class WHERE relrowsecurity"
             return any(view.reader(name).query(query) for name in view.write_counts)
 
+    def find_superusers(self) -> set[str]:
+        """Return the roles that are superusers."""
+        with viewing(self._session, self._strangers) as view:
+            reader = view.reader(next(iter(view.write_counts)))
+            return {name for [name] in reader.query("SELECT rolname FROM pg_roles WHERE rolsuper")}
+
     def _update(self, view: View) -> dict[str, PostgresSnapshot]:
         self._databases = {name: self._databases.get(name) or TableReader() for name in view.write_counts}
         for name, tables in self._databases.items():

@@ -52,12 +52,14 @@ class RequestTally:
     counts: Counter[str] = field(factory=Counter)
     """The numbers of ``requests``, of those ``using`` PostgreSQL, and of those ``writing`` to it.
 
-    ``row security`` counts the tests that failed while it was in use, and ``switched`` is 1 if SQLite was replaced.
+    ``switched`` is 1 if SQLite was replaced.
     """
     other_databases: set[str] = field(factory=set)
     """The names of other database systems whose drivers are loaded."""
     races: set[str] = field(factory=set)
     """The names of the races that it could have run."""
+    bypassing_roles: set[str] = field(factory=set)
+    """The superusers that the tests have logged in as, if a table has row-level security."""
 
 
 class Ledger:

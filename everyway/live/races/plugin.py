@@ -147,10 +147,10 @@ class RacesPlugin:
 
     @pytest.hookimpl(hookwrapper=True)
     def pytest_runtest_makereport(self, item: pytest.Item) -> Generator[None, Any, None]:
-        """Look at the database while a failed test still has its tables, and tell the switch when a test ends."""
+        """Look at the database while a test still has its tables, and tell the switch when a test ends."""
         report = (yield).get_result()
-        if report.failed and not self._is_live_test(item):
-            self._recorder.note_failed_test()
+        if (report.when == "call" or report.failed) and not self._is_live_test(item):
+            self._recorder.check_row_security(has_test_failed=report.failed)
         if report.when == "teardown" and self._switch is not None:
             folder = (getattr(item, "funcargs", None) or {}).get("tmp_path")
             self._switch.end_test(folder if isinstance(folder, Path) else None)

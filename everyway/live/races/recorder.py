@@ -78,7 +78,8 @@ class Recorder:
         self._reader = ServerReader(session)
         self._statements: set[str] | None = None
         """The SQL of the running request."""
-        self._has_enabled_row_security = False
+        self._has_row_security, self._is_schema_new = False, True
+        self._checked_users: set[str] = set()
         session.log.on_statement = self._note_statement
         self._failures: dict[str, RaceRecord] = {}
         self._after_test: list[Callable[[], None]] = []
@@ -152,15 +153,22 @@ class Recorder:
     def _note_statement(self, statement: str) -> None:
         if self._statements is not None and OWN_STATEMENT not in statement:
             self._statements.add(statement)
-        if _ROW_SECURITY.search(statement):
-            self._has_enabled_row_security = True
+        if _ROW_SECURITY.search(statement) and _ROW_SECURITY.search(sql.mask(statement)):
+            self._has_row_security = True
 
-    def note_failed_test(self) -> None:
-        """Find out whether row-level security, which superusers bypass, may be the cause."""
+    def check_row_security(self, *, has_test_failed: bool) -> None:
+        """Note the superusers among the tests' roles if a table has row-level security, which they bypass.
+
+        Another process may have enabled it. The server is asked whenever there is a sign of that.
+        """
         with without_mocks(), suppress(Exception):
-            self._session.log.update()
-            if self._has_enabled_row_security or self._reader.has_row_security():
-                self._tally.counts["row security"] += 1
+            log = self._session.log
+            log.update()
+            if log.users and not self._has_row_security and (self._is_schema_new or has_test_failed):
+                self._has_row_security, self._is_schema_new = self._reader.has_row_security(), False
+            if self._has_row_security and log.users != self._checked_users:
+                self._tally.bypassing_roles.update(log.users & self._reader.find_superusers())
+                self._checked_users = set(log.users)
 
     @contextmanager
     def _counting_time(self) -> Iterator[None]:
@@ -302,6 +310,7 @@ class Recorder:
             if not self._twin.has_schema(version):
                 self._run_races()
                 self._twin.copy(version)
+                self._is_schema_new = True
             elif len(self._waiting) >= MAX_WAITING_HUNTERS:
                 self._run_races()
         except Exception as error:

@@ -36,10 +36,10 @@ _HOW_TO_SWITCH = (
 )
 _SWITCHED = f"The tests name SQLite, and ran on a private PostgreSQL instead. {KEEP_OPTION} turns that off."
 _SUPERUSER = (
-    "A test has failed while row-level security was in use. A role that --races creates is a superuser, to whom no "
-    "policy applies. Create the application's role yourself: --races-setup='psql -c \"CREATE ROLE name LOGIN "
-    "CREATEDB\"'."
+    "A table has row-level security, but the tests log in as a superuser ({}), to whom no policy applies. Roles that "
+    "--races creates are superusers, so create the application's role yourself:"
 )
+_CREATE_ROLE = """--races-setup='psql -c "CREATE ROLE name LOGIN CREATEDB"'"""
 
 
 @frozen
@@ -118,6 +118,7 @@ class RaceReport:
         self._counts = sum((one.counts for one in tallies), Counter[str]())
         self.has_replaced_sqlite = self._counts["switched"] > 0
         self._other_databases = sorted({name for one in tallies for name in one.other_databases})
+        self._bypassing_roles = sorted({name for tally in tallies for name in tally.bypassing_roles})
         found = [(finding, record) for record in records for finding in record.findings]
         by_reason = defaultdict(list)
         for finding, record in found:
@@ -219,8 +220,9 @@ class RaceReport:
                 yield from _fill(f"{tests} only because of this switch, as a second run on SQLite has shown:")
                 yield from (f"  {test}" for test in self.passing_on_sqlite)
             yield ""
-        if self._counts["row security"]:
-            yield from (*_fill(_SUPERUSER), "")
+        if self._bypassing_roles:
+            yield from _fill(_SUPERUSER.format(", ".join(self._bypassing_roles)))
+            yield from (f"  {_CREATE_ROLE}", "")
 
     def as_json(self) -> dict[str, Any]:
         """Return the report as values that ``json.dumps`` takes."""
