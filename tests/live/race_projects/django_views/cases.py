@@ -1,5 +1,6 @@
 import sys
 
+import pytest
 from django.http import Http404, HttpRequest
 from django.test import AsyncRequestFactory, RequestFactory, TestCase
 from rest_framework.test import APIRequestFactory
@@ -15,13 +16,13 @@ class Views(TestCase):
         assert (await views.add_point(AsyncRequestFactory().post("/"))).status_code == 200
 
     async def test_async_function_that_raises(self):
-        with self.assertRaises(Score.DoesNotExist):
+        with pytest.raises(Score.DoesNotExist):
             await views.add_code_and_fail(AsyncRequestFactory().post("/"))
 
     def test_function_that_raises(self):
         request = HttpRequest()
         request.method = "POST"
-        with self.assertRaises(Http404):
+        with pytest.raises(Http404):
             views.add_code_and_refuse(request)
 
     def test_part_of_a_view(self):
