@@ -1,6 +1,7 @@
 """Settings for all tests."""
 
 import gc
+import os
 
 import pytest
 from random_cases import ignore_source_constants
@@ -8,6 +9,8 @@ from random_cases import ignore_source_constants
 ignore_source_constants()
 # By default, the collector scans thousands of tests and their modules again and again.
 gc.set_threshold(20_000)
+# Many live tests use sets or ids, after which the audit would spend seconds on new interpreters.
+os.environ["EVERYWAY_INTERPRETERS"] = "0"
 
 
 @pytest.fixture

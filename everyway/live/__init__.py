@@ -11,7 +11,8 @@ From a test to its verdict:
 4. ``runner.py`` and ``scheduler.py`` run one schedule as an ``execution.py``. Its actors are processes (``actors/``),
    and their connections are links (``link.py``) that understand ``postgres/``, ``redis/`` or ``http/``. ``shim.c``
    supplies the virtual clock and redirects connections.
-5. ``audits/`` tests what a complete search relied on, with further schedules.
+5. ``audits/`` tests what a complete search relied on, with further schedules; ``interpreters/`` supplies
+   processes that are no forks of the test.
 6. ``explanation/`` finds the cause of a failure, ``pictures/`` draws it, and ``report.py`` has the result.
 
 ``serial/`` is the oracle that needs no check, and ``races/`` applies it to the requests of existing tests.

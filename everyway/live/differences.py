@@ -22,12 +22,14 @@ class Difference(IntEnum):
     APPLICATION_AS_FAKE = auto()
     ROW_ORDER = auto()
     TIED_TIMESTAMPS = auto()
+    INTERPRETER = auto()
     # The others have no text. They tell the audit what is worth varying.
     READS_TIME = auto()
     DRAWS_NUMBERS = auto()
     MERGED_SCRIPT = auto()
     UNMERGED_SCRIPT = auto()
     FILE_LOCK = auto()
+    USES_SET = auto()
 
 
 MAY_HIDE_BUG = (
@@ -39,6 +41,7 @@ MAY_HIDE_BUG = (
     Difference.EXIT_HANDLER,
     Difference.APPLICATION_AS_FAKE,
     Difference.ROW_ORDER,
+    Difference.INTERPRETER,
 )
 """These are named after a pass."""
 MAY_CAUSE_FAILURE = (
@@ -47,6 +50,7 @@ MAY_CAUSE_FAILURE = (
     Difference.UNFINISHED_WORK,
     Difference.EXIT_HANDLER,
     Difference.TIED_TIMESTAMPS,
+    Difference.INTERPRETER,
 )
 """These are named with a counterexample in which they occur."""
 

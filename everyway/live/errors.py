@@ -1,4 +1,4 @@
-"""The conditions that end a schedule early. None of them can lead to the verdict "holds"."""
+"""The conditions that end a schedule early. Outside the audit, none of them can lead to the verdict "holds"."""
 
 from __future__ import annotations
 
@@ -25,6 +25,10 @@ class EndlessError(Exception):
 
 class LongWaitError(Exception):
     """Actors that seemed stuck went on after the clock had been moved far ahead, so the schedule must be run again."""
+
+
+class NoInterpreterError(Exception):
+    """The audit cannot run the actors in new interpreters. The message says why, for the verdict."""
 
 
 class NeedsCopyError(Exception):

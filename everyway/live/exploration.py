@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import ExitStack, suppress
 from functools import partial
 from typing import Any, cast
@@ -17,11 +17,12 @@ from everyway.executors.pool import Job, Workers
 from everyway.support.naming import counted, truncate
 
 from .audits.divergence import explain_divergence
+from .audits.interpreters import note_interpreters, require_controls, run_in_interpreters
 from .audits.reduction import is_unpredicted, run_random_schedules
 from .audits.timestamps import note_tied_timestamps, schema_uses_time
 from .audits.variations import run_variations
 from .differences import MAY_CAUSE_FAILURE, MAY_HIDE_BUG, Difference
-from .errors import DivergedError, EndlessError, OutOfTimeError
+from .errors import DivergedError, EndlessError, NoInterpreterError, OutOfTimeError
 from .explanation.diagnosis import diagnose
 from .report import LiveReport, Progress
 from .runner import Runner
@@ -107,9 +108,11 @@ class Exploration:
         variations, lines = split_variations(lines)
         for variation in variations:
             # The search will report these errors.
-            with suppress(OutOfTimeError, EndlessError), self._runner.varied(variation):
+            with suppress(OutOfTimeError, EndlessError, NoInterpreterError), self._runner.varied(variation):
+                self._runner.start_interpreters(variation.interpreters, self._give_up)
                 result = self._runner.run(FollowSaved(lines), self._give_up, is_fresh=True)
                 if result.failure is not None:
+                    require_controls(self._runner, result, self._give_up)
                     self._tally.add(result)
                     return self._report_failure(result, result.choices)
                 if len(result.choices) == len(lines) and not result.last_options:
@@ -177,12 +180,22 @@ class Exploration:
                         self._unpredicted = result
                         return
                     poll()
-            for result in run_variations(runner, tally, self._give_up):
-                tally.varied += 1
-                if result.failure is not None:
-                    self._failed = result
-                    return
-                poll()
+            self._take_sample(run_variations(runner, tally, self._give_up), poll)
+        if self._failed is None:
+            try:
+                self._take_sample(run_in_interpreters(runner, tally, self._give_up), poll)
+            except NoInterpreterError as error:
+                tally.why_no_interpreters = str(error)
+
+    def _take_sample(self, results: Iterable[ScheduleResult], poll: Callable[[], None]) -> None:
+        """Count varied schedules, up to the first that fails."""
+        for result in results:
+            self._tally.varied += 1
+            self._tally.variations |= dict.fromkeys(result.variation.list_names(ticks=result.ticks))
+            if result.failure is not None:
+                self._failed = result
+                return
+            poll()
 
     def _is_worth_workers(self) -> bool:
         if Difference.FILE_LOCK in self._runner.differences:
@@ -223,6 +236,7 @@ class Exploration:
                 replayed = self._runner.run(FollowLoosely(steps), give_up, is_fresh=True, is_recording=True)
                 if failed.failure.is_like(replayed.failure):
                     note_tied_timestamps(self._runner, replayed, give_up)
+                    note_interpreters(self._runner, replayed, give_up)
                     report = self._report("decided", counterexample=replayed)
                     return evolve(report, conflicts=diagnose(self._runner, replayed))
         message = failed.failure.message.partition("\n")[0]
@@ -263,6 +277,8 @@ class Exploration:
             check_requests=tuple(counterexample.check_requests) if counterexample else (),
             audited=tally.audited,
             varied=tally.varied,
+            variations=tuple(tally.variations),
+            why_no_interpreters=tally.why_no_interpreters,
             variation=counterexample.variation if counterexample else Variation(),
             differences=self._runner.differences.describe(
                 MAY_CAUSE_FAILURE if counterexample else MAY_HIDE_BUG

@@ -78,7 +78,11 @@ class LiveReport:
     audited: int = 0
     """How many random schedules were run after the search, without the reduction and the cache."""
     varied: int = 0
-    """How many further schedules were run with other random numbers, a ticking clock or unmerged steps."""
+    """How many further schedules were run with the ``variations``."""
+    variations: tuple[str, ...] = ()
+    """What the audit has varied, of "clock", "scripts", "random numbers" and "interpreters"."""
+    why_no_interpreters: str = ""
+    """Why the audit could not complete its sample in new interpreters, if it tried to."""
     masked: tuple[str, ...] | None = None
     """After ``verify_serializable``, the columns and results whose values were not compared."""
     conflicts: tuple[Conflict, ...] = ()
@@ -155,6 +159,8 @@ class LiveReport:
             )
         if self._has_effects:
             gaps.append("races on files")
+        if self.why_no_interpreters:
+            gaps.append(f"a new interpreter for each actor, since {self.why_no_interpreters}")
         return gaps
 
     def __repr__(self) -> str:
@@ -231,6 +237,8 @@ class LiveReport:
             "schedules": self.schedules,
             "audited": self.audited,
             "varied": self.varied,
+            "variations": list(self.variations),
+            "why_no_interpreters": self.why_no_interpreters or None,
             "seconds": round(self.seconds, 3),
             "is_complete": not self.stopped_by,
             "stopped_by": self.stopped_by or None,

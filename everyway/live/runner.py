@@ -7,11 +7,13 @@ import select
 import shutil
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from copy import copy
 from pathlib import Path
 from types import TracebackType
+
+from attrs import evolve
 
 from .actor import Actor
 from .actors.cache import CachedProcess, ReactionCache
@@ -24,8 +26,9 @@ from .differences import Differences
 from .environment.session import Session
 from .errors import DivergedError, LongWaitError, NeedsCopyError, UnsupportedError
 from .execution import Execution
+from .interpreters.pool import InterpreterPool
 from .postgres.libraries import outside_test_transactions
-from .scenario import Scenario
+from .scenario import CHECK, Scenario
 from .scheduler import Scheduler, ScheduleResult
 from .search.schedule import TICK, Branch, FollowBranch, FollowLoosely, Policy
 from .shim import SECOND
@@ -85,6 +88,10 @@ class Runner:
                 redirects,
                 self.scenario.is_recorded,
             )
+            self._interpreters = InterpreterPool(
+                self.scenario, actors, session.folder, self.stores.start.now, boot
+            )
+            stack.callback(self._interpreters.stop)
             self._folder, self._cleanup = folder, stack.pop_all()
         return self
 
@@ -108,6 +115,26 @@ class Runner:
             yield
         finally:
             self.variation = previous
+
+    @contextmanager
+    def watching_sets(self) -> Iterator[None]:
+        """Have the actors that really run note ``Difference.USES_SET``."""
+        previous, self._launcher = self._launcher, evolve(self._launcher, watches_sets=True)
+        try:
+            yield
+        finally:
+            self._launcher = previous
+
+    def start_interpreters(self, numbers: Iterable[int], give_up: float) -> None:
+        """Start those that a variation names. Raises ``NoInterpreterError`` if the actors cannot run in them."""
+        self._interpreters.start(numbers, give_up)
+
+    def _launcher_for(self, actor: Actor) -> Launcher:
+        numbers, names = self.variation.interpreters, list(self.scenario.actors)
+        if not numbers or actor.name == CHECK:
+            return self._launcher
+        turn = names.index(actor.name) + len(names) * (actor.life - self.variation.seed - 1)
+        return evolve(self._launcher, zygote=self._interpreters.address(numbers[turn % len(numbers)]))
 
     def run(
         self,
@@ -133,7 +160,7 @@ class Runner:
         def fork(actor: Actor) -> CachedProcess:
             return CachedProcess(
                 self._cache,
-                self._launcher,
+                self._launcher_for(actor),
                 actor.name,
                 actor.seed,
                 is_fresh=is_fresh,

@@ -66,6 +66,9 @@ class LiveOptions(TypedDict, total=False):
     """Whether to use partial-order reduction; by default true."""
     cache: bool
     """Whether an actor's requests are reused when it gets the same answers again; by default true."""
+    interpreters: bool
+    """Whether the audit runs some schedules in new interpreters. By default ``EVERYWAY_INTERPRETERS`` (0 or 1) decides,
+    or else the audit does so if the actors may depend on the hash seed or the import, or if the search was large."""
     ignore_files: Collection[str | os.PathLike[str]]
     """Files, folders or patterns that may change during the search although they are read, such as a cache."""
     ignore_memory: Collection[str]
@@ -99,6 +102,8 @@ class Scenario:
     ignore_files: tuple[str, ...]
     ignore_memory: tuple[str, ...] = ()
     ignore_threads: tuple[str, ...] = ()
+    interpreters: bool | None = False
+    """None leaves the decision to the audit."""
     is_recorded: bool = False
     """Whether the actors repeat requests for ``pytest --races``, which compares them with the originals. They start no
     process, and it is no error if they send nothing, change a SQLite database or try to reach another address."""
@@ -153,6 +158,7 @@ class Scenario:
             _parse_paths(options.get("ignore_files", ())),
             _parse_names(options.get("ignore_memory", ()), "ignore_memory"),
             _parse_names(options.get("ignore_threads", ()), "ignore_threads"),
+            options.get("interpreters", _default_for_interpreters()),
         )
 
     @property
@@ -177,6 +183,13 @@ class Scenario:
             ]
             or [""]
         )
+
+
+def _default_for_interpreters() -> bool | None:
+    value = os.environ.get("EVERYWAY_INTERPRETERS", "")
+    if value not in ("", "0", "1"):
+        raise UsageError(f"EVERYWAY_INTERPRETERS must be 0, 1 or unset, not {value!r}.")
+    return value == "1" if value else None
 
 
 def _accepts(function: Any, count: int) -> bool:

@@ -1491,7 +1491,9 @@ int everyway_attach(const char *path, int new_role, uint64_t seed) {
   if (role == ACTOR) {
     entropy = mix(seed + earlier); /* each program that an actor starts gets other numbers */
     sigaction(WAKE_SIGNAL, &(struct sigaction){.sa_handler = handle_wake_signal}, NULL);
-    pthread_atfork(count_fork, NULL, reseed_child);
+    static int counts_forks; /* a new interpreter attaches for its import, and each of its forks again */
+    if (!counts_forks) pthread_atfork(count_fork, NULL, reseed_child);
+    counts_forks = 1, forks = 0;
   }
   return 0;
 }

@@ -20,6 +20,9 @@ class Tally:
 
     def __init__(self) -> None:
         self.schedules = self.longest = self.work = self.audited = self.varied = 0
+        self.variations: dict[str, None] = {}
+        """The names of what the audit has varied."""
+        self.why_no_interpreters = ""
         self.longest_steps: list[Option] = []
         self.moves: set[Move] = set()
         self.returned: dict[bytes, None] = {}

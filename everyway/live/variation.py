@@ -18,7 +18,9 @@ TICKS = {MICROSECOND: "a microsecond", MILLISECOND: "a millisecond"}
 """The resolutions of timestamps in Python and PostgreSQL, and in Redis and most ids, with their names."""
 PREFIX = f"{CLOCK} [variation]: "
 """Begins the first line of a saved schedule that has a variation."""
-_SAVED = re.compile(r"seed (\d{1,3}), tick (1|1000) microseconds, merging (if alone|always|never)")
+_SAVED = re.compile(
+    r"seed (\d{1,3}), tick (1|1000) microseconds, merging (if alone|always|never)(?:, interpreters((?: [1-9])+))?"
+)
 
 
 class Merging(StrEnum):
@@ -45,14 +47,29 @@ class Variation:
     """Selects other values of PostgreSQL's sequences. A check may rely on these, so only ``serial/`` changes them."""
     delay: int = 0
     """How many nanoseconds later the schedule starts; also for ``serial/`` only."""
+    interpreters: tuple[int, ...] = ()
+    """The numbers of the new interpreters from which the actors are forked in turn, and then their restarts."""
+
+    def list_names(self, *, ticks: bool) -> list[str]:
+        """Return what a schedule with this variation varies, as the report names it."""
+        kinds = {
+            "clock": ticks,
+            "scripts": self.merging is not Merging.IF_ALONE,
+            "random numbers": self.seed,
+            "interpreters": self.interpreters,
+        }
+        return [name for name, is_varied in kinds.items() if is_varied]
 
     def as_lines(self) -> list[str]:
         """Return what precedes the steps in a saved schedule."""
         if self == Variation():
             return []
-        return [
+        line = (
             f"{PREFIX}seed {self.seed}, tick {self.tick // MICROSECOND} microseconds, merging {self.merging}"
-        ]
+        )
+        if self.interpreters:
+            line += f", interpreters {' '.join(map(str, self.interpreters))}"
+        return [line]
 
 
 def split_variations(lines: Sequence[str]) -> tuple[list[Variation], Sequence[str]]:
@@ -61,4 +78,5 @@ def split_variations(lines: Sequence[str]) -> tuple[list[Variation], Sequence[st
         return [Variation(merging) for merging in Merging], lines
     if (found := _SAVED.fullmatch(lines[0].removeprefix(PREFIX))) is None:
         raise UsageError(f"the schedule begins with an unknown variation: '{lines[0]}'. Save it again.")
-    return [Variation(Merging(found[3]), int(found[1]), int(found[2]) * MICROSECOND)], lines[1:]
+    seed, tick, interpreters = int(found[1]), int(found[2]) * MICROSECOND, (found[4] or "").split()
+    return [Variation(Merging(found[3]), seed, tick, interpreters=tuple(map(int, interpreters)))], lines[1:]

@@ -10,6 +10,7 @@ A reaction is trusted once two processes have produced it, which is also what de
 from __future__ import annotations
 
 import re
+from pathlib import Path
 
 from attrs import define, field
 
@@ -39,13 +40,13 @@ class ReactionCache:
         self.is_enabled = is_enabled
         self.saw_effects = self.was_used = False
         self.size = self.forks = 0
-        self._roots: dict[int, _Node] = {}
+        self._roots: dict[tuple[Path, int], _Node] = {}
 
-    def root(self, seed: int) -> _Node:
-        """Return the trie of the actor that has this seed."""
+    def root(self, zygote: Path, seed: int) -> _Node:
+        """Return the trie of the actor that has this fork server and this seed."""
         if self.size > MAX_CACHE_BYTES:
             self.clear()
-        return self._roots.setdefault(seed, _Node())
+        return self._roots.setdefault((zygote, seed), _Node())
 
     def clear(self) -> None:
         """Forget all reactions."""
@@ -78,7 +79,7 @@ class CachedProcess:
     ) -> None:
         self._cache, self._launcher, self._name, self._seed = cache, launcher, name, seed
         self._reuses, self._finds_sources = reuses and cache.is_enabled, finds_sources
-        self._node = None if is_fresh else cache.root(seed)
+        self._node = None if is_fresh else cache.root(launcher.zygote, seed)
         self._skipped: list[tuple[Stimulus, _Node]] = []
         self._process: ActorProcess | None = None
 

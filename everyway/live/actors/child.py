@@ -30,6 +30,7 @@ from .messages import Ending, Exit, Launch
 from .nondeterminism import NondeterminismWatch
 from .private_files import OpenFiles
 from .probes import OUTPUT_NAME
+from .set_usage import watch_sets
 from .shared_memory import SharedMemoryGuard
 from .threads import MissingThread
 from .user_globals import find_user_globals
@@ -252,6 +253,8 @@ class Child:
             background = BackgroundWork(self._launch.name, self._scenario.run_for, self._differences)
             discarded = DiscardedErrors(self._fail)
             function = background.wrap(function, self._scenario.raises)
+        if self._launch.watches_sets:
+            watch_sets(self._differences)
         ending = run_to_end(function, self._scenario.raises)
         if os.getpid() != pid:  # a fork of the actor's has returned
             os._exit(ending.exit is Exit.FAILED)

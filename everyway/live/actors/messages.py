@@ -20,6 +20,8 @@ class Launch:
     page: Path
     sources: Path | None
     """In the replay that is shown: the file to which the child appends the source line of each request."""
+    watches_sets: bool
+    """See ``set_usage.py``."""
 
 
 class Exit(Enum):

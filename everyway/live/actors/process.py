@@ -77,6 +77,8 @@ class Launcher:
     """Whether the servers stand in for any PostgreSQL and Redis."""
     is_recorded: bool = False
     """See ``Scenario``."""
+    watches_sets: bool = False
+    """See ``set_usage.py``."""
 
 
 class ActorProcess:
@@ -112,7 +114,8 @@ class ActorProcess:
         self._sockets = {CONTROL: control}
         self._inodes: dict[int, int] = {}
         self._foreign: list[socket.socket] = []
-        launch = messages.Launch(name, seed, page_path, self._sources_path if finds_sources else None)
+        sources = self._sources_path if finds_sources else None
+        launch = messages.Launch(name, seed, page_path, sources, launcher.watches_sets)
         self._unsent = {CONTROL: messages.encode(launch)}
 
     def react(self, stimulus: Stimulus, give_up: float) -> ActorReaction:

@@ -68,7 +68,7 @@ def find_shared_ids(scenario: Scenario, start: StartingData) -> list[SharedId]:
             if not _looks_generated(value) or _is_given(str(value), path):
                 continue
             pattern = _pattern(value)
-            if not any(map(pattern.search, _contents(start))):
+            if not occurs_in(start, pattern):
                 found.append(SharedId(f"{name} of {short_path(path)}, which was made {when}", pattern))
     return found
 
@@ -122,6 +122,11 @@ def _pattern(value: str | int | uuid.UUID) -> re.Pattern[bytes]:
     return re.compile(b"|".join(patterns))
 
 
+def occurs_in(start: StartingData, pattern: re.Pattern[bytes]) -> bool:
+    """Return whether the starting data contains a pattern."""
+    return any(map(pattern.search, _contents(start)))
+
+
 def _contents(start: StartingData) -> Iterator[bytes]:
     for database in (start.postgres or {}).values():
         yield from (relation.content for relation in database.snapshot.relations.values())
@@ -144,10 +149,15 @@ class SharedIdWatch:
             senders = self._senders[shared]
             senders.add((actor, life))
             if len(senders) > 1:
-                names = sorted({name for name, _ in senders})
-                who = " and ".join(names) if len(names) > 1 else f"{actor} and its restart"
-                self._differences.note(
-                    Difference.SHARED_ID,
-                    f"{who} send the same {shared.place}. Actors are forks of the test, so they share it, while real "
-                    f"processes would each have their own. If it identifies a process, make it inside the actor",
-                )
+                text = describe_shared_id([name for name, _ in senders], shared.place)
+                self._differences.note(Difference.SHARED_ID, text)
+
+
+def describe_shared_id(senders: Sequence[str], place: str) -> str:
+    """Return the text for ``Difference.SHARED_ID``. ``senders`` has the actor of each life that has sent the id."""
+    names = sorted({*senders})
+    who = " and ".join(names) if len(names) > 1 else f"{names[0]} and its restart"
+    return (
+        f"{who} send the same {place}. Actors are forks of the test, so they share it, while real processes would "
+        f"each have their own. If it identifies a process, make it inside the actor"
+    )

@@ -49,7 +49,7 @@ class Zygote:
             self._pid = os.fork()
             if not self._pid:
                 try:
-                    _end_with_parent(parent)
+                    end_with_parent(parent)
                     for loop in loops:
                         loop.resume_on_demand()
                     reset_executors()
@@ -66,7 +66,7 @@ class Zygote:
             os.waitpid(self._pid, 0)
 
 
-def _end_with_parent(parent: int) -> None:
+def end_with_parent(parent: int) -> None:
     """Have this process killed when its parent ends, which may have happened since the fork."""
     ctypes.CDLL(None).prctl(_SET_PARENT_DEATH_SIGNAL, ctypes.c_ulong(signal.SIGKILL))
     if os.getppid() != parent:

@@ -38,12 +38,12 @@ def _compare(first: Sequence[LiveEvent], second: Sequence[LiveEvent]) -> str:
         start = f"{cause}, after which" if cause else "after the same answers,"
         if not (one and other and one.option.actor == other.option.actor):
             steps = (f"{step.option.actor}: {step.request}" if step else "none" for step in (one, other))
-            return "{} the next step was first {} and then {}".format(start, *_contrast(*steps))
+            return "{} the next step was first {} and then {}".format(start, *contrast(*steps))
         if one.request != other.request:
-            before, after = _contrast(one.request, other.request)
+            before, after = contrast(one.request, other.request)
             return f"{start} {actor} first sent {before} and then {after}{place}"
         if one.answer != other.answer and not cause:
-            before, after = _contrast(one.answer, other.answer)
+            before, after = contrast(one.answer, other.answer)
             cause = f"the answer to {_quote(one.request, 0)}{place} was first {before} and then {after}"
         elif one.ending != other.ending and not cause:
             before, after = one.ending or "continues", other.ending or "continues"
@@ -51,7 +51,7 @@ def _compare(first: Sequence[LiveEvent], second: Sequence[LiveEvent]) -> str:
     return cause
 
 
-def _contrast(first: str, second: str) -> tuple[str, str]:
+def contrast(first: str, second: str) -> tuple[str, str]:
     """Return two texts in quotes, shortened so that their first difference shows."""
     same = common_length(first, second)
     start = same - CONTEXT_CHARACTERS if same > MAX_CHARACTERS - CONTEXT_CHARACTERS else 0

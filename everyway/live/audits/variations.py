@@ -36,13 +36,13 @@ def run_variations(runner: Runner, tally: Tally, give_up: float) -> Iterator[Sch
         tally.uses_time = True
     for tick in sorted(ticks):
         size = min(tally.schedules, LARGE_SAMPLE + share)
-        yield from _search(runner, Variation(tick=tick), size, give_up, ticks=True)
+        yield from sample_search(runner, Variation(tick=tick), size, give_up, ticks=True)
     if Difference.UNMERGED_SCRIPT in differences:
-        yield from _search(runner, Variation(Merging.ALWAYS), SMALL_SAMPLE + share, give_up)
+        yield from sample_search(runner, Variation(Merging.ALWAYS), SMALL_SAMPLE + share, give_up)
     if Difference.MERGED_SCRIPT in differences and tally.has_choices:
         with suppress(EndlessError):  # each idle wait counts as a step
             size = min(tally.schedules, SMALL_SAMPLE + share)
-            yield from _search(runner, Variation(Merging.NEVER), size, give_up)
+            yield from sample_search(runner, Variation(Merging.NEVER), size, give_up)
     if runner.judge is None:  # a judge compares with outcomes that have the usual random numbers
         yield from _vary_seeds(runner, tally, give_up)
 
@@ -51,7 +51,7 @@ def _vary_seeds(runner: Runner, tally: Tally, give_up: float) -> Iterator[Schedu
     share = tally.schedules // 10
     if Difference.RANDOM_CHOICE in runner.differences:
         searches = (
-            _search(runner, Variation(seed=seed), SMALL_SAMPLE + share // 10, give_up)
+            sample_search(runner, Variation(seed=seed), SMALL_SAMPLE + share // 10, give_up)
             for seed in range(1, MAX_SEEDS)
         )
         yield from itertools.islice(itertools.chain.from_iterable(searches), LARGE_SAMPLE + share)
@@ -68,7 +68,7 @@ def _run_with_seed(runner: Runner, seed: int, policy: Policy, give_up: float) ->
         return runner.run(policy, give_up, is_fresh=True)
 
 
-def _search(
+def sample_search(
     runner: Runner, variation: Variation, size: int, give_up: float, *, ticks: bool = False
 ) -> Iterator[ScheduleResult]:
     """Yield the first schedules of a search."""

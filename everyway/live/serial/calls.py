@@ -47,6 +47,9 @@ class CallCounter:
         self._shared = mmap.mmap(-1, 2)
         """Whether a hand-written fake was called, and whether the actors may stop looking for such calls."""
 
+    def __reduce__(self) -> tuple[type[CallCounter], tuple[()]]:
+        return CallCounter, ()  # in a new interpreter, it never stops looking
+
     def stop_profiling_if_idle(self) -> None:
         """Stop looking for hand-written fakes, which slows every call down, unless one has been called."""
         self._shared[1] = not self._shared[0]
