@@ -14,9 +14,10 @@ from everyway.live.races.accepted import SCHEMA, Acceptance, append_accepted, re
 from everyway.live.races.anomalies import Anomaly, SerialOutcomes
 from everyway.live.races.environment import find_database_url
 from everyway.live.races.findings import Harm, RaceFinding
-from everyway.live.races.frameworks.request import Answer, RecordedRequest
+from everyway.live.races.frameworks.request import Answer, Exchange, RecordedRequest
 from everyway.live.races.hunter import OUT_OF_TIME
 from everyway.live.races.ledger import MAX_ATTEMPTS, Ledger, RaceRecord, RequestTally
+from everyway.live.races.planning import SentRequest
 from everyway.live.races.plugin import find_options_with_value, repeatable_arguments
 from everyway.live.races.recorder import Recorder
 from everyway.live.races.remedies import Remedies
@@ -113,6 +114,41 @@ def test_a_dropped_pair_is_counted_with_its_reason():
     assert "1 not raced, among them 1 pair." in result.totals
 
 
+def test_only_a_reason_in_the_requests_is_left_out_of_the_last_line():
+    records = [record("POST /a").failed(OUT_OF_TIME), record("POST /b").skipped("it gets 500 in the test")]
+    assert [failure.name for failure in report(records).failures] == ["POST /a"]
+
+
+def test_findings_without_a_pattern_are_one_if_their_race_and_stale_read_are_the_same():
+    first, second = (evolve(finding(table=name, code=(name,)), unnamed_read="a.py:1") for name in "tu")
+    assert len(report([record("POST /a", first, second)]).causes) == 1
+    assert len(report([record("POST /a", first), record("POST /b", second)]).causes) == 2
+
+
+def test_a_read_of_a_written_table_makes_a_request_new():
+    def key(*reads):
+        request = RecordedRequest()
+        request.exchange = Exchange("POST", "/seats", "")
+        statements = frozenset(["INSERT INTO seat VALUES (?)", *reads])
+        return SentRequest(request, None, statements, frozenset(["seat"]), frozenset()).key
+
+    assert key() == key("SELECT name FROM room") != key("SELECT id FROM seat")
+
+
+def test_a_last_allowed_request_without_a_fork_is_listed(tmp_path, monkeypatch):
+    monkeypatch.setattr("everyway.live.races.recorder.Twin", lambda session: None)
+    log, ledger = SimpleNamespace(update=lambda: None), Ledger(tmp_path)
+    recorder = Recorder(SimpleNamespace(log=log), ledger, "", seconds=0)
+    for attempt in range(MAX_ATTEMPTS + 2):
+        request = RecordedRequest()
+        request.exchange = Exchange("POST", "/seats", "", status=200)
+        with recorder.watching(request):
+            log.on_statement("SELECT count(*) FROM seat")
+            if attempt <= MAX_ATTEMPTS:
+                log.on_statement("INSERT INTO seat VALUES (1)")
+    assert len({entry.key for entry in ledger.read()[0] if entry.is_failure}) == 2
+
+
 def test_pairs_are_listed_after_the_time_limit(tmp_path, monkeypatch):
     monkeypatch.setattr("everyway.live.races.recorder.Twin", lambda session: None)
     log, ledger = SimpleNamespace(update=lambda: None), Ledger(tmp_path)
@@ -154,6 +190,29 @@ def test_the_remedy_for_a_number_from_max_keeps_both_rows(value, pattern, answer
         pattern, "PostgreSQL", "bill", "", (), "", (1, 2, 3), stale_read=1, experiment="tested"
     )
     assert Remedies(steps, [], ["a"], lambda index: True).propose(conflict).startswith(start)
+
+
+def test_the_remedy_for_a_join_without_rows_does_not_lock_them():
+    join = "SELECT v.id FROM voucher v JOIN applied a ON a.voucher_id = v.id WHERE a.basket_id = 1"
+    requests = [
+        ("a", join, 0),
+        ("b", "INSERT INTO applied (basket_id, voucher_id) VALUES (1, 2)", 1),
+        ("a", f"{join} FOR UPDATE", 1),
+    ]
+    steps = tuple(
+        LiveEvent(
+            SimpleNamespace(actor=actor, move=Move.STEP, link=0),
+            0,
+            sql,
+            sql[:6],
+            "PostgreSQL",
+            result=SimpleNamespace(columns=(), rows=(), count=count),
+        )
+        for actor, sql, count in requests
+    )
+    conflict = Conflict(None, "PostgreSQL", "applied", "", (), "", (1, 2), stale_read=1, experiment="tested")
+    remedy = Remedies(steps, [], [], lambda index: True).propose(conflict)
+    assert remedy.startswith("In one transaction, lock the parent of these rows")
 
 
 @pytest.mark.parametrize(
@@ -316,10 +375,12 @@ def test_a_reopened_order_comes_before_a_second_empty_basket():
         basket,
         finding(Harm.SERVER_ERROR, "tag"),
         finding(Harm.DOUBLE_SUCCESS, "token"),
-        finding(table="order"),
+        finding(table="post"),
+        finding(Harm.DUPLICATE, "note"),
+        finding(Harm.WRONG_DATA, "order", damage=("wrong order.status",)),
     ]
     causes = report([record("POST /a", *found)]).causes
-    assert [cause.finding.table for cause in causes] == ["order", "token", "basket", "tag"]
+    assert [cause.finding.table for cause in causes] == ["order", "note", "post", "token", "basket", "tag"]
 
 
 def test_an_error_does_not_hide_a_repeated_call():

@@ -102,8 +102,8 @@ def test_django_races_are_ranked_and_no_twin_is_blamed(django):
 
 
 def test_the_tests_pass_and_a_finding_fails_the_run(django, starlette, flask):
-    for run, count in ((django, 12), (starlette, 6), (flask, 7)):
-        assert (run.code, run.output.splitlines()[-1].split(" in ")[0]) == (1, f"{count} passed"), run.output
+    for run, counts in ((django, "12 passed"), (starlette, "6 passed"), (flask, "7 passed, 1 not raced")):
+        assert (run.code, run.output.splitlines()[-1].split(" in ")[0]) == (1, counts), run.output
 
 
 def test_a_mock_that_the_test_has_used_up_and_a_mail_on_commit_are_counted(django):
@@ -250,7 +250,9 @@ def test_limits_tokens_and_features_of_postgres(tickets):
         ("lost-update", "POST /racy/offer"),
         ("lost-update", "POST /racy/visit"),
         ("double-success", "POST /racy/enter"),
+        ("double-success", "POST /racy/nuclear"),
         ("double-success", "POST /racy/redeem"),
+        ("double-success", "POST /racy/refresh"),
         ("double-success", "POST /racy/sign"),
     ]
     assert tickets.report["findings"][0]["damage"] == ["more rows in booking"]
@@ -263,8 +265,8 @@ def test_limits_tokens_and_features_of_postgres(tickets):
 
 
 def test_a_race_that_everyway_cannot_run_is_counted_in_the_last_line(tickets):
-    assert tickets.output.splitlines()[-1].startswith("13 passed, 1 not raced in ")
-    assert "7 new findings, but everyway could not run 1 race." in tickets.output
+    assert tickets.output.splitlines()[-1].startswith("16 passed, 2 not raced in ")
+    assert "9 new findings, but everyway could not run 2 races." in tickets.output
 
 
 @pytest.fixture(scope="module")
@@ -336,11 +338,14 @@ def test_a_remedy_fits_the_rows_the_serial_orders_and_the_code(tmp_path_factory)
         "In one transaction, lock the parent of these rows (SELECT ... FOR UPDATE) or take an advisory lock before "
         "the check."
     )
-    condition = "Use an atomic update with the old {} in its WHERE, and go on only if it changed a row"
+    condition = (
+        "Use an atomic update with the old {} in its WHERE, and go on only if it changed a row (otherwise read it "
+        "again)"
+    )
     assert {finding["table"]: finding["remedy"] for finding in run.report["findings"]} == {
         "ticket": f"{condition.format('stage')}; or lock the row when it is read (SELECT ... FOR UPDATE).",
-        "cart": "Add a partial unique index on cart (buyer) WHERE state = 'open' AND deleted IS NULL and handle its "
-        "error.",
+        "cart": f"{lock} If only one row may match, add a partial unique index on cart (buyer) WHERE state = 'open' "
+        "AND deleted IS NULL and handle its error.",
         "gift": lock,
         "seat": lock,
         "member": "Add a unique constraint on member (name) and handle its error.",

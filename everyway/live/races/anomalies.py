@@ -54,16 +54,19 @@ class SerialOutcomes:
     """The parts of answers that change with other random numbers and sequences."""
     is_deletion: bool = False
     """Whether the purpose of a request is to remove something. To do that twice is harmless."""
+    held_back: Collection[str] = ()
+    """The actors that send only a part of their writes if they come second, such as the log of attempts."""
 
     def compare_answers(self, order: Observation, actor: str) -> tuple[set[str], set[str]]:
-        """Return what an answer loses and gains in a serial order, if the request has no effect there.
+        """Return what an answer loses and gains in a serial order, if the request has no effect there or is held back.
 
-        That is how an application refuses a request in the body of a 200, or by the target of a redirect.
+        That is how an application refuses a request in the body of a 200, by the target of a redirect or in a cookie.
         """
         [other] = set(ACTORS) - {actor}
         first, second = self.alone[actor].results[actor], order.results[actor]
         has_effect = self.oracle.tables(order) != self.oracle.tables(self.alone[other])
-        if has_effect or first.status != second.status or first.status >= FIRST_REFUSAL:
+        is_carried_out = has_effect and actor not in self.held_back
+        if is_carried_out or first.status != second.status or first.status >= FIRST_REFUSAL:
             return set(), set()
         lost, gained = first.marks - second.marks, second.marks - first.marks
         return set(lost - self.generated_marks), set(gained - self.generated_marks)
@@ -74,6 +77,17 @@ class SerialOutcomes:
             return True
         (lost, gained), marks = self.compare_answers(order, actor), outcome.results[actor].marks
         return bool(lost or gained) and lost <= marks and not gained & marks
+
+    @property
+    def refuses_by_status(self) -> bool:
+        """Whether the status alone shows a refusal in each serial order."""
+        return all(
+            any(
+                _is_refusal(order.results[name].status, self.alone[name].results[name].status)
+                for name in ACTORS
+            )
+            for order in self.orders
+        )
 
     def describe_refusal(self) -> str:
         """Return what the requests get in the first serial order."""

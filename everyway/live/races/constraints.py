@@ -34,7 +34,7 @@ class UniqueIndex:
         """
         if not read.is_empty or not read.conditions:
             return None
-        constant = tuple(filter(_is_constant, read.conditions))
+        constant = tuple(dict.fromkeys(filter(_is_constant, read.conditions)))
         keys = [condition for condition in read.conditions if condition not in constant]
         if any(key.operator != "=" or len(key.values) != 1 for key in keys):
             return None

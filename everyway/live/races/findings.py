@@ -43,6 +43,7 @@ _STRING_OR_COMMENT = re.compile(r"""("(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*')|#.*"""
 _FAKE_LOCK = re.compile(r"(?i:(cache|redis)\w*\.(add|set|setnx|incr|lock)$)|(?<![A-Za-z])lock|Lock")
 _EMPTY_VALUES = (MASK, NULL, "", "0", "f", "{}", "[]")
 _KEY_OR_STATUS = re.compile(r"(\w+_)?(id|status|state)")
+_WRONG_STATUS = re.compile(r"wrong .+\.(\w+_)?(status|state|stage|phase)")
 
 
 class Harm(StrEnum):
@@ -95,12 +96,19 @@ class RaceFinding:
     """Empty if no correction is known to fit."""
     is_empty_duplicate: bool = False
     """Whether all damage is a second row with nothing but keys and defaults, such as a second empty basket."""
+    unnamed_read: str = ""
+    """If no pattern fits the conflict: the source line of its stale read."""
 
     @property
-    def rank(self) -> tuple[int, bool]:
-        """The smallest for the worst damage. An empty duplicate comes after all other wrong data and answers."""
+    def rank(self) -> tuple[int, int, bool]:
+        """The smallest for the worst damage.
+
+        A wrong status, such as that of a reopened order, comes first. An empty duplicate comes after all other wrong
+        data and answers.
+        """
+        has_wrong_status = any(map(_WRONG_STATUS.fullmatch, self.damage))
         harm = Harm.DOUBLE_SUCCESS if self.is_empty_duplicate else self.harm
-        return harm.rank, self.is_empty_duplicate
+        return 0 if has_wrong_status else 1, harm.rank, self.is_empty_duplicate
 
     @property
     def cause(self) -> tuple[str, ...]:
@@ -189,12 +197,30 @@ class Diagnosis:
         for operation in filter(self._may_consume, self._operations):
             users[operation.target].add(operation.actor)
         tables = [table for table, actors in users.items() if actors == set(ACTORS)]
+        tables += self._find_tables_consumed_indirectly()
         if not tables:
             return
         cause = self._find_cause(DOUBLE_SUCCESS, tables[0])
         if cause.target in (*tables, *SESSION_TABLES):
             text = f"both requests succeed, instead of getting {self._serial.describe_refusal()}"
             self._symptoms[cause].append(_Symptom(Harm.DOUBLE_SUCCESS, text, [DOUBLE_SUCCESS]))
+
+    def _find_tables_consumed_indirectly(self) -> list[str]:
+        """Return the tables that each request changes without naming them as a target, as through a function."""
+        serial = self._serial
+        if serial.is_deletion:
+            return []
+        named = [operation.target for operation in self._operations if operation.is_write]
+        changed = set.intersection(*({*serial.oracle.tables(serial.alone[actor])} for actor in ACTORS))
+        read = dict.fromkeys(
+            operation.target for operation in self._operations if operation.server == POSTGRES
+        )
+        return [
+            table
+            for table in read
+            if any(_same_table(table, other) for other in changed)
+            and not any(_same_table(table, other) for other in named)
+        ]
 
     def _may_consume(self, operation: Operation) -> bool:
         """Return whether a statement may mark a token as used, delete it, or record its use."""
@@ -204,7 +230,14 @@ class Diagnosis:
             columns = {f"{operation.target}.{name}" for name in operation.changes}
             is_generated = bool(columns) and columns <= set(self._serial.oracle.masked)
             sets_first_value = "NULL" in map(operation.before.get, operation.changes)
-            return bool(operation.committed) and (sets_first_value or not is_generated)
+            # A new time or random value may only note the last visit. It rotates or expires a token if it is checked.
+            is_checked = self._serial.refuses_by_status or any(
+                other.target == operation.target
+                and not other.is_write
+                and other.tested & {*operation.changes}
+                for other in self._operations
+            )
+            return bool(operation.committed) and (sets_first_value or is_checked or not is_generated)
         return operation.verb in ("DELETE", "INSERT", "UPSERT") and not self._serial.is_deletion
 
     def _has_only_empty_duplicates(self, symptoms: list[_Symptom]) -> bool:
@@ -273,6 +306,9 @@ class Diagnosis:
         follow_up: tuple[str, ...] = ()
         if conflict.pattern is Pattern.CHECK_THEN_UPDATE and (insert := self._repeated_inserts.get(conflict)):
             follow_up = (conflict.columns[0], _describe_code(insert.call_site))
+        unnamed_read = ""
+        if conflict.pattern is None and conflict.stale_read:
+            unnamed_read = self._steps[conflict.stale_read - 1].source
         return RaceFinding(
             harm=symptoms[0].harm,
             table=REDIS if conflict.server == REDIS else conflict.target,  # keys contain ids
@@ -285,6 +321,7 @@ class Diagnosis:
             follow_up=follow_up,
             remedy=f"{self._remedies.propose(conflict)} {self._mention_fake_locks()}".strip(),
             is_empty_duplicate=self._has_only_empty_duplicates(symptoms),
+            unnamed_read=unnamed_read,
         )
 
 

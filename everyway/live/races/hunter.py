@@ -36,7 +36,7 @@ from .frameworks.request import Exchange, RecordedRequest
 from .isolation import Patches, ProgramGuard, apply_patches, replace_descriptors
 from .ledger import RaceRecord
 from .planning import SentRequest
-from .race import Race, RequestDiffersError
+from .race import DependentRequestError, Race
 from .twin import SchemaChangedError, Twin, TwinRunner
 
 GRACE_SECONDS = 15
@@ -161,14 +161,13 @@ class Hunter:
         except SchemaChangedError:
             raise
         except OutOfTimeError:
-            record = evolve(record, reason=OUT_OF_TIME)
+            record = record.failed(OUT_OF_TIME)
         except EndlessError:
             record = record.failed("it sends too many statements")
-        except RequestDiffersError as error:
-            record = evolve(record, reason=str(error))
+        except DependentRequestError as error:
+            record = record.skipped(str(error))
         except UsageError as error:
-            reason = str(error).removesuffix(".")
-            record = evolve(record, reason=reason, is_failure=not reason.endswith(ProgramGuard.WHY))
+            record = record.failed(str(error).removesuffix("."))
         if race is not None:
             masked = tuple(one for one in race.oracle.masked if one not in SESSION_TABLES)
             record = evolve(
@@ -183,7 +182,8 @@ class Hunter:
         if assignment.partner is not None:
             since = self._earlier[assignment.partner :]
             requests.insert(0, since[0].request)
-            assert since[0].capture is not None
+            if since[0].capture is None:
+                raise UnsupportedError("the data before the first request could not be read")
             capture = capture.before(since[0].capture, frozenset().union(*(one.written for one in since)))
         imports: list[Callable[[], object]] = [
             partial(importlib.import_module, name) for name in assignment.modules

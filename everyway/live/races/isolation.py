@@ -90,7 +90,6 @@ def _reopen(descriptor: int, size: int, flags: int) -> int:
 class ProgramGuard:
     """Keeps an actor from starting programs. Unlike files and connections, their signals would reach real processes."""
 
-    WHY = "which could not be undone"
     refusal = ""
     """What the actor has tried."""
 
@@ -105,5 +104,5 @@ class ProgramGuard:
             self._refuse("it starts a process")
 
     def _refuse(self, what: str) -> None:
-        self.refusal = f"{what}, {self.WHY}"
+        self.refusal = f"{what}, which could not be undone"
         raise PermissionError(self.refusal)

@@ -21,7 +21,7 @@ class RaceRecord:
     """One race, or the reason why it was not run."""
 
     key: str
-    """The same for all requests with the same route, writing statements and aggregates."""
+    """The same for all requests with the same route, writing statements and checks."""
     test: str
     requests: tuple[str, ...]
     """One name for a request that is sent twice, or else two."""
@@ -32,12 +32,21 @@ class RaceRecord:
     seconds: float = 0.0
     masked: tuple[str, ...] = ()
     findings: tuple[RaceFinding, ...] = ()
-    is_failure: bool = False
-    """Whether the reason lies in everyway, such as a hang or an unsupported feature, and not in the request."""
+    has_nothing_to_race: bool = False
+    """Whether the reason lies in the requests: one fails in the test, or the second depends on the first."""
 
     def failed(self, reason: str) -> RaceRecord:
         """Return it with a reason that lies in everyway."""
-        return evolve(self, reason=reason, is_failure=True)
+        return evolve(self, reason=reason)
+
+    def skipped(self, reason: str) -> RaceRecord:
+        """Return it with a reason that lies in the requests."""
+        return evolve(self, reason=reason, has_nothing_to_race=True)
+
+    @property
+    def is_failure(self) -> bool:
+        """Whether everyway has left it out, as after a hang, for an unsupported feature or at a limit."""
+        return bool(self.reason) and not self.has_nothing_to_race
 
     @property
     def name(self) -> str:

@@ -39,10 +39,14 @@ class SentRequest:
 
     @property
     def key(self) -> str:
-        """The same for requests that need only one race. A count or a sum may be the check of a limit."""
+        """The same for requests that need only one race.
+
+        A count, a sum or a read of a table that the request writes may be a check that other requests skip.
+        """
         writes = [statement for statement in self.statements if guess_written_tables([statement])]
         aggregates = filter(_AGGREGATE.search, self.statements)
-        return make_key(self.name, *_shapes(writes or self.statements), *_shapes(aggregates))
+        reads = guess_read_tables(self.statements.difference(writes)) & self.written
+        return make_key(self.name, *_shapes(writes or self.statements), *_shapes(aggregates), *sorted(reads))
 
     @property
     def refusal_key(self) -> str:

@@ -29,8 +29,8 @@ GRACE_SECONDS = 15.0
 _WRITE = re.compile(r"(?i)(INSERT|UPDATE|DELETE|MERGE|WITH)\b")
 
 
-class RequestDiffersError(UnsupportedError):
-    """A request does not do in a serial order what it did in the test."""
+class DependentRequestError(UnsupportedError):
+    """The second request of a pair does not work without the first."""
 
 
 class _Overtake:
@@ -97,7 +97,9 @@ class Race:
         alone = {actor: _first_outcome_of(run) for actor, run in runs.items()}
         if len(runs) == 1:
             orders, alone["b"] = [orders[0], _mirrored(orders[0])], _mirrored(alone["a"])
-        serial = SerialOutcomes(self.oracle, orders, alone, self._generated_marks, self._is_deletion)
+        serial = SerialOutcomes(
+            self.oracle, orders, alone, self._generated_marks, self._is_deletion, _find_held_back(runs)
+        )
         has_inserts = any(change.verb == "insert" for order in orders for change in order.changes)
         if has_inserts or any(
             any(serial.compare_answers(order, actor)) for order in orders for actor in ACTORS
@@ -134,22 +136,21 @@ class Race:
         run = self._finish(self.observer.run_in_turn(order, self._give_up, variation))
         alone = _first_outcome_of(run)
         answer, expected = alone.results[actor], self._statuses[actor]
-        when = "when it is sent again, it"
-        if len(self._statuses) > 1:
-            when = (
-                "without the first request, the second"
-                if actor == "b"
-                else "when it is sent again, the first"
-            )
+        # If the first request differs, it has met state that was not restored, such as a file.
+        error: type[UnsupportedError] = UnsupportedError
+        if actor == "b":
+            error, when = DependentRequestError, "without the first request, the second"
+        elif len(self._statuses) > 1:
+            when = "when it is sent again, the first"
+        else:
+            when = "when it is sent again, it"
         if answer.status != expected and not (actor == "b" and answer.status < FIRST_REFUSAL <= expected):
             cause = f" ({answer.error})" * bool(answer.error)
-            # A copy of a request that answers differently has met state that was not restored, such as a file.
-            error = UnsupportedError if len(self._statuses) == 1 else RequestDiffersError
             raise error(f"{when} gets {answer.status} instead of {expected}{cause}")
         if not any(one.table not in SESSION_TABLES for one in alone.changes) and actor == "b":
-            raise RequestDiffersError(f"{when} changes no row")
+            raise error(f"{when} changes no row")
         if not any(Mode.COMMIT in (access.mode for access in one.footprint) for one in run.result.steps):
-            raise RequestDiffersError(f"{when} commits nothing")
+            raise UnsupportedError(f"{when} commits nothing")
         return run
 
     def _policies(self, serial_steps: dict[str, list[Taken]]) -> Iterator[Policy]:
@@ -222,9 +223,30 @@ def _first_outcome_of(run: ObservedRun) -> Observation:
     return run.after_first
 
 
+def _find_held_back(runs: dict[str, ObservedRun]) -> set[str]:
+    """Return the actors that send only a part of their writes if they come second.
+
+    ``runs`` has the serial order that each actor begins, or only a's if b is a copy.
+    """
+    a, b = ACTORS
+    if len(runs) == 1:
+        return {a, b} if _name_writes(runs[a], b) < _name_writes(runs[a], a) else set()
+    return {
+        actor
+        for actor, other in ((a, b), (b, a))
+        if _name_writes(runs[other], actor) < _name_writes(runs[actor], actor)
+    }
+
+
+def _name_writes(run: ObservedRun, actor: str) -> set[str]:
+    choices = [step.choice for step in run.result.steps if step.choice.actor == actor]
+    return {
+        choice.label for choice in choices if _WRITE.match(choice.label) and not _is_about_session(choice)
+    }
+
+
 def _find_anomaly(run: ObservedRun, serial: SerialOutcomes) -> Anomaly:
-    choices = [one.choice for one in run.result.steps]
-    writers = {one.actor for one in choices if _WRITE.match(one.label) and not _is_about_session(one)}
+    writers = {actor for actor in ACTORS if _name_writes(run, actor)}
     return serial.find_anomaly(_outcome_of(run), writers)
 
 

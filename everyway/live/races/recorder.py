@@ -40,6 +40,7 @@ MAX_WAITING_HUNTERS = 20
 MAX_SPARE_HUNTERS = 4
 PAIRS_SHARE = 1 / 3
 """The part of the time limit that pairs may use, so that the routes of later tests are still raced."""
+_READING_METHODS = ("GET", "HEAD", "OPTIONS")
 _ROW_SECURITY = re.compile(r"(?i)\bENABLE\s+ROW\s+LEVEL\s+SECURITY")
 _DRIVERS = {
     "SQLite": ("django.db.backends.sqlite3.base", "sqlalchemy.dialects.sqlite", "aiosqlite"),
@@ -51,7 +52,8 @@ _is_inside_request = ContextVar("is_inside_request", default=False)
 class _Spare(NamedTuple):
     """A request that is raced only if its route is refused later in the test: it may have been the last one allowed."""
 
-    hunter: Hunter
+    hunter: Hunter | str
+    """Or the reason why there is none."""
     sent: SentRequest
     imported: list[str]
 
@@ -104,7 +106,7 @@ class Recorder:
             while self._waiting:
                 self._waiting.pop()[0].dismiss()
             while self._spares:
-                self._spares.popitem()[1].hunter.dismiss()
+                self._drop_spare(next(iter(self._spares)))
             self._session.log.update()
 
     def finish_test(self) -> None:
@@ -142,13 +144,11 @@ class Recorder:
         self._failures[name] = record.failed(reason)
 
     def _note_overlap(self, request: RecordedRequest) -> None:
-        if request.is_request and request.exchange.method not in ("GET", "HEAD", "OPTIONS"):
+        if request.is_request and request.exchange.method not in _READING_METHODS:
             with without_mocks(), suppress(Exception):
                 request.finish()
                 for record in self._claim(make_key(request.exchange.name), request.exchange.name):
-                    self._ledger.add(
-                        evolve(record, reason="the test sends it while another request is running")
-                    )
+                    self._ledger.add(record.failed("the test sends it while another request is running"))
 
     def _note_statement(self, statement: str) -> None:
         if self._statements is not None and OWN_STATEMENT not in statement:
@@ -199,8 +199,7 @@ class Recorder:
                 except Exception as error:  # the test must not notice
                     self.note_unseen(request.exchange.name, describe_error(error))
                 self._statements = None
-                if isinstance(hunter, Hunter):
-                    self._release(hunter)
+                self._release(hunter)
 
     def _fork(self, request: RecordedRequest, patches: Patches) -> Hunter | str:
         """Return a hunter for a request that is about to run, or else the reason why there is none."""
@@ -212,10 +211,10 @@ class Recorder:
         except Exception as error:
             return describe_error(error)
 
-    def _release(self, hunter: Hunter) -> None:
+    def _release(self, hunter: Hunter | str) -> None:
         """Dismiss a hunter unless it may still get a race."""
         needed = [entry[0] for entry in (*self._waiting, *self._spares.values())]
-        if hunter not in needed:
+        if isinstance(hunter, Hunter) and hunter not in needed:
             hunter.dismiss()
 
     def _describe(
@@ -223,11 +222,13 @@ class Recorder:
     ) -> SentRequest:
         """Find out which tables a request has used."""
         written, used = guess_written_tables(statements), guess_read_tables(statements)
-        if capture is not None and statements:
+        if capture is not None and (statements or request.exchange.method not in _READING_METHODS):
             with suppress(UnsupportedError):  # the request has left the test's transaction in error
                 written = self._reader.find_written_tables(capture) - SESSION_TABLES
                 used = self._reader.find_used_tables(statements)
-        self._tally.counts.update(using=int(bool(statements)), writing=int(bool(written)))
+        if written and not statements:
+            request.obstacle = "its statements are not seen, as with uvloop or in another process"
+        self._tally.counts.update(using=int(bool(statements or written)), writing=int(bool(written)))
         return SentRequest(request, capture, statements, frozenset(written), frozenset(written | used))
 
     def _plan(self, sent: SentRequest, hunter: Hunter | str, imported: list[str]) -> None:
@@ -241,20 +242,27 @@ class Recorder:
             return
         if exchange.status == SERVER_ERROR:
             for record in claimed:
-                self._ledger.add(evolve(record, reason=f"it gets {SERVER_ERROR} in the test"))
+                self._ledger.add(record.skipped(f"it gets {SERVER_ERROR} in the test"))
             return
         self._race_last_allowed(sent)
-        if isinstance(hunter, Hunter) or hunter == OUT_OF_TIME:
-            races += [Assignment(record, exchange, imported, partner) for record, partner in self._pair(sent)]
-            if sent.written:
-                self._earlier.append(sent)
+        races += [Assignment(record, exchange, imported, partner) for record, partner in self._pair(sent)]
+        if sent.written:
+            self._earlier.append(sent)
         self._schedule(hunter, races)
         if sent.written and exchange.status < FIRST_REFUSAL:
             self._drop_spare(sent.name)
-            if isinstance(hunter, Hunter) and not claimed and self._only in ("", sent.name):
-                self._spares[sent.name] = _Spare(hunter, sent, imported)
-            if len(self._spares) > MAX_SPARE_HUNTERS:
-                self._drop_spare(next(iter(self._spares)))
+            if not claimed and self._only in ("", sent.name):
+                self._keep_spare(_Spare(hunter, sent, imported))
+
+    def _keep_spare(self, spare: _Spare) -> None:
+        """Add a spare. The oldest may lose its hunter, and is then listed as not raced if its route is refused."""
+        self._spares[spare.sent.name] = spare
+        forked = [kept for kept in self._spares.values() if isinstance(kept.hunter, Hunter)]
+        if len(forked) > MAX_SPARE_HUNTERS:
+            oldest = forked[0]
+            reason = f"the test sends {MAX_SPARE_HUNTERS} or more other writing routes before it is refused"
+            self._spares[oldest.sent.name] = oldest._replace(hunter=reason)
+            self._release(oldest.hunter)
 
     def _race_last_allowed(self, latest: SentRequest) -> None:
         """If a request is refused, race the last one of its route that was not. Only there does a limit show."""
@@ -278,8 +286,7 @@ class Recorder:
             self._waiting.append((hunter, races))
             return
         for race in races:
-            is_limit = problem == OUT_OF_TIME
-            self._ledger.add(evolve(race.record, reason=problem) if is_limit else race.record.failed(problem))
+            self._ledger.add(race.record.failed(problem))
 
     def _pair(self, latest: SentRequest) -> Iterator[tuple[RaceRecord, int]]:
         """Yield the races with earlier requests of the test."""
@@ -331,9 +338,9 @@ class Recorder:
 
     def _run_race(self, hunter: Hunter, assignment: Assignment) -> RaceRecord:
         if self._seconds_left <= 0:
-            return evolve(assignment.record, reason=OUT_OF_TIME)
+            return assignment.record.failed(OUT_OF_TIME)
         if assignment.partner is not None and self._pair_seconds_left <= 0:
-            return evolve(assignment.record, reason="pairs have used their share of the time limit")
+            return assignment.record.failed("pairs have used their share of the time limit")
         if self._twin.server is None:
             return assignment.record.failed("an earlier race of the same test broke off")
         try:
@@ -343,11 +350,9 @@ class Recorder:
             hunter.dismiss()
             self._twin.discard()
             record = assignment.record.failed(describe_error(error))
-        if record.reason != OUT_OF_TIME:
-            return record
-        if self._seconds_left > MAX_RACE_SECONDS:
+        if record.reason == OUT_OF_TIME and self._seconds_left > MAX_RACE_SECONDS:
             return record.failed(f"its race does not end within {MAX_RACE_SECONDS} s")
-        return evolve(record, is_failure=False)
+        return record
 
     def close(self, *, has_replaced_sqlite: bool) -> None:
         """Publish the counts, and stop the twin."""

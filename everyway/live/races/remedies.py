@@ -31,6 +31,15 @@ def find_aggregate(conflict: Conflict, steps: Sequence[LiveEvent]) -> str:
     return found[1].lower() if found else ""
 
 
+def _find_references(read: Operation) -> set[str]:
+    """Return the columns by which a read seems to select the rows of a parent."""
+    return {
+        column
+        for column, value in fixed_values(read.conditions).items()
+        if column != "id" and (column.endswith("_id") or is_number(value))
+    }
+
+
 class Remedies:
     """The remedies for the conflicts of one schedule.
 
@@ -98,7 +107,10 @@ class Remedies:
                 )
                 if has_looked_again or "ON CONFLICT" in one.request.upper():
                     return f"{remedy}, or look for the row by the columns of that constraint."
-                return f"{remedy}, or use get_or_create or INSERT ... ON CONFLICT."
+                return (
+                    f"{remedy}, or use get_or_create or INSERT ... ON CONFLICT, and go on as if the check had found "
+                    "the row."
+                )
         return ""
 
     def _for_insert(self, conflict: Conflict, read: Operation) -> str:
@@ -106,7 +118,8 @@ class Remedies:
         lock = self._for_missing_rows(read)
         if index is None or function not in ("", "count") or not self._is_safe(index):
             return lock
-        if function == "count":  # the limit may be higher for other rows than for those of the test
+        # Outside the test, a limit may be higher, or a parent may have several such rows, as a user has keys.
+        if function == "count" or _find_references(read).issuperset(index.columns):
             return f"{lock} If only one row may match, add {index} and handle its error.".lstrip()
         return f"Add {index} and handle its error."
 
@@ -123,7 +136,8 @@ class Remedies:
             ).lstrip()
         else:
             remedy = (
-                f"Use an atomic update with the old {column} in its WHERE, and go on only if it changed a row"
+                f"Use an atomic update with the old {column} in its WHERE, and go on only if it changed a row "
+                "(otherwise read it again)"
             )
         if read.locks:
             return f"{remedy}. {self._for_stale_read(conflict, read)}".rstrip()
@@ -147,14 +161,16 @@ class Remedies:
 
     def _for_stale_read(self, conflict: Conflict, read: Operation) -> str:
         later = [one for one in self._operations if one.actor == read.actor and one.step > read.step]
-        if read.locks and not read.is_empty:
+        # Of the tables of a join, only the first is marked as empty.
+        is_empty = any(other.step == read.step and other.is_empty for other in self._operations)
+        if read.locks and not is_empty:
             if any(one.is_write and one.step > read.closed > 0 for one in later):
                 return f"The lock of step {read.step} ends before the write. Do both in one transaction."
             return ""
         locked = [one for one in later if one.place == read.place and one.locks and not one.is_empty]
-        if locked:
+        if locked and not is_empty:
             return f"The row is locked only in step {locked[0].step}. Use the values that this step reads."
-        if read.is_empty or _AGGREGATE.search(read.request):
+        if is_empty or _AGGREGATE.search(read.request):
             return self._for_missing_rows(read)
         if conflict.pattern is Pattern.WRITE_SKEW:
             return "In one transaction, lock the rows that the decision depends on (SELECT ... FOR UPDATE)."
@@ -164,11 +180,7 @@ class Remedies:
         """Return the lock for a check that misses new rows. They have a parent only if it selects them by an id."""
         if self._holds_lock(read):
             return ""
-        has_parent = any(
-            column != "id" and (column.endswith("_id") or is_number(value))
-            for column, value in fixed_values(read.conditions).items()
-        )
-        return _LOCK_PARENT if has_parent else _LOCK_ADVISORY
+        return _LOCK_PARENT if _find_references(read) else _LOCK_ADVISORY
 
     def _holds_lock(self, read: Operation) -> bool:
         """Return whether the actor has taken a lock before a read, in the same transaction or as an advisory one."""

@@ -256,14 +256,20 @@ class RaceReport:
 
 
 def group_by_cause(found: _Found) -> list[_Found]:
-    """Group findings with the same table and lines. One with further lines joins a group only if it shares damage."""
+    """Group findings with the same table and lines. One with further lines joins a group only if it shares damage.
+
+    If no pattern fits, the lines are those of whichever statements were swapped. So such findings of one race also
+    belong together if they have the same stale read.
+    """
     groups: list[_Found] = []
     for finding, record in sorted(found, key=lambda one: len(one[0].cause)):
         for group in groups:
             first = group[0][0]
             shares_damage = any({*finding.damage} & {*one.damage} for one, _ in group)
             is_wider = shares_damage and set() < {*first.cause} < {*finding.cause}
-            if first.table == finding.table and (first.cause == finding.cause or is_wider):
+            has_same_lines = first.table == finding.table and (first.cause == finding.cause or is_wider)
+            reads = {(race.name, member.unnamed_read) for member, race in group if member.unnamed_read}
+            if has_same_lines or (record.name, finding.unnamed_read) in reads:
                 group.append((finding, record))
                 break
         else:

@@ -10,7 +10,7 @@ from contextlib import suppress
 from importlib import import_module
 from typing import Any
 
-from .request import Answer, Exchange, Listener, RecordedRequest
+from .request import Answer, Exchange, Listener, RecordedRequest, UnreadableRequest
 
 _CLIENT_ATTRIBUTES = ("_dont_enforce_csrf_checks", "_force_auth_user", "_force_auth_token")
 _replaced_connections: list[Any] = []
@@ -21,11 +21,13 @@ def hook(module: Any, listener: Listener) -> None:
     """Intercept ``BaseHandler``, which ``module`` defines."""
     get_response, get_response_async = module.BaseHandler.get_response, module.BaseHandler.get_response_async
 
-    def record(handler: Any, request: Any) -> DjangoRequest | None:
-        if listener.is_listening:
-            with suppress(Exception):  # such as a body that is shorter than its header says
-                return DjangoRequest(handler, request)
-        return None
+    def record(handler: Any, request: Any) -> RecordedRequest | None:
+        if not listener.is_listening:
+            return None
+        try:
+            return DjangoRequest(handler, request)
+        except Exception:  # such as a body that is shorter than its header says
+            return UnreadableRequest(request.META)
 
     @functools.wraps(get_response)
     def watched(handler: Any, request: Any) -> Any:
@@ -127,6 +129,6 @@ def reload_user(user: Any) -> None:
 def answer_of(response: Any) -> Answer:
     """Return the answer in a response. A body that is streamed, or has not been rendered, is left out."""
     has_body = not response.streaming and getattr(response, "is_rendered", True)
-    return Answer.of_response(
-        response.status_code, response.content if has_body else b"", response.get("Location", "")
-    )
+    cookies = [("Set-Cookie", cookie.OutputString()) for cookie in response.cookies.values()]
+    body = response.content if has_body else b""
+    return Answer.of_response(response.status_code, body, [*response.items(), *cookies])

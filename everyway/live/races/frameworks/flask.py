@@ -8,7 +8,7 @@ import sys
 from contextlib import suppress
 from typing import Any
 
-from .request import SERVER_ERROR, Answer, Exchange, Listener, RecordedRequest
+from .request import SERVER_ERROR, Answer, Exchange, Listener, RecordedRequest, UnreadableRequest
 from .sqlalchemy import SessionReset
 
 _CLIENT_KEYS = ("werkzeug.request", "werkzeug.debug.preserve_context", "flask._preserve_context")
@@ -20,13 +20,9 @@ def hook(module: Any, listener: Listener) -> None:
 
     @functools.wraps(call)
     def watched(app: Any, environ: dict[str, Any], start_response: Any) -> Any:
-        length = str(environ.get("CONTENT_LENGTH") or 0)
-        if not listener.is_listening or not length.isdecimal():
+        if not listener.is_listening:
             return call(app, environ, start_response)
-        body = environ["wsgi.input"].read(int(length))
-        if body:
-            environ["wsgi.input"] = io.BytesIO(body)
-        recorded = FlaskRequest(app, environ, body)
+        recorded = _record(app, environ)
 
         def start(status: str, *arguments: Any) -> Any:
             recorded.exchange.status = int(status[:3])
@@ -36,6 +32,17 @@ def hook(module: Any, listener: Listener) -> None:
             return call(app, environ, start)
 
     module.Flask.__call__ = watched
+
+
+def _record(app: Any, environ: dict[str, Any]) -> RecordedRequest:
+    """Copy a request, and leave its body unread."""
+    length = str(environ.get("CONTENT_LENGTH") or 0)
+    if not length.isdecimal():
+        return UnreadableRequest(environ)
+    body = environ["wsgi.input"].read(int(length))
+    if body:
+        environ["wsgi.input"] = io.BytesIO(body)
+    return FlaskRequest(app, environ, body)
 
 
 class FlaskRequest(RecordedRequest):
@@ -62,11 +69,12 @@ class FlaskRequest(RecordedRequest):
     def send(self) -> Answer:
         """See ``RecordedRequest``."""
         sys.settrace(None)  # in synchronous code, the stack alone gives the source line of a statement
-        sessions, statuses, errors, locations = SessionReset(), [], [], [""]
+        sessions, statuses, errors = SessionReset(), [], []
+        response_headers: list[tuple[str, str]] = []
 
         def start(status: str, headers: list[tuple[str, str]], *_: Any) -> None:
             statuses.append(int(status[:3]))
-            locations.extend(value for name, value in headers if name.lower() == "location")
+            response_headers[:] = headers
 
         with suppress(RuntimeError):  # before Flask 2.3, signals are optional
             signal = sys.modules["flask.signals"].got_request_exception
@@ -82,4 +90,4 @@ class FlaskRequest(RecordedRequest):
             return Answer.of_error(error)
         if errors and statuses[-1] == SERVER_ERROR:
             return Answer.of_error(errors[0])
-        return Answer.of_response(statuses[-1], body, locations[-1])
+        return Answer.of_response(statuses[-1], body, response_headers)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 import traceback
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager
 from typing import Any, Protocol
 
@@ -19,7 +19,8 @@ MAX_ERROR_CHARACTERS = 200
 MAX_BODY_BYTES = 1 << 18
 _WORD = re.compile(r"[\w-]+")
 _DELETION = re.compile(
-    r"(?i)delete|remove|destroy|revoke|log.?out|sign.?out|leave|clear|discard|reject|decline|disconnect|disable"
+    r"(?i)delete|remove|destroy|revoke|log.?out|sign.?out|discard|reject|decline|disconnect|disable"
+    r"|(?-i:(?<![a-z])(leave|clear)|Leave|Clear)(?-i:(?![a-z]))"
     r"|(?<![a-z])un(follow|like|subscribe|favou?rite|link|block|star|watch|vote|assign|register|pin)"
 )
 
@@ -32,18 +33,23 @@ class Answer:
     error: str = ""
     """The exception that it did not handle, with its line."""
     marks: frozenset[str] = frozenset()
-    """The parts of the body, or of the target of a redirect: each value of JSON with its place, or else each word."""
+    """The cookies that it sets, and the parts of its body or of the target of its redirect.
+
+    The parts of JSON are its values with their places, and those of other text are its words.
+    """
 
     @classmethod
-    def of_response(cls, status: int, body: bytes, location: str = "") -> Answer:
-        """Return the answer with a body and a header ``Location``."""
-        if status // 100 == 3:
-            return cls(status, marks=frozenset(f"'{word}' in its target" for word in _WORD.findall(location)))
-        text = body[:MAX_BODY_BYTES].decode(errors="replace")
-        try:
-            return cls(status, marks=frozenset(_list_values("", json.loads(text))))
-        except (ValueError, RecursionError):
-            return cls(status, marks=frozenset(f"'{word}'" for word in _WORD.findall(text)))
+    def of_response(cls, status: int, body: bytes, headers: Iterable[tuple[str, str]] = ()) -> Answer:
+        """Return the answer with a body and headers."""
+        is_redirect = status // 100 == 3
+        marks = set() if is_redirect else _split_body(body)
+        for header, value in headers:
+            if header.lower() == "location" and is_redirect:
+                marks.update(f"'{word}' in its target" for word in _WORD.findall(value))
+            elif header.lower() == "set-cookie":  # a login, or a message for the next page
+                cookie = value.partition(";")[0]
+                marks.update((f"the cookie {cookie.partition('=')[0]}", f"the cookie {cookie}"))
+        return cls(status, marks=frozenset(marks))
 
     @classmethod
     def of_error(cls, error: BaseException) -> Answer:
@@ -60,6 +66,14 @@ class Answer:
         return str(self.status)
 
     __str__ = __repr__
+
+
+def _split_body(body: bytes) -> set[str]:
+    text = body[:MAX_BODY_BYTES].decode(errors="replace")
+    try:
+        return set(_list_values("", json.loads(text)))
+    except (ValueError, RecursionError):
+        return {f"'{word}'" for word in _WORD.findall(text)}
 
 
 def _list_values(place: str, value: Any) -> Iterator[str]:
@@ -121,6 +135,15 @@ class RecordedRequest:
     def send(self) -> Answer:
         """In an actor, send the request."""
         raise NotImplementedError
+
+
+class UnreadableRequest(RecordedRequest):
+    """A request that could not be copied. It is listed as not raced if it writes."""
+
+    obstacle = "its body cannot be read"
+
+    def __init__(self, environ: Mapping[str, Any]) -> None:
+        self.exchange = Exchange.of_environ(environ, b"")
 
 
 class Listener(Protocol):

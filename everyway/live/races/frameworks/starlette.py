@@ -83,7 +83,8 @@ class StarletteRequest(RecordedRequest):
 
     async def _send(self) -> Answer:
         sessions, status, is_answered = SessionReset(), SERVER_ERROR, asyncio.Event()
-        body, location = bytearray(), b""
+        body = bytearray()
+        headers: list[tuple[str, str]] = []
         messages = [{"type": "http.request", "body": self.exchange.body, "more_body": False}]
 
         async def receive() -> Message:
@@ -93,10 +94,11 @@ class StarletteRequest(RecordedRequest):
             return {"type": "http.disconnect"}
 
         async def send(message: Message) -> None:
-            nonlocal status, location
+            nonlocal status
             if message["type"] == "http.response.start":
                 status = int(message["status"])
-                location = dict(message.get("headers", ())).get(b"location", b"")
+                for name, value in message.get("headers", ()):
+                    headers.append((name.decode("latin-1"), value.decode("latin-1")))
             elif message["type"] == "http.response.body":
                 body.extend(message.get("body", b""))
                 if not message.get("more_body"):
@@ -108,4 +110,4 @@ class StarletteRequest(RecordedRequest):
                 await commit_in_loop(session)
         except Exception as error:
             return Answer.of_error(error)
-        return Answer.of_response(status, bytes(body), location.decode("latin-1"))
+        return Answer.of_response(status, bytes(body), headers)

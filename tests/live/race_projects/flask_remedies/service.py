@@ -30,7 +30,9 @@ def advance():
 
 @app.post("/cart")
 def open_cart():
-    if not sql("SELECT id FROM cart WHERE buyer = 1 AND state = 'open' AND deleted IS NULL"):
+    if not sql(
+        "SELECT id FROM cart WHERE buyer = 1 AND state = 'open' AND deleted IS NULL AND state = 'open'"
+    ):
         sql("INSERT INTO cart (buyer, state) VALUES (1, 'open')")
     return "ok"
 

@@ -8,6 +8,8 @@ CREATE TABLE seat (room int);
 CREATE TABLE link (code text PRIMARY KEY);
 CREATE TABLE coupon (id int PRIMARY KEY, used bool);
 CREATE TABLE nonce (value text PRIMARY KEY);
+CREATE TABLE attempt (id serial); CREATE TABLE login AS SELECT 'abc' AS token;
+CREATE TABLE permit AS SELECT 1 AS id; CREATE FUNCTION use_permit() RETURNS void LANGUAGE sql AS 'DELETE FROM permit';
 CREATE TABLE booking (day int) PARTITION BY RANGE (day); CREATE TABLE booking_2040 PARTITION OF booking DEFAULT;
 CREATE VIEW booking_view AS TABLE booking;
 CREATE FUNCTION book(day int) RETURNS void LANGUAGE sql AS 'INSERT INTO booking VALUES (day)';
@@ -48,6 +50,14 @@ def test_nonce():
     assert post("/racy/sign").location == "/signed"
 
 
+def test_rotated_token():
+    assert "Set-Cookie" in post("/racy/refresh").headers
+
+
+def test_a_function_uses_up_a_token():
+    assert post("/racy/nuclear").status_code == 200
+
+
 def test_a_function_writes_a_partition_that_a_view_shows():
     assert [post(f"/racy/day/{lock}").status_code for lock in (1, 2)] == [200, 409]
 
@@ -70,5 +80,6 @@ def test_wrapped_connection_in_another_time_zone(kind, monkeypatch):
         db.rollback()
 
 
-def test_unsupported_copy():
-    assert post("/import").status_code == 200
+@pytest.mark.parametrize("path", ["/import", "/delegate"])
+def test_unsupported(path):
+    assert post(path).status_code == 200

@@ -1,6 +1,7 @@
 """Plain SQL. Each route under /racy/ has a race, and those under /safe/ have none."""
 
 import secrets
+import subprocess
 
 import psycopg
 from flask import Flask, redirect
@@ -57,6 +58,26 @@ def sign():
     return redirect("/signed")
 
 
+@app.post("/racy/refresh")
+def refresh():
+    """Each attempt is logged, the token is replaced by a random one, and only a cookie tells the answers apart."""
+    sql("INSERT INTO attempt DEFAULT VALUES")
+    response = redirect("/")
+    if sql("SELECT 1 FROM login WHERE token = 'abc'"):
+        token = secrets.token_hex(8)
+        sql("UPDATE login SET token = %s", token)
+        response.set_cookie("token", token)
+    return response
+
+
+@app.post("/racy/nuclear")
+def launch():
+    if not sql("SELECT 1 FROM permit"):
+        return "", 403
+    sql("SELECT use_permit()")
+    return ""
+
+
 @app.post("/racy/day/<int:lock>")
 def book_day(lock):
     with psycopg.connect() as db:
@@ -94,6 +115,12 @@ def visit(lock):
 
 app.add_url_rule("/racy/visit", "racy", lambda: visit(""), methods=["POST"])
 app.add_url_rule("/safe/visit", "safe", lambda: visit("FOR UPDATE"), methods=["POST"])
+
+
+@app.post("/delegate")
+def delegate():
+    subprocess.run(["psql", "-c", "INSERT INTO seat VALUES (8)"], check=True)
+    return ""
 
 
 @app.post("/import")
