@@ -109,3 +109,15 @@ def test_only_one_fork_gets_a_lock_in_a_shared_cache(tmp_path, make_lock):
         process.start()
         process.join()
     assert winners.value == 1
+
+
+def test_rows_that_a_policy_hides_from_the_tests_role_are_read(live):
+    sql(
+        "CREATE ROLE app LOGIN; CREATE TABLE note AS SELECT 'hidden' AS tenant; GRANT ALL ON note TO app;"
+        "ALTER TABLE note ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON note USING (tenant = 'own')"
+    )
+    with psycopg.connect(user="app") as db:
+        db.execute("INSERT INTO note VALUES ('own')")
+        [note] = ServerReader(live._session).capture().postgres["postgres"].relations.values()
+        assert (b"hidden" in note.content, b"own" in note.content) == (True, True)
+        assert db.execute("SELECT current_user, tenant FROM note").fetchall() == [("app", "own")]

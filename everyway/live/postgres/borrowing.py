@@ -49,11 +49,11 @@ def _forward(source: socket.socket, target: socket.socket) -> None:
 
 
 @contextmanager
-def reading_aside(session: Backend) -> Iterator[None]:
+def reading_aside(session: Backend, role: str = "none") -> Iterator[None]:
     """Let a session that is in a transaction read like the scheduler's own, without leaving a trace."""
     settings = [f"SET LOCAL {name} = '{value}'" for name, value in READING_SETTINGS.items()]
     try:
-        session.query("SAVEPOINT everyway", "; ".join(["SET LOCAL role = none", *settings]))
+        session.query("SAVEPOINT everyway", "; ".join([f"SET LOCAL role = {role}", *settings]))
         yield
     finally:
         session.query("ROLLBACK TO everyway", "RELEASE everyway")

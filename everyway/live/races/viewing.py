@@ -18,8 +18,13 @@ from ..postgres.wire import APPLICATION_NAME, Backend
 EXIT_POLLS, EXIT_POLL_SECONDS = 20, 0.002
 """How long a backend that belongs to no connection of the test gets to exit."""
 _ACTIVITY = f"""
-SELECT pid, datname, state, backend_xid FROM pg_stat_activity
+SELECT pid, datname, state, backend_xid,
+  (SELECT quote_ident(rolname) FROM pg_roles WHERE oid = usesysid AND NOT rolsuper) FROM pg_stat_activity
 WHERE backend_type = 'client backend' AND application_name <> '{APPLICATION_NAME}' AND query <> ''"""
+_READER = "everyway_reader"
+"""A superuser that owns nothing. Its members inherit no privilege, but may read as it after ``SET ROLE``."""
+_CREATE_READER = f"""
+DO $$ BEGIN IF to_regrole('{_READER}') IS NULL THEN CREATE ROLE {_READER} SUPERUSER; END IF; END $$"""
 _DATABASES = """
 SELECT datname, concat_ws(' ', oid, pg_stat_get_db_tuples_inserted(oid), pg_stat_get_db_tuples_updated(oid),
   pg_stat_get_db_tuples_deleted(oid)) FROM pg_database WHERE datallowconn AND NOT datistemplate"""
@@ -38,6 +43,8 @@ class _Activity(NamedTuple):
     state: str
     transaction: str
     """The id of its transaction, if that has written."""
+    restricted_role: str
+    """The role that has logged in, as SQL, unless it is a superuser."""
 
 
 class View:
@@ -110,10 +117,19 @@ class View:
             tables = self._uncounted.setdefault(history.database, set())
             tables.update(int(oid) for [oid] in backend.query_aside(_UNCOUNTED))
             if history.pid in self._writers:
-                stack.enter_context(reading_aside(backend))
+                stack.enter_context(
+                    reading_aside(backend, self._find_reading_role(self._writers[history.pid]))
+                )
                 self.wrapping[history.database] = backend
                 self._stack.enter_context(stack.pop_all())
         return True
+
+    def _find_reading_role(self, backend: _Activity) -> str:
+        """Return a role that a backend may assume, and from which no policy or privilege hides a row."""
+        if not backend.restricted_role:
+            return "none"
+        self._server.admin().query(_CREATE_READER, f"GRANT {_READER} TO {backend.restricted_role}")
+        return _READER
 
     def _wait_for_exits(self, activity: list[_Activity], counted: set[str], strangers: set[str]) -> set[str]:
         """Return the databases that have a backend with unknown counts. One that exits hands them over first."""
