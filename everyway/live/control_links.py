@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 import os
+from collections import defaultdict
 from collections.abc import Callable, Iterable
 from typing import Any
+
+from everyway.support.naming import enumerated
 
 from .actors import messages
 from .actors.messages import Ending, Exit
 from .differences import Difference
+from .errors import UnsupportedError
 from .file_locks import FILE_LOCKS, LockRequest
 from .link import Client, Context, Job, Link, LinkStep
 from .search.footprint import Access, Mode
@@ -62,7 +66,9 @@ class RecordLink(_MessageLink):
     Requests for file locks arrive on the same address.
     """
 
-    _uses_locks = False
+    lock: LockRequest | None = None
+    inode: int | None = None
+    """The number of the lock's file when it was requested."""
 
     def __init__(self, execution: Context, actor: Client, number: int, records: list[bytes]) -> None:
         super().__init__(execution, actor, number)
@@ -79,7 +85,7 @@ class RecordLink(_MessageLink):
         self.reply(b".")
 
     def _await_lock(self, request: LockRequest) -> Job:
-        self._uses_locks = True
+        self.lock, self.inode = request, request.inode()
         self.execution.differences.note(Difference.FILE_LOCK)
         label = "locks a file" if request.waits else "tries to lock a file"
         yield LinkStep(
@@ -94,4 +100,27 @@ class RecordLink(_MessageLink):
 
     def subscriptions(self) -> Iterable[Access]:
         """See ``Link``."""
-        return [FILE_LOCKS] if self._uses_locks else []
+        return [FILE_LOCKS] if self.lock else []
+
+
+def refuse_removed_lock_files(links: Iterable[Link]) -> None:
+    """Raise ``UnsupportedError`` if a file that several actors have locked is gone or replaced.
+
+    The locks then exclude each other or not, depending on when each actor opens the file, and that is no step.
+    """
+    users: defaultdict[str, set[str]] = defaultdict(set)
+    removed = set()
+    for link in links:
+        if isinstance(link, RecordLink) and link.lock:
+            path = link.lock.path.removesuffix(" (deleted)")  # as /proc shows it
+            users[path].add(link.actor.name)
+            if link.inode is None or link.inode != link.lock.inode():
+                removed.add(path)
+    for path in sorted(removed):
+        if len(users[path]) > 1:
+            raise UnsupportedError(
+                f"{enumerated(sorted(users[path]))} lock the file {os.path.basename(path)}, which is removed or "
+                f"replaced. Two processes can then lock different files of that name, depending on when they open "
+                f"it, and that is not explored. Keep the file, or use a lock in PostgreSQL or Redis. If the lock "
+                f"cannot affect the verdict, list the file in ignore_files=."
+            )

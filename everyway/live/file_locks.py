@@ -38,12 +38,19 @@ class LockRequest:
     """For ``lockf``, the length and the start."""
     waits: bool
 
+    def inode(self) -> int | None:
+        """Return the number of the file that the path leads to now, if any."""
+        try:
+            return os.stat(self.path).st_ino
+        except OSError:
+            return None
+
     def is_free(self) -> bool:
         """Return whether a process that holds no lock would get this one now."""
         needs_writing = self.region is not None and self.mode == fcntl.LOCK_EX
         try:
             descriptor = os.open(self.path, (os.O_WRONLY if needs_writing else os.O_RDONLY) | os.O_NONBLOCK)
-        except OSError:  # its holder has removed it
+        except OSError:  # an actor has removed it, which is refused at the end of the schedule
             return True
         try:
             if self.region is None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections import Counter
+from collections import Counter, deque
 from functools import lru_cache
 
 from attrs import define, field
@@ -12,7 +12,7 @@ from everyway.language import UsageError
 from everyway.support.naming import counted, enumerated
 
 from .actors.messages import Exit
-from .differences import Difference
+from .control_links import refuse_removed_lock_files
 from .errors import EndlessError, LongWaitError, OutOfTimeError, UnsupportedError
 from .events import CallSite, LiveEvent, ScheduleFailure, UnsentRequest
 from .execution import OVERSLEEP, Execution
@@ -108,12 +108,15 @@ class Scheduler:
         result.ticks, result.variation = policy.ticks, execution.variation
         if policy.ticks and self._is_recording:
             result.events.append(LiveEvent(TICK, 0, TICKS[execution.variation.tick]))
-        for actor in execution.actors.values():
-            if policy.ticks:  # an actor may read the clock before its first request
-                execution.tick()
-            execution.start(actor)
+        later = deque(execution.variation.order)
+        if not later:
+            for name in execution.actors:
+                self._start(name)
         while execution.failure is None:
             options = result.last_options = self._options()
+            if later and not options:
+                self._start(later.popleft())
+                continue
             if (choice := policy.choose(result.steps, options)) is None:
                 break
             self._check_limits()
@@ -124,6 +127,12 @@ class Scheduler:
         result.bulk_statements = execution.bulk_statements
         result.waiting_statements = execution.waiting_statements
         return result
+
+    def _start(self, name: str) -> None:
+        execution = self._execution
+        if self._result.ticks:  # an actor may read the clock before its first request
+            execution.tick()
+        execution.start(execution.actors[name])
 
     def _check_limits(self) -> None:
         execution, steps = self._execution, self._result.steps
@@ -324,6 +333,7 @@ class Scheduler:
 
     def _judge(self) -> None:
         execution = self._execution
+        refuse_removed_lock_files(execution.links)
         self._refuse_waits_in_system()
         silent = [name for name, actor in execution.actors.items() if not actor.has_requested]
         is_usual = not self._spent and execution.variation == Variation() and not self._result.ticks
@@ -355,13 +365,6 @@ class Scheduler:
         for name in self._unfinished():
             execution.wake(execution.actors[name])
             if execution.actors[name].process is None or self._options() != options:
-                if Difference.FILE_LOCK in execution.differences:
-                    raise UnsupportedError(
-                        f"{name} waits for another actor through the operating system, which cannot be scheduled. "
-                        f"That happens if a lock file is removed or replaced while an actor has it open. Keep the "
-                        f"file: otherwise two processes can lock different files of that name. If no actor removes "
-                        f"it, replace any other lock of the system by one in PostgreSQL or Redis."
-                    )
                 raise UnsupportedError(
                     f"{name} waits for another actor through the operating system, as with a semaphore, a lock of "
                     f"multiprocessing or a pipe. Such waits cannot be scheduled. Use a lock in PostgreSQL or Redis, "

@@ -47,6 +47,8 @@ class Variation:
     """Selects other values of PostgreSQL's sequences. A check may rely on these, so only ``serial/`` changes them."""
     delay: int = 0
     """How many nanoseconds later the schedule starts; also for ``serial/`` only."""
+    order: tuple[str, ...] = ()
+    """For ``serial/``: the actors in the order in which they start, each once the earlier ones can do no more."""
     interpreters: tuple[int, ...] = ()
     """The numbers of the new interpreters from which the actors are forked in turn, and then their restarts."""
 

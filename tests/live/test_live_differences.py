@@ -194,14 +194,18 @@ def test_file_locks_are_steps(live, tmp_path, lock):
     assert outcomes(live, both(lambda: locked(fcntl.LOCK_EX | fcntl.LOCK_NB)), counter) == [1, 2]
 
 
-def test_the_refusal_of_a_removed_lock_file_names_it(live, tmp_path):
+@pytest.mark.parametrize("mode", [fcntl.LOCK_EX, fcntl.LOCK_EX | fcntl.LOCK_NB], ids=["waits", "tries"])
+def test_a_removed_lock_file_is_refused(live, tmp_path, mode):
     def locked():
         with (tmp_path / "lock").open("w") as file:
-            fcntl.flock(file, fcntl.LOCK_EX)
+            try:
+                fcntl.flock(file, mode)
+            except BlockingIOError:
+                return connect_redis().ping()
             (tmp_path / "lock").unlink(missing_ok=True)
-            increment()
+            return increment()
 
-    with pytest.raises(UnsupportedError, match="if a lock file is removed or replaced"):
+    with pytest.raises(UnsupportedError, match="a and b lock the file lock, which is removed or replaced"):
         live.explore(both(locked), on=1)
 
 

@@ -147,14 +147,14 @@ def test_a_lost_extension_of_a_key_is_found(live):
     ("update", "masked"),
     [
         (lambda keys: keys.expire("s", 100), ()),
-        (lambda keys: time.sleep(2) or keys.expire("s", 100), ("Redis.ttl",)),
+        (lambda keys: time.sleep(20) or keys.expire("s", 100), ("Redis.ttl",)),
         (lambda keys: keys.expire("s", random.randrange(100, 10**6)), ("Redis.ttl",)),
         (lambda keys: keys.set(uuid.uuid4().hex, 1, ex=60), ("Redis.key",)),
     ],
     ids=["same", "after a sleep", "random", "random key"],
 )
 def test_expiries_that_depend_on_the_clock_or_the_seed_are_masked(live, update, masked):
-    keys = connect_redis()
+    keys = connect_redis(socket_timeout=5, retry=None)  # shorter than the other actor's sleep
     keys.set("s", 1, ex=100)
     actors = dict.fromkeys("ab", lambda: keys.incr("n") and update(keys))
     with warnings.catch_warnings(action="ignore", category=NoticeWarning):

@@ -8,14 +8,12 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from everyway.language import at_most
-
 from ..actors.messages import Exit
 from ..execution import Execution
 from ..run import Unpicklable, unpack
 from ..runner import Runner
 from ..scheduler import ScheduleResult
-from ..search.schedule import CLOCK, Move, Option, Options, Policy, Taken, default_choice
+from ..search.schedule import Option, Options, Policy, Taken, default_choice
 from ..shim import MILLISECOND, SECOND
 from ..variation import MICROSECOND, Variation
 from .calls import CountedResult
@@ -56,25 +54,15 @@ class ObservedRun:
 
 
 class _InTurn:
-    """The policy that runs each actor to its end before the next begins, however long it sleeps."""
+    """The policy for a ``Variation.order``. It calls ``on_switch`` at each step from the second actor on."""
 
-    def __init__(
-        self, runner: Runner, order: Sequence[str], on_switch: Callable[[], None], ticks: bool
-    ) -> None:
-        self._runner, self._order, self._on_switch, self.ticks = runner, order, on_switch, ticks
+    def __init__(self, runner: Runner, on_switch: Callable[[], None], ticks: bool) -> None:
+        self._runner, self._on_switch, self.ticks = runner, on_switch, ticks
 
     def choose(self, history: Sequence[Taken], options: Options) -> Option | None:
-        actors = self._runner.execution.actors
-        for name in self._order:
-            if name != self._order[0]:
-                self._on_switch()
-            if own := [one for one in options if one.actor == name]:
-                return own[0]
-            if actors[name].process is not None and options and options[-1].actor == CLOCK:
-                # A waiting driver wakes regularly, so only the actor's own timer is a reason to let time pass.
-                if actors[name].deadline is not None:
-                    return options[-1]
-                break
+        execution = self._runner.execution
+        if any(execution.actors[name].links for name in execution.variation.order[1:]):
+            self._on_switch()
         return default_choice(history, options)
 
 
@@ -112,9 +100,15 @@ class Observer:
         return Observation(results, calls, self._reader.read(execution.stores), seconds, expiries)
 
     def run(
-        self, policy: Policy, give_up: float, variation: int = 0, *, is_recording: bool = False
+        self,
+        policy: Policy,
+        give_up: float,
+        variation: int = 0,
+        *,
+        is_recording: bool = False,
+        order: Sequence[str] = (),
     ) -> ObservedRun:
-        """Run a schedule with new processes. Each ``variation`` has other generated values."""
+        """Run a schedule with new processes. Each ``variation`` has other generated values; see ``Variation.order``."""
         runner, outcomes = self._runner, []
 
         def keep(execution: Execution) -> str:
@@ -124,7 +118,8 @@ class Observer:
         self.schedules += 1
         runner.judge = keep
         try:
-            with runner.varied(Variation(seed=variation, shift=variation, delay=variation * self._delay)):
+            delay = variation * self._delay
+            with runner.varied(Variation(seed=variation, shift=variation, delay=delay, order=tuple(order))):
                 result = runner.run(policy, give_up, is_fresh=True, is_recording=is_recording)
         finally:
             runner.judge = None
@@ -133,19 +128,13 @@ class Observer:
     def run_in_turn(
         self, order: Sequence[str], give_up: float, variation: int = 0, *, ticks: bool = False
     ) -> ObservedRun:
-        """Run the actors one after the other."""
-        runner, scenario = self._runner, self._runner.scenario
+        """Run the actors one after the other. Each starts in its turn, so that none times out while another sleeps."""
+        runner = self._runner
         after_first: dict[Execution, Observation] = {}
 
         def note_first() -> None:
             if runner.execution not in after_first:
                 after_first[runner.execution] = self.observe(runner.execution)
 
-        # An actor's sleep ends while the others have requests pending.
-        timers = {Move.PREMATURE: at_most(scenario.max_steps)}
-        runner.scenario = evolve(scenario, budgets=scenario.budgets | timers)
-        try:
-            run = self.run(_InTurn(runner, order, note_first, ticks), give_up, variation)
-        finally:
-            runner.scenario = scenario
+        run = self.run(_InTurn(runner, note_first, ticks), give_up, variation, order=order)
         return evolve(run, after_first=after_first.get(runner.execution))
