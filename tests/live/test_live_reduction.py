@@ -87,6 +87,10 @@ TRAPS = {
         [WRITE],
     ),
     "table lock": ("", ["BEGIN", READ, "COMMIT"], ["BEGIN", "LOCK TABLE a NOWAIT", "COMMIT"]),
+    "snapshot after a table lock": ("", [REPEATABLE, "LOCK TABLE b", "SELECT 1", READ, "COMMIT"], [WRITE]),
+    "snapshot after NOTIFY": ("", [REPEATABLE, "NOTIFY c", "SELECT 1", READ, "COMMIT"], [WRITE]),
+    "prepared write": ("", [f"PREPARE p AS {WRITE}", "EXECUTE p"], [READ]),
+    "prepared unknown function": (CODE, ["PREPARE p AS SELECT careful()", "EXECUTE P"], ["SELECT bump()"]),
     "savepoint": (
         "",
         ["BEGIN", "SAVEPOINT p", WRITE, "ROLLBACK TO p", "COMMIT"],
@@ -199,3 +203,12 @@ def test_a_stable_function_reads_the_snapshot_from_before_its_statement_waited(l
         "seller": lambda: time.sleep(0.1) or sql("UPDATE price SET v = 1"),
     }
     assert outcomes(live, actors, lambda run: run.results["buyer"][0][0]) == [0, 1]
+
+
+@pytest.mark.filterwarnings("ignore::everyway.testing.NoticeWarning")
+def test_prepared_statements_and_table_locks_conflict_only_through_their_own_tables(live):
+    def write(table):
+        sql(f"PREPARE p (int) AS UPDATE {table} SET v = $1; LOCK {table} IN EXCLUSIVE MODE; EXECUTE p(1)")
+
+    sql(SCHEMA)
+    assert live.verify({name: lambda name=name: write(name) for name in "ab"}, on=1).schedules == 1

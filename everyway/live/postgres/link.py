@@ -75,8 +75,10 @@ class PostgresLink(Link):
         """Whether the current statement has waited for a lock."""
         self._awaits_sync = False
         self._skips_until_sync = False
+        self._has_statement = False
+        """Whether the transaction has run a statement that is a step."""
         self._has_snapshot = False
-        """Whether the transaction has run a statement, which fixes its isolation level."""
+        """Whether one of those has taken a snapshot, which fixes the isolation level."""
         self._prepared_in_step = -1
         self._may_have_timeouts = False
         self._is_reusable = True
@@ -161,6 +163,7 @@ class PostgresLink(Link):
             answers = self._backend.exchange(request)
             if portal is not None:
                 portal.note_types(answers)
+                self._statements.note_answer(portal, answers)
                 self._note_settings(portal)
         self._in_block = self._backend.status != b"I"
 
@@ -180,7 +183,7 @@ class PostgresLink(Link):
         category = self._classify(portal) if portal else Category.LOCAL
         if portal is not None and category not in _NO_STEP:
             yield from self._await_turn(portal, b"".join(unit), is_executed=last == b"E")
-            self._before_statement(category, is_last=ends_batch or last == b"S")
+            self._before_statement(portal, category, is_last=ends_batch or last == b"S")
         if portal is not None:
             self._note_settings(portal)
         if (body := [one for one in unit if one[:1] in _ANSWERED]) and not self._skips_until_sync:
@@ -189,7 +192,7 @@ class PostgresLink(Link):
             self._answer((yield from self._sync()))
 
     def _classify(self, portal: Portal) -> Category:
-        text = portal.statement.sql
+        text = self._statements.full_text(portal)
         if not self._is_listening and sql.mask(text).upper().startswith(
             "UNLISTEN"
         ):  # asyncpg's pool sends it
@@ -220,6 +223,7 @@ class PostgresLink(Link):
         else:
             self.execution.note(request=portal.describe)
         self._prepared_in_step = -1 if is_executed else self.execution.step_number
+        text = self._statements.full_text(portal)
         if self.actor.name != CHECK and sql.makes_random_choice(text):
             place = f"in its {sql.summarize(text)}"
             self.execution.differences.note(Difference.RANDOM_CHOICE, describe_choice(self.actor.name, place))
@@ -228,11 +232,12 @@ class PostgresLink(Link):
             category is not Category.END and self._locks.may_run_unknown_code(text)
         ):
             self._locks.note_unknown()
+            self._statements.forget_preparations()
         elif category is Category.OPAQUE:
             self._locks.note_opaque()
         self.execution.touch(self._locks.held & {ALL_TABLES})
 
-    def _before_statement(self, category: Category, *, is_last: bool) -> None:
+    def _before_statement(self, portal: Portal, category: Category, *, is_last: bool) -> None:
         backend = self._backend
         self._statement_count += 1
         self.execution.stores.page.entropy = self._key << 32 | self._statement_count << 16 | 1
@@ -240,6 +245,9 @@ class PostgresLink(Link):
         if self._may_have_timeouts and can_ask:
             self._read_timeouts()
         if category is Category.END or self._has_snapshot:
+            return
+        self._has_statement = True
+        if sql.takes_no_snapshot(portal.statement.sql):
             return
         self._has_snapshot = True
         # Above READ COMMITTED the first statement takes the snapshot of all tables for the whole transaction.
@@ -270,7 +278,7 @@ class PostgresLink(Link):
             return
         if (category := self._classify(portal)) not in _NO_STEP:
             yield from self._await_turn(portal, query)
-            self._before_statement(category, is_last=True)
+            self._before_statement(portal, category, is_last=True)
         self._note_settings(portal)
         if self._in_block or category not in (Category.ORDINARY, Category.UNKNOWN):
             answers = yield from self._query(query, portal, category)
@@ -307,7 +315,7 @@ class PostgresLink(Link):
                 self._backend.query("BEGIN")
                 self._in_block = is_implicit = True
             if category not in _NO_STEP:
-                self._before_statement(category, is_last=True)
+                self._before_statement(portal, category, is_last=True)
             self._note_settings(portal)
             found = yield from self._query(query, portal, category)
             if is_implicit and category is Category.BEGIN:  # it takes over the implicit transaction
@@ -340,7 +348,7 @@ class PostgresLink(Link):
         return answers
 
     def _sync(self) -> Answers:
-        has_executed = self._has_snapshot and self._prepared_in_step < 0
+        has_executed = self._has_statement and self._prepared_in_step < 0
         if has_executed and not self._in_block and not self._skips_until_sync:
             yield from self._await_commit()
         answers = yield from self._exchange(SYNC)
@@ -355,6 +363,7 @@ class PostgresLink(Link):
 
     def _after_statement(self, portal: Portal, category: Category, answers: list[bytes]) -> None:
         portal.note_types(answers)
+        self._statements.note_answer(portal, answers)
         self._last_active = self.execution.now
         self._note_error(answers)
         if category not in (
@@ -372,7 +381,7 @@ class PostgresLink(Link):
 
     def _note_row_locks(self, portal: Portal, answers: list[bytes]) -> None:
         tables, is_bulk = self._locks.tables_with_row_locks, count_rows(answers) > 1
-        if tables and (is_bulk or self._has_waited) and sql.locks_rows(portal.statement.sql):
+        if tables and (is_bulk or self._has_waited) and sql.locks_rows(self._statements.full_text(portal)):
             statement = LockingStatement(self.actor.name, portal.describe(), tables)
             if is_bulk:
                 self.execution.bulk_statements.add(statement)
@@ -386,12 +395,12 @@ class PostgresLink(Link):
 
     def _after_ready(self) -> None:
         self._in_block = self._backend.status != b"I"
-        if not self._in_block and (self._has_snapshot or self._locks.held):
+        if not self._in_block and (self._has_statement or self._locks.held):
             self._end_transaction()
 
     def _end_transaction(self) -> None:
         self.execution.touch(self._locks.after_transaction())
-        self._has_snapshot = False
+        self._has_statement = self._has_snapshot = False
         for link in self._peers():
             if link._is_listening and link.is_open and link is not self:
                 link._collect_notifications()

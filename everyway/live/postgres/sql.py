@@ -9,6 +9,8 @@ from functools import lru_cache
 from everyway.postgres import lexer
 
 MAX_LABEL_CHARACTERS = 100
+MAX_NAME_BYTES = 63
+"""The server truncates longer names."""
 _NAME_OR_NUMBER = re.compile(r'(?P<name>"[^"]*")|(?<![\w$])\d+(?:\.\d+)?')
 
 
@@ -31,14 +33,17 @@ _PATTERNS = {
     Category.BEGIN: r"BEGIN\b|START\b",
     Category.END: r"(COMMIT|END|ROLLBACK|ABORT)( WORK| TRANSACTION)?$",
     Category.LOCAL: r"$|(SET(?! CONSTRAINTS)|RESET|SHOW|SAVEPOINT|RELEASE|DEALLOCATE|CLOSE)\b",
-    Category.ORDINARY: r"\(|(SELECT|INSERT|UPDATE|DELETE|MERGE|WITH|VALUES|TABLE|NOTIFY|TRUNCATE)\b",
-    Category.OPAQUE: r"(COMMIT|END|ROLLBACK|ABORT|SET|LOCK|LISTEN|UNLISTEN|DISCARD|DECLARE|FETCH|MOVE)\b",
+    Category.ORDINARY: (
+        r"\(|(SELECT|INSERT|UPDATE|DELETE|MERGE|WITH|VALUES|TABLE|NOTIFY|TRUNCATE|LOCK|PREPARE(?! TRANSACTION))\b"
+    ),
+    Category.OPAQUE: r"(COMMIT|END|ROLLBACK|ABORT|SET|LISTEN|UNLISTEN|DISCARD|DECLARE|FETCH|MOVE)\b",
 }
 _SELECT_INTO = re.compile(r"(?i)(?<!INSERT )(?<!MERGE )\bINTO\b")
 _RANDOM_CHOICE = re.compile(
     r"(?i)\brandom(_normal)? ?\((?!\) ?:: ?text)|\bTABLESAMPLE\b|ORDER BY gen_random_uuid"
 )
 _LOCKS_ROWS = re.compile(r"(?i)\b(INSERT|UPDATE|DELETE|MERGE|FOR (KEY )?SHARE)\b")
+_TAKES_NO_SNAPSHOT = re.compile(r"(?i)(LOCK|NOTIFY)\b")
 _NEEDS_BLOCK = re.compile(r"(?i)(SAVEPOINT|RELEASE|ROLLBACK( \w+)? TO|\w+( \w+)? AND CHAIN)\b")
 
 
@@ -70,6 +75,21 @@ def classify(sql: str) -> Category:
 def selects_into(sql: str) -> bool:
     """Return whether SQL has a ``SELECT ... INTO``, which outside of PL/pgSQL creates a table."""
     return bool(_SELECT_INTO.search(mask(sql)))
+
+
+def takes_no_snapshot(sql: str) -> bool:
+    """Return whether an ordinary statement leaves it to the next one to take the transaction's snapshot."""
+    return bool(_TAKES_NO_SNAPSHOT.match(mask(sql)))
+
+
+@lru_cache(maxsize=1024)
+def prepared_name(sql: str, verb: str) -> bytes | None:
+    """Return the name in a ``PREPARE`` or an ``EXECUTE``; None for another verb, or an unusual spelling."""
+    found = re.match(rf'(?ai:{verb}) (?:([A-Za-z_][A-Za-z_0-9]*)|"([^"]+)")(?= |\(|$)', mask(sql))
+    if found is None:
+        return None
+    name = (found[2] or found[1].lower()).encode(errors="replace")
+    return name if len(name) < MAX_NAME_BYTES else None
 
 
 def needs_block(sql: str) -> bool:

@@ -12,8 +12,9 @@ from everyway.postgres import lexer
 from everyway.support.naming import counted
 
 from ..events import QueryResult
+from . import sql
 from .values import format_value
-from .wire import Row, error_text, read_values
+from .wire import Row, error_text, message, read_values
 
 MAX_ROWS_SHOWN, MAX_ROWS_RECORDED = 3, 100
 
@@ -41,9 +42,9 @@ class Portal:
         """Return the SQL on one line, with the parameters in place."""
         values = _format_row(self.parameters, self.statement.parameter_types, self.parameter_formats)
         numbered = {f"${number}": value for number, value in enumerate(values, 1)}
-        sql, parts, position = self.statement.sql, [], 0
-        for _, start, end in lexer.tokens(sql):  # on one line, a comment would hide the rest
-            parts += [" " * (start > position), sql[start:end]]
+        text, parts, position = self.statement.sql, [], 0
+        for _, start, end in lexer.tokens(text):  # on one line, a comment would hide the rest
+            parts += [" " * (start > position), text[start:end]]
             position = end
         return re.sub(r"\$\d+", lambda name: numbered.get(name[0], name[0]), " ".join("".join(parts).split()))
 
@@ -94,6 +95,27 @@ class Statements:
     def __init__(self) -> None:
         self._statements: dict[bytes, Statement] = {}
         self._portals: dict[bytes, Portal] = {}
+        self._preparations: dict[bytes | None, str] = {}
+        """The ``PREPARE`` statements that have succeeded, by name."""
+
+    def note_answer(self, portal: Portal, answers: Sequence[bytes]) -> None:
+        """Follow the server's answer to a statement."""
+        if message(b"C", b"PREPARE\0") not in answers:
+            return
+        if name := sql.prepared_name(portal.statement.sql, "PREPARE"):
+            self._preparations[name] = portal.statement.sql
+        else:  # it may have reused a name
+            self.forget_preparations()
+
+    def forget_preparations(self) -> None:
+        """Note that code has run which may have prepared other statements under the known names."""
+        self._preparations.clear()
+
+    def full_text(self, portal: Portal) -> str:
+        """Return all the SQL that a portal runs. An ``EXECUTE`` is preceded by its ``PREPARE``, if that is known."""
+        text = portal.statement.sql
+        preparation = self._preparations.get(sql.prepared_name(text, "EXECUTE"))
+        return f"{preparation}\n{text}" if preparation else text
 
     def note(self, messages: Sequence[bytes]) -> Portal | None:
         """Follow a client's messages, and return what the last of them parses, binds or executes."""
@@ -103,9 +125,10 @@ class Statements:
             if kind == b"Q":
                 latest = Portal(Statement(name.decode(errors="replace")))
             elif kind == b"P":
-                sql, _, rest = rest.partition(b"\0")
+                text, _, rest = rest.partition(b"\0")
+                self._preparations.pop(name, None)  # both kinds of statements share their names
                 self._statements[name] = Statement(
-                    sql.decode(errors="replace"), _read_numbers(rest, 0, "I")[0]
+                    text.decode(errors="replace"), _read_numbers(rest, 0, "I")[0]
                 )
                 latest = Portal(self._statements[name])
             elif kind == b"B":
