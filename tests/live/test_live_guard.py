@@ -314,3 +314,19 @@ def test_exit_handlers_and_the_controller_of_xdist_are_guarded(tmp_path, listene
     output = run_pytest(tmp_path, files, *options.split())
     assert received(listener) == [b""] * attempts, output
     assert "code outside the tests" in output.lower()
+
+
+@pytest.mark.slow
+def test_the_databases_of_everyway_code_are_dropped_although_exit_handlers_are_guarded(tmp_path):
+    test = """
+        from everyway.code import postgres
+        from everyway.code.databases.postgres.server import own_server
+
+        def test_code():
+            postgres(lambda connection: None, "CREATE TABLE t (v int)", url=own_server())
+
+        def test_live(live):
+            pass
+    """
+    output = run_pytest(tmp_path, {"test_both.py": test})
+    assert "2 passed" in output.splitlines()[-1], output

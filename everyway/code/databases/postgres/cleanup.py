@@ -1,7 +1,8 @@
 """Removes everyway's databases and roles from a user's server.
 
-Run as a script, it reads a connection string and a name prefix from standard input, waits until the input is closed,
-and then removes them. This works even if the program and its forks are killed. It does not import everyway.
+Run as a script, it reads a connection string and a name prefix from standard input, waits for a further line or for
+the end of the input, and then removes them. This works even if the program and its forks are killed. It does not import
+everyway.
 """
 
 from __future__ import annotations
@@ -59,5 +60,5 @@ def remove_all(url: str, prefix: str) -> None:
 
 if __name__ == "__main__":
     job = json.loads(sys.stdin.readline())
-    sys.stdin.read()
+    sys.stdin.readline()
     remove_all(*job)

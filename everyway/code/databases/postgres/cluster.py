@@ -136,7 +136,7 @@ class Cluster:
         return connection
 
     def _remove_at_exit(self) -> None:
-        """Remove what this process and its forks create: at exit, or by a watchdog if this process is killed."""
+        """Have a watchdog remove what this process and its forks create, when this process exits or is killed."""
         watchdog = subprocess.Popen(
             [sys.executable, "-P", cleanup.__file__],
             stdin=subprocess.PIPE,
@@ -152,15 +152,16 @@ class Cluster:
         def remove() -> None:
             if os.getpid() != owner or watchdog.returncode is not None:
                 return
+            # After tests with ``live``, this process's exit handlers may not connect to any database.
+            watchdog.communicate(b"\n")
             try:
-                cleanup.remove_all(self._url, self._prefix)
+                if watchdog.returncode:
+                    cleanup.remove_all(self._url, self._prefix)
             except import_psycopg().Error as error:
                 print(
                     f"everyway could not drop its databases and roles {self._prefix}*: {error}",
                     file=sys.stderr,
                 )
-            watchdog.kill()
-            watchdog.communicate()
 
         atexit.register(remove)
         if multiprocessing.parent_process():  # workers exit without calling atexit
