@@ -118,6 +118,7 @@ def test_rows_that_a_policy_hides_from_the_tests_role_are_read(live):
     )
     with psycopg.connect(user="app") as db:
         db.execute("INSERT INTO note VALUES ('own')")
-        [note] = ServerReader(live._session).capture().postgres["postgres"].relations.values()
+        relations = ServerReader(live._session).capture().postgres["postgres"].relations.values()
+        [note] = [relation for relation in relations if tables.table_name(relation) == "note"]
         assert (b"hidden" in note.content, b"own" in note.content) == (True, True)
         assert db.execute("SELECT current_user, tenant FROM note").fetchall() == [("app", "own")]
