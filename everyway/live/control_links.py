@@ -11,6 +11,7 @@ from everyway.support.naming import enumerated
 
 from .actors import messages
 from .actors.messages import Ending, Exit
+from .actors.private_files import original_path
 from .differences import Difference
 from .errors import UnsupportedError
 from .file_locks import FILE_LOCKS, LockRequest
@@ -103,24 +104,31 @@ class RecordLink(_MessageLink):
         return [FILE_LOCKS] if self.lock else []
 
 
-def refuse_removed_lock_files(links: Iterable[Link]) -> None:
-    """Raise ``UnsupportedError`` if a file that several actors have locked is gone or replaced.
+def refuse_split_lock_files(links: Iterable[Link]) -> None:
+    """Raise ``UnsupportedError`` if several actors lock one path, but perhaps not the same file.
 
-    The locks then exclude each other or not, depending on when each actor opens the file, and that is no step.
+    Whether they do depends on when each opens it, and that is no step.
     """
-    users: defaultdict[str, set[str]] = defaultdict(set)
-    removed = set()
+    users: defaultdict[str, list[RecordLink]] = defaultdict(list)
     for link in links:
         if isinstance(link, RecordLink) and link.lock:
             path = link.lock.path.removesuffix(" (deleted)")  # as /proc shows it
-            users[path].add(link.actor.name)
-            if link.inode is None or link.inode != link.lock.inode():
-                removed.add(path)
-    for path in sorted(removed):
-        if len(users[path]) > 1:
+            users[original_path(path)].append(link)
+    for path, requests in sorted(users.items()):
+        names = sorted({link.actor.name for link in requests})
+        if len(names) == 1:
+            continue
+        inodes = {link.inode for link in requests}
+        if None in inodes or any(link.lock and link.lock.inode() != link.inode for link in requests):
             raise UnsupportedError(
-                f"{enumerated(sorted(users[path]))} lock the file {os.path.basename(path)}, which is removed or "
-                f"replaced. Two processes can then lock different files of that name, depending on when they open "
-                f"it, and that is not explored. Keep the file, or use a lock in PostgreSQL or Redis. If the lock "
-                f"cannot affect the verdict, list the file in ignore_files=."
+                f"{enumerated(names)} lock {path}, which is removed or replaced. Two processes can then lock "
+                f"different files of that name, depending on when they open it, and that is not explored. Keep the "
+                f"file, or use a lock in PostgreSQL or Redis. If the lock cannot affect the verdict, list the file "
+                f"in ignore_files=."
+            )
+        if len(inodes) > 1:
+            raise UnsupportedError(
+                f"{enumerated(names)} lock {path}, but not the same file. An actor that opens it for writing gets a "
+                f"private copy, which does not exclude a reader of the original. Open it in the same mode in all "
+                f"actors, and do not replace it."
             )

@@ -12,7 +12,7 @@ from everyway.language import UsageError
 from everyway.support.naming import counted, enumerated
 
 from .actors.messages import Exit
-from .control_links import refuse_removed_lock_files
+from .control_links import refuse_split_lock_files
 from .errors import EndlessError, LongWaitError, OutOfTimeError, UnsupportedError
 from .events import CallSite, LiveEvent, ScheduleFailure, UnsentRequest
 from .execution import OVERSLEEP, Execution
@@ -333,7 +333,7 @@ class Scheduler:
 
     def _judge(self) -> None:
         execution = self._execution
-        refuse_removed_lock_files(execution.links)
+        refuse_split_lock_files(execution.links)
         self._refuse_waits_in_system()
         silent = [name for name, actor in execution.actors.items() if not actor.has_requested]
         is_usual = not self._spent and execution.variation == Variation() and not self._result.ticks

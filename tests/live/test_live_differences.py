@@ -4,6 +4,7 @@ import asyncio
 import atexit
 import contextlib
 import fcntl
+import logging.handlers
 import multiprocessing
 import random
 import secrets
@@ -17,6 +18,7 @@ import uuid
 from concurrent.futures import ThreadPoolExecutor
 from multiprocessing.pool import ThreadPool
 
+import numpy.random
 import pytest
 from live_support import ACCOUNTS, balance, connect_redis, outcomes, psycopg, redis, sql
 
@@ -63,7 +65,16 @@ async def leave_callback():
     asyncio.get_running_loop().call_later(0.5, increment)
 
 
+def leave_log_record():
+    target = logging.Handler()
+    target.emit = lambda record: increment()
+    logger = logging.getLogger("buffered")
+    logger.addHandler(logging.handlers.MemoryHandler(10, target=target))
+    logger.warning("later")
+
+
 LEFT_WORK = {
+    "log record": leave_log_record,
     "callback": leave_callback,
     "task": leave_task,
     "daemon thread": lambda: threading.Thread(target=increment, daemon=True).start(),
@@ -205,8 +216,19 @@ def test_a_removed_lock_file_is_refused(live, tmp_path, mode):
             (tmp_path / "lock").unlink(missing_ok=True)
             return increment()
 
-    with pytest.raises(UnsupportedError, match="a and b lock the file lock, which is removed or replaced"):
+    with pytest.raises(UnsupportedError, match=r"a and b lock /.*/lock, which is removed or replaced"):
         live.explore(both(locked), on=1)
+
+
+def test_a_lock_on_a_private_copy_and_on_its_original_is_refused(live, tmp_path):
+    def locked(mode):
+        with (tmp_path / "lock").open(mode) as file:
+            fcntl.flock(file, fcntl.LOCK_EX)
+            increment()
+
+    (tmp_path / "lock").touch()
+    with pytest.raises(UnsupportedError, match="but not the same file"):
+        live.explore({"a": lambda: locked("r"), "b": lambda: locked("a")}, on=1)
 
 
 def test_other_locks_of_the_system_are_refused(live):
@@ -293,6 +315,13 @@ def test_a_random_choice_is_named_and_a_random_id_is_not(live):
         (lambda: uuid.uuid4().hex[:1], True),
         (lambda: str(uuid.uuid4())[-4:], True),
         (lambda: "".join(random.choices("0123456789", k=4)), True),
+        (lambda: uuid.uuid4().int % 50, True),
+        (lambda: random.SystemRandom().randrange(50), True),
+        (lambda: random.Random().randrange(50), True),
+        (lambda: random.Random(7).randrange(50), False),
+        (lambda: numpy.random.randint(50), True),
+        (lambda: numpy.random.default_rng().random(), True),
+        (lambda: numpy.random.default_rng(7).random(), False),
         (lambda: secrets.token_hex(8) + uuid.uuid4().hex[:8] + secrets.token_urlsafe(), False),
     ],
 )
@@ -300,6 +329,21 @@ def test_a_short_random_id_is_named(live, monkeypatch, make_id, is_named):
     monkeypatch.setattr("everyway.live.audits.variations.LARGE_SAMPLE", 1)
     report = live.explore({"a": lambda: connect_redis().set("n", make_id())}, on=1)
     assert_notices(report, "holds", *["a makes a random choice"] if is_named else [])
+
+
+@pytest.mark.parametrize(
+    "choose",
+    [
+        lambda: sql("TABLE pick"),
+        lambda: sql("SELECT 1 ORDER BY md5(random()::text)"),
+        lambda: connect_redis().register_script("return math.random(1000)")(),
+    ],
+    ids=["view", "order", "Lua"],
+)
+def test_a_random_choice_in_a_server_is_named(live, monkeypatch, choose):
+    monkeypatch.setattr("everyway.live.audits.variations.LARGE_SAMPLE", 1)
+    sql("CREATE VIEW pick AS SELECT random() < 0.5")
+    assert_notices(live.explore({"a": choose}, on=1), "holds", "a makes a random choice in")
 
 
 # Timestamps.
@@ -355,6 +399,9 @@ UPSERT = "INSERT INTO account VALUES ({}, 7), ({}, 7) ON CONFLICT (id) DO UPDATE
         (UPSERT.format(1, 2), UPSERT.format(2, 1), True),
         (UPSERT.format(1, 2), UPSERT.format(1, 2), False),
         (UPSERT.format(1, 2), UPSERT.format(4, 3), False),
+        (f"WITH x AS ({UPSERT.format(1, 2)}) SELECT", f"WITH x AS ({UPSERT.format(2, 1)}) SELECT", True),
+        ("SELECT 1, touch(1, 2)", "SELECT 1, touch(2, 1)", True),
+        ("SELECT touch(1, 2)", "SELECT touch(1, 3)", False),
         (
             "SELECT FROM account ORDER BY id FOR UPDATE",
             "SELECT FROM account ORDER BY id DESC FOR UPDATE",
@@ -368,7 +415,9 @@ UPSERT = "INSERT INTO account VALUES ({}, 7), ({}, 7) ON CONFLICT (id) DO UPDATE
     ],
 )
 def test_statements_that_lock_rows_in_different_orders_are_named(live, first, second, is_named):
-    sql(ACCOUNTS)
+    sql(
+        f"{ACCOUNTS}; CREATE FUNCTION touch(int, int) RETURNS void LANGUAGE sql AS '{UPSERT.format('$1', '$2')}'"
+    )
     report = live.explore({"a": lambda: sql(first), "b": lambda: sql(second)}, on=1)
     assert_notices(report, "holds", *["a and b each lock several rows"] if is_named else [])
 

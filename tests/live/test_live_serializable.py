@@ -1,6 +1,7 @@
 """``Live.verify_serializable``: the oracle that needs no check."""
 
 import json
+import pickle
 import random
 import time
 import urllib.request
@@ -134,6 +135,16 @@ def test_whether_a_key_expires_is_compared(live):
     with pytest.raises(CounterexampleFound, match="z expires after 60 s instead of never"):
         live.verify_serializable(actors, on=1)
     assert live.verify_serializable(actors, ignore_columns=["Redis.ttl"], on=1).masked == ("Redis.ttl",)
+
+
+def test_a_timestamp_in_a_pickle_does_not_mask_its_other_values(live):
+    def visit():
+        visits = pickle.loads(keys.get("session"))["visits"]
+        keys.set("session", pickle.dumps({"visits": visits + 1, "seen": time.time()}))
+
+    keys = connect_redis()
+    keys.set("session", pickle.dumps({"visits": 0}))
+    assert "'visits' 1" in anomaly(live, visit)
 
 
 def test_a_lost_extension_of_a_key_is_found(live):

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import atexit
 import inspect
+import logging
 import os
 import sys
 import threading
@@ -72,6 +73,8 @@ class BackgroundWork:
         self._timers: list[tuple[asyncio.TimerHandle, str]] = []
         """The callbacks that the user's code has passed to ``call_later``, with its line."""
         self._inherited = set(threading.enumerate())
+        self._log_handlers: list[Any] = vars(logging)["_handlerList"]
+        self._inherited_log_handlers = list(self._log_handlers)
         self._watch_starts()
 
     def _watch_starts(self) -> None:
@@ -165,6 +168,8 @@ class BackgroundWork:
                 if not child.daemon and child._parent_pid == os.getpid():
                     child.join()
         _run_exit_handlers(fail)
+        # This is an exit handler from the import. It flushes handlers that buffer their records.
+        logging.shutdown([entry for entry in self._log_handlers if entry not in self._inherited_log_handlers])
         self._join_daemons(time.monotonic() + self._patience if has_handlers else end)
         self._name_threads()
         for _, line in self._pending_timers():

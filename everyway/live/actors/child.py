@@ -118,6 +118,8 @@ class Child:
         shim.everyway_virtualize_pid()
         self._open_files.reopen(self._page.folder)
         random.seed(launch.seed)
+        if numpy_random := sys.modules.get("numpy.random"):
+            numpy_random.seed(divmod(launch.seed, 1 << 32))
         for descriptor, route, inode in self._adopted:
             shim.everyway_connect_to_proxy(descriptor, route, inode)
         if self._foreign:

@@ -42,6 +42,7 @@ _DRAWS = (
     "getrandbits",
 )
 _DISTRIBUTIONS = ("triangular", "gauss", "normalvariate", "expovariate")
+_NUMPY_DRAWS = ("random", "rand", "randint", "uniform", "normal", "choice", "shuffle", "permutation")
 _ID_MAKERS: tuple[tuple[ModuleType, tuple[str, ...]], ...] = (
     (secrets, ("token_bytes", "token_hex", "token_urlsafe", "randbits")),
     (os, ("urandom",)),
@@ -50,6 +51,8 @@ _ID_MAKERS: tuple[tuple[ModuleType, tuple[str, ...]], ...] = (
 )
 _SLICE = re.compile(rb"(?:\.hex(?:\(\))?|\))?\[(?:0?:(\d+)|-(\d+):)\]")
 """What follows the call in ``uuid4().hex[:4]`` or ``str(uuid4())[-4:]``."""
+_REMAINDER = re.compile(rb"\.int ?% ?(\d+)")
+"""What follows the call in ``uuid4().int % 100``."""
 _ITERATORS = {type(iter(set[str]())): set, type(iter(list[str]())): list, type(iter(())): list}
 _ADVICE = "All actors have the test's hash seed, while real processes each have their own (PYTHONHASHSEED)"
 
@@ -73,6 +76,8 @@ class NondeterminismWatch:
         self._is_seeded = False
         self._inspected: set[tuple[CodeType, int]] = set()
         self._watch_generators(namespaces)
+        self._watch_new_generators()
+        self._watch_numpy()
         if has_peers:
             self._watch_hash()
 
@@ -98,8 +103,21 @@ class NondeterminismWatch:
                 if _is_original(value) and value in wrappers:  # from random import choice
                     namespace[variable] = wrappers[value]
                 elif type(value) in (random.Random, random.SystemRandom) and "random" not in vars(value):
-                    for name in (*_DRAWS, *_DISTRIBUTIONS):
-                        setattr(value, name, self._wrap_draw(name, getattr(value, name)))
+                    self._watch_generator(value)
+
+    def _watch_generator(self, generator: random.Random) -> None:
+        for name in (*_DRAWS, *_DISTRIBUTIONS):
+            setattr(generator, name, self._wrap_draw(name, getattr(generator, name)))
+
+    def _watch_new_generators(self) -> None:
+        initialize = random.Random.__init__
+
+        def initialize_and_watch(generator: random.Random, x: Any = None) -> None:
+            initialize(generator, x)
+            if x is None and user_line(sys._getframe(1)):  # x is the seed
+                self._watch_generator(generator)
+
+        random.Random.__init__ = initialize_and_watch  # type: ignore[method-assign, assignment]
 
     def _wrap_draw(self, name: str, function: Callable[..., Any]) -> Callable[..., Any]:
         def draw(*arguments: Any, **options: Any) -> Any:
@@ -128,6 +146,20 @@ class NondeterminismWatch:
             return result
 
         return functools.update_wrapper(functools.partial(make_id), function)
+
+    def _watch_numpy(self) -> None:
+        if (module := sys.modules.get("numpy.random")) is None:
+            return
+        for name in _NUMPY_DRAWS:
+            setattr(module, name, self._wrap_draw("numpy", getattr(module, name)))
+        make_generator = module.default_rng
+
+        def default_rng(seed: Any = None) -> Any:
+            if seed is None and self.actor and (line := user_line(sys._getframe(1))):
+                self._differences.note(Difference.RANDOM_CHOICE, describe_choice(self.actor, f"at {line}"))
+            return make_generator(seed)
+
+        vars(module)["default_rng"] = default_rng
 
     # The hash seed.
 
@@ -185,7 +217,7 @@ def _is_original(value: Any) -> bool:
 
 
 def _count_ids(name: str, size: int | None, caller: FrameType) -> int:
-    """Return how many values a call can give, up to 2 ** 64, including a slice that directly follows it."""
+    """Return how many values a call can give, up to 2 ** 64, including a slice or remainder directly after it."""
     bits = [64]
     if size is not None:
         bits.append(size if name == "randbits" else 8 * size)
@@ -193,6 +225,8 @@ def _count_ids(name: str, size: int | None, caller: FrameType) -> int:
     _, line, _, column = next(positions)
     if line and column:
         rest = linecache.getline(caller.f_code.co_filename, line).encode()[column:]
+        if found := _REMAINDER.match(rest):
+            return int(found[1])
         if found := _SLICE.match(rest):
             is_hexadecimal = name in ("uuid4", "token_hex") or rest.startswith(b".hex")
             bits_per_item = 4 if is_hexadecimal else 6 if name == "token_urlsafe" else 8

@@ -10,6 +10,7 @@ import ctypes
 import fcntl
 import mmap
 import os
+import re
 import shutil
 import stat
 import sys
@@ -50,6 +51,11 @@ def list_changes(folder: Path) -> Iterator[tuple[str, str | None]]:
             path = copy.removeprefix(root)
             if _identify(copy) != _identify(path):
                 yield path, copy
+
+
+def original_path(path: str) -> str:
+    """Return the real path for which a copy stands, and any other path unchanged."""
+    return re.sub(r"^.*/copies-\d+/copies(?=/)", "", path)
 
 
 def _identify(path: str) -> tuple[int, ...]:

@@ -55,8 +55,8 @@ class Transfer:
         if settings := pickle.loads(self._django_settings):
             import_module("django.conf").settings.configure(**settings)
             import_module("django").setup()
-        scenario: Scenario
         patches, scenario = pickle.loads(self._scenario)
+        assert isinstance(scenario, Scenario)
         for target, name, value in patches:
             setattr(target, name, value)
         return scenario

@@ -10,6 +10,7 @@ from attrs import frozen
 from ..search.footprint import ANY
 from .functions import Function, UnknownFunctions
 from .snapshot import FIRST_USER_OID, RELATIONS
+from .sql import makes_random_choice
 from .wire import Backend
 
 _FUNCTIONS = f"""
@@ -58,6 +59,7 @@ WHERE tgdeferrable"""
 _SCHEMA_VIEWS = """
 SELECT oid FROM pg_class WHERE relnamespace = to_regnamespace('information_schema')
 OR relnamespace = 'pg_catalog'::regnamespace AND relname IN ('pg_tables', 'pg_indexes', 'pg_views', 'pg_roles')"""
+_VIEWS = f"SELECT relname, pg_get_viewdef(oid) FROM pg_class WHERE relkind = 'v' AND oid >= {FIRST_USER_OID}"
 _STABLE_FUNCTIONS = f"""
 SELECT FROM pg_proc p JOIN pg_language l ON l.oid = prolang
 WHERE p.oid >= {FIRST_USER_OID} AND provolatile <> 'v' AND lanname NOT IN ('c', 'internal')"""
@@ -107,6 +109,8 @@ class Catalog:
     """Whether some function or default ``leaves_lasting_state``."""
     has_stable_functions: bool
     """Whether some function may read tables with the snapshot of the statement that calls it."""
+    random_code: frozenset[str]
+    """The names of the functions and views that make a random choice, in lower case."""
     digest: dict[str, str]
 
     @classmethod
@@ -128,6 +132,7 @@ class Catalog:
         for table, other in session.query(_DEFERRED):
             locked[table].add(other)
         sources = [f"{body};{settings}" for *_, body, settings in rows] + [text for *_, text in code]
+        definitions = [[name, body] for name, *_, body, _ in rows if body] + session.query(_VIEWS)
         return cls(
             {int(oid): (name, kind) for oid, name, kind in session.query(RELATIONS)},
             frozenset(int(oid) for [oid] in session.query(_SCHEMA_VIEWS)),
@@ -140,6 +145,7 @@ class Catalog:
             "\n".join(filter(may_change_settings, sources)),
             any(map(leaves_lasting_state, sources)),
             bool(session.query(_STABLE_FUNCTIONS)),
+            frozenset(name.lower() for name, text in definitions if makes_random_choice(text)),
             digest,
         )
 

@@ -224,7 +224,7 @@ class PostgresLink(Link):
             self.execution.note(request=portal.describe)
         self._prepared_in_step = -1 if is_executed else self.execution.step_number
         text = self._statements.full_text(portal)
-        if self.actor.name != CHECK and sql.makes_random_choice(text):
+        if self.actor.name != CHECK and self._locks.may_make_random_choice(text):
             place = f"in its {sql.summarize(text)}"
             self.execution.differences.note(Difference.RANDOM_CHOICE, describe_choice(self.actor.name, place))
         category = sql.classify(text)
@@ -381,12 +381,15 @@ class PostgresLink(Link):
 
     def _note_row_locks(self, portal: Portal, answers: list[bytes]) -> None:
         tables, is_bulk = self._locks.tables_with_row_locks, count_rows(answers) > 1
-        if tables and (is_bulk or self._has_waited) and sql.locks_rows(self._statements.full_text(portal)):
-            statement = LockingStatement(self.actor.name, portal.describe(), tables)
-            if is_bulk:
-                self.execution.bulk_statements.add(statement)
-            if self._has_waited:
-                self.execution.waiting_statements.add(statement)
+        text = self._statements.full_text(portal)
+        is_bulk = is_bulk and sql.locks_rows(text)
+        if not tables or not (is_bulk or self._has_waited):
+            return
+        statement = LockingStatement(self.actor.name, portal.describe(), tables, is_bulk)
+        if is_bulk or sql.hides_row_count(text):
+            self.execution.bulk_statements.add(statement)
+        if self._has_waited:
+            self.execution.waiting_statements.add(statement)
 
     def _note_error(self, answers: list[bytes]) -> None:
         if error := error_text(answers):

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from ..search.footprint import ANY, Access, Mode
 from .snapshot import FIRST_USER_OID
+from .sql import makes_random_choice, mentions_any
 from .store import PostgresStore
 
 ALL_TABLES = Access("postgres", ANY, Mode.EXCLUSIVE)
@@ -41,6 +42,11 @@ class LockTracker:
         """Return whether a statement may call something that is not known to be harmless."""
         catalog = self._store.catalogs.get(self._database)
         return catalog is None or catalog.is_all_unknown or catalog.unknown_functions.occur_in(sql)
+
+    def may_make_random_choice(self, text: str) -> bool:
+        """Return whether a statement draws a random number, itself or in a function or view that it names."""
+        catalog = self._store.catalogs.get(self._database)
+        return makes_random_choice(text) or (catalog is not None and mentions_any(text, catalog.random_code))
 
     def after_statement(self) -> set[Access]:
         """Return the footprint of the latest statement, which is all that its transaction has locked so far."""

@@ -10,7 +10,8 @@ import itertools
 import re
 from collections import Counter
 from collections.abc import Collection
-from typing import NamedTuple
+
+from attrs import field, frozen
 
 from everyway.support.naming import truncate
 
@@ -22,13 +23,16 @@ _NOISE_IN_ORDER = re.compile(r'(?i)"?\w+"?\.|"| ASC\b')
 _WORD = re.compile(r"[\w.:+-]+")
 
 
-class LockingStatement(NamedTuple):
+@frozen
+class LockingStatement:
     """A statement of an actor whose transaction locks rows."""
 
     actor: str
     text: str
     """With its values."""
     tables: frozenset[str]
+    is_counted: bool = field(eq=False)
+    """Whether its answer shows several rows. Otherwise a function or a WITH clause may have locked any number."""
 
 
 def describe_deadlock_risk(statements: Collection[LockingStatement]) -> str:
@@ -37,7 +41,7 @@ def describe_deadlock_risk(statements: Collection[LockingStatement]) -> str:
     for first, second in itertools.combinations(ordered[:MAX_COMPARED_STATEMENTS], 2):
         if first.actor == second.actor or not first.tables & second.tables:
             continue
-        if not _have_same_order(first.text, second.text):
+        if _may_differ_in_order(first, second):
             texts = [truncate(statement.text, MAX_SHOWN_CHARACTERS) for statement in (first, second)]
             return (
                 f"{first.actor} and {second.actor} each lock several rows in one statement, and wait for each other's "
@@ -48,19 +52,27 @@ def describe_deadlock_risk(statements: Collection[LockingStatement]) -> str:
     return ""
 
 
-def _have_same_order(first: str, second: str) -> bool:
+def _may_differ_in_order(first: LockingStatement, second: LockingStatement) -> bool:
+    texts, are_counted = (first.text, second.text), first.is_counted and second.is_counted
     orders = [
-        [_NOISE_IN_ORDER.sub("", order).lower() for order in _ORDER.findall(sql.mask(text))]
-        for text in (first, second)
+        [_NOISE_IN_ORDER.sub("", order).lower() for order in _ORDER.findall(sql.mask(text))] for text in texts
     ]
     if any(orders):
-        return orders[0] == orders[1]
-    if set(_WORD.findall(sql.mask(first))) != set(_WORD.findall(sql.mask(second))):
-        return False  # they may have different plans
-    # They differ in their values only. A value that identifies a row occurs once in each.
-    values = [
-        [word for word, count in Counter(_WORD.findall(text)).items() if count == 1]
-        for text in (first, second)
-    ]
-    common = set(values[0]) & set(values[1])
-    return [word for word in values[0] if word in common] == [word for word in values[1] if word in common]
+        return are_counted and orders[0] != orders[1]
+    if set(_WORD.findall(sql.mask(first.text))) != set(_WORD.findall(sql.mask(second.text))):
+        return are_counted  # they may have different plans
+    # They differ in their values only.
+    left, right = map(_WORD.findall, texts)
+    changed = [(before, after) for before, after in zip(left, right, strict=False) if before != after]
+    return _has_inversion(left, right) or _has_inversion(
+        [before for before, _ in changed], [after for _, after in changed]
+    )
+
+
+def _has_inversion(first: list[str], second: list[str]) -> bool:
+    """Return whether two lists have values in opposite orders. A value that identifies a row occurs once in each."""
+    left, right = (
+        [word for word, count in Counter(words).items() if count == 1] for words in (first, second)
+    )
+    common = set(left) & set(right)
+    return [word for word in left if word in common] != [word for word in right if word in common]

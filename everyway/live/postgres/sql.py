@@ -40,10 +40,12 @@ _PATTERNS = {
 }
 _SELECT_INTO = re.compile(r"(?i)(?<!INSERT )(?<!MERGE )\bINTO\b")
 _RANDOM_CHOICE = re.compile(
-    r"(?i)\brandom(_normal)? ?\((?!\) ?:: ?text)|\bTABLESAMPLE\b|ORDER BY gen_random_uuid"
+    r"(?i)\brandom(_normal)? ?\((?!\) ?:: ?text)|\bTABLESAMPLE\b"
+    r"|ORDER BY [\w(]*(random|uuid_generate_v4)"
 )
 _LOCKS_ROWS = re.compile(r"(?i)\b(INSERT|UPDATE|DELETE|MERGE|FOR (KEY )?SHARE)\b")
 _TAKES_NO_SNAPSHOT = re.compile(r"(?i)(LOCK|NOTIFY)\b")
+_WITH = re.compile(r"(?i)\bWITH\b")
 _NEEDS_BLOCK = re.compile(r"(?i)(SAVEPOINT|RELEASE|ROLLBACK( \w+)? TO|\w+( \w+)? AND CHAIN)\b")
 
 
@@ -101,6 +103,16 @@ def needs_block(sql: str) -> bool:
 def makes_random_choice(sql: str) -> bool:
     """Return whether a statement draws a random number, other than as the text of a token."""
     return bool(_RANDOM_CHOICE.search(mask(sql)))
+
+
+def mentions_any(sql: str, names: frozenset[str]) -> bool:
+    """Return whether a statement contains one of some names, which are in lower case."""
+    return bool(names) and not names.isdisjoint(re.findall(r"\w+", mask(sql).lower()))
+
+
+def hides_row_count(sql: str) -> bool:
+    """Return whether a statement may lock more rows than its answer counts, in a WITH clause or a function."""
+    return not locks_rows(sql) or bool(_WITH.search(mask(sql)))
 
 
 def locks_rows(sql: str) -> bool:

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import re
+import zlib
 from collections.abc import Iterable
 from contextlib import ExitStack
 from functools import cached_property
 from typing import Any
 
-from ..differences import Difference
+from ..differences import Difference, describe_choice
 from ..errors import UnsupportedError
 from ..events import RedisCall
 from ..link import Client, Context, Job, Link, LinkStep
+from ..scenario import CHECK
 from ..search.footprint import Access, Mode
 from ..text import format_bytes, format_comparable
 from .blocking import Blocking
@@ -64,6 +66,7 @@ class RedisLink(Link):
     """One connection. ``history`` is what the test sent to set it up, if the actor inherited it."""
 
     server = "Redis"
+    _random_scripts = 0
 
     def __init__(self, execution: Context, actor: Client, number: int, history: list[bytes]) -> None:
         super().__init__(execution, actor, number)
@@ -147,6 +150,8 @@ class RedisLink(Link):
             remove_expired_keys(store.server.admin)
         if name == "EXEC":
             self._queued = None
+        if actor != CHECK and any(map(store.scripts.makes_random_choice, names, commands)):
+            self._seed_scripts()
         # A script may use keys that it does not declare, so the server is asked what it did.
         with ExitStack() as stack:
             is_script = any(map(RUNS_SCRIPT.fullmatch, names))
@@ -170,6 +175,16 @@ class RedisLink(Link):
         elif isinstance(reply.value, list):
             self._record(zip(commands[1:-1], reply.value, strict=False), observed)
         self._finish(reply, footprint)
+
+    def _seed_scripts(self) -> None:
+        """Make Lua's random numbers depend only on this connection, since all scripts share one generator."""
+        self._random_scripts += 1
+        place = f"{self.actor.name} {self.life} {self.number} {self._random_scripts}"
+        admin = self.execution.stores.redis.server.admin
+        admin.call("EVAL", "math.randomseed(ARGV[1])", 0, zlib.crc32(place.encode()) >> 1)
+        self.execution.differences.note(
+            Difference.RANDOM_CHOICE, describe_choice(self.actor.name, "in a Lua script")
+        )
 
     def _record(self, replies: Iterable[tuple[Command, Any]], scripted: Iterable[Command] = ()) -> None:
         """Note for a counterexample the commands of a step with their replies, and those that its scripts ran."""

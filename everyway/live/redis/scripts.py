@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
 
@@ -15,6 +15,7 @@ from ..search.footprint import ANY, Access, Mode
 from .resp import Command, Connection, encode
 
 RUNS_SCRIPT = re.compile(r"(EVAL|EVALSHA|FCALL)(_RO)?")
+_RANDOM = b"math.random"
 _QUOTED = re.compile(rb'"((?:[^"\\]|\\.)*)"')
 
 
@@ -56,8 +57,9 @@ class ScriptCache:
     Loads commute with each other, but not with a look-up by an actor that could still have missed the script.
     """
 
-    def __init__(self, scripts: Iterable[bytes]) -> None:
+    def __init__(self, scripts: Collection[bytes]) -> None:
         self._initial = set(map(_sha, scripts))
+        self._random = {_sha(script) for script in scripts if _RANDOM in script}
         self._known: defaultdict[str, set[bytes]] = defaultdict(set)
         """For each actor, the scripts that it has loaded or run."""
         self._miss: _Miss | None = None
@@ -66,7 +68,9 @@ class ScriptCache:
     def footprint(self, actor: str, name: str, command: Command, *, has_failed: bool) -> set[Access]:
         """Return how a script's command has used the cache, and note its effect."""
         if name in ("EVAL", "EVAL_RO", "SCRIPT LOAD"):
-            shas, mode = [_sha(one) for one in command[1 + (name == "SCRIPT LOAD") :][:1]], Mode.COMMIT
+            sources = command[1 + (name == "SCRIPT LOAD") :][:1]
+            shas, mode = list(map(_sha, sources)), Mode.COMMIT
+            self._random.update(_sha(source) for source in sources if _RANDOM in source)
             self.is_changed = True
         elif name in ("EVALSHA", "EVALSHA_RO", "SCRIPT EXISTS"):
             shas = [one.lower() for one in (command[2:] if name == "SCRIPT EXISTS" else command[1:2])]
@@ -81,6 +85,12 @@ class ScriptCache:
         if name != "SCRIPT EXISTS" and not has_failed:
             self._known[actor].update(shas)
         return {_access(sha, Mode.RELEASE if sha in known else mode) for sha in shas}
+
+    def makes_random_choice(self, name: str, command: Command) -> bool:
+        """Return whether a command runs a script that draws random numbers."""
+        if not name.startswith("EVAL") or len(command) < 2:
+            return False
+        return _RANDOM in command[1] or command[1].lower() in self._random
 
     def note_miss(self, actor: str, step_number: int, command: Command) -> None:
         """Note an answer NOSCRIPT. If the actor at once loads the script and repeats the call, that is one step."""

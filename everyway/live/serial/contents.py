@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import json
+import pickletools
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import Any, Literal, NamedTuple
 
 from ..explanation.operations import REDIS
@@ -20,6 +22,8 @@ NULL = "\\N"
 """How COPY writes it."""
 TTL = f"{REDIS}.ttl"
 """The name under which the expiries of keys are masked or ignored."""
+_PICKLE = re.compile(rb"(?s)\x80[\x02-\x05].*\.")
+_PICKLE_FRAMING = frozenset({"PROTO", "FRAME", "MEMOIZE", "BINPUT", "LONG_BINPUT", "MARK", "STOP"})
 _COLUMNS = f"""
 SELECT attrelid, attname, coalesce(attnum = ANY (indkey), false)
 FROM pg_attribute LEFT JOIN pg_index ON indrelid = attrelid AND indisprimary
@@ -186,5 +190,19 @@ def _pairs(words: list[bytes]) -> dict[str, str]:
     return dict(zip(map(_decode, words[::2]), map(_decode, words[1::2]), strict=True))
 
 
+def _list_pickle(data: bytes) -> str:
+    """Return the values in a pickle without loading it, so that a generated one need not mask the others."""
+    words = []
+    for opcode, argument, _ in pickletools.genops(data):
+        if isinstance(argument, (bytes, bytearray)):
+            words.append(argument.hex())
+        elif opcode.name not in _PICKLE_FRAMING:
+            words.append(opcode.name if argument is None else repr(argument))
+    return f"pickle({' '.join(words)})"
+
+
 def _decode(data: bytes) -> str:
+    if _PICKLE.fullmatch(data):  # as in Django's cache
+        with suppress(ValueError):
+            return _list_pickle(data)
     return data.decode(errors="backslashreplace")
