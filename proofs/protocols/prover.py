@@ -95,9 +95,8 @@ class _Prover:
         self._system = translation.system
         self._wording = Wording(translation)
         self._queries: list[tuple[str, str]] = []
-        self._gap_of_hints: Attempt | None = (
-            None  # why the promise and its hints are not inductive by themselves
-        )
+        self._gap_of_hints: Attempt | None = None
+        """Why the promise and its hints are not inductive by themselves."""
         self._induction = Induction(self._system, translation.solver, self._on_query, settings.effort)
         restriction = translation.declarations.restriction
         self._scope = Attempt(
@@ -206,10 +205,9 @@ class _Prover:
         obstacles, open_lines = self._translation.reachable_unchecked(list(invariant))
         if obstacles:
             return self._may_raise(obstacles[0])
+        campaign = Campaign(self._translation, self._promises[0], invariant, settings.on_progress, open_lines)
         try:
-            lines = Campaign(self._translation, self._promises[0], invariant, settings.on_progress).run(
-                settings.effort
-            )
+            lines = campaign.run(settings.effort)
         except Mismatch as mismatch:
             reason = f"The translation differs from the real code: {mismatch}. Please report this fault of everyway."
             return evolve(self._scope, obstacle="audit", reason=reason)

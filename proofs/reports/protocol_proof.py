@@ -120,13 +120,13 @@ def theorem(protocol: Protocol, result: PromiseProof) -> dict[str, str]:
 def _exceptions(attempt: Attempt) -> str:
     """Return what the theorem says about exceptions."""
     if not attempt.unchecked:
-        return "That no step raises an exception is proved too."
+        return "That no handler raises an exception is proved too."
     places = [format_line(line) for line in attempt.unchecked[:_MAX_SHOWN_LINES]]
     if len(attempt.unchecked) > _MAX_SHOWN_LINES:
         places.append(f"{len(attempt.unchecked) - _MAX_SHOWN_LINES} more")
     return (
         f"Operations on values that are too complex to follow may raise an exception ({'; '.join(places)}). The "
-        f"proof does not rely on that, and no other step raises one."
+        f"promise holds whatever they return instead, and no other line of a handler raises one."
     )
 
 

@@ -3,6 +3,41 @@
 HEADER = "from collections import Counter\nfrom itertools import combinations, pairwise\nfrom everyway import Map\n"
 HEADER += "from math import ceil\nfrom enum import Enum\n"
 HEADER += "class Color(Enum):\n RED = 1\nclass Pair(tuple, Enum):\n A = (1, 2)\n"
+HEADER += """
+import dataclasses
+from itertools import product
+from typing import NamedTuple
+from attrs import evolve, field, frozen, validators
+from everyway.support.naming import enumerated
+@frozen
+class Point:
+ x: int
+ y: int
+@frozen
+class Box:
+ content: object
+@frozen
+class Typed:
+ number: int = field(validator=validators.instance_of(int))
+@frozen
+class Label:
+ number: int
+ def __repr__(self):
+  return ("zero", "one")[self.number]
+@frozen
+class Letter:
+ number: int = field(repr=lambda number: "ab"[number])
+@dataclasses.dataclass(frozen=True)
+class Checked:
+ limit: dataclasses.InitVar[int]
+class Incomparable:
+ def __eq__(self, other):
+  raise TypeError
+INCOMPARABLE = Incomparable()
+class Span(NamedTuple):
+ start: int
+ stop: int
+"""
 
 # Each $letter stands for an expression of that type: int, bool, set of ints, tuple of ints, set of names, or Map.
 GRAMMAR = {

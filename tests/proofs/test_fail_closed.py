@@ -14,6 +14,8 @@ from everyway.proofs.protocols.prover import Settings
 from everyway.proofs.protocols.trusted import terms
 from everyway.proofs.protocols.trusted.interpreter import prelude
 from everyway.proofs.protocols.trusted.interpreter.prelude import kernel
+from everyway.proofs.protocols.trusted.paths import Paths
+from everyway.proofs.protocols.trusted.translation import translation
 from everyway.proofs.reports.protocol_proof import advice, headline
 
 
@@ -57,7 +59,8 @@ def test_a_step_that_raises_at_a_large_size_is_not_proved(exception, breaks):
     assert f"Host.count cannot raise {exception} (test_fail_closed.py, line " in found.reason
 
 
-def test_an_exception_that_the_interpreter_lacks_is_found_by_the_audit():
+def test_an_exception_that_the_interpreter_lacks_is_found_by_the_audit(monkeypatch):
+    monkeypatch.setattr(Paths, "may_raise", lambda *_: None)
     found = attempt(with_host(breaks=lambda self, seen, guest: len(seen) > 11 and [seen | [guest]] == []))
     assert found.obstacle == "raises"
 
@@ -94,6 +97,38 @@ def raises_on_no_path(self, seen, guest):
 def test_unmodelled_operations_that_cannot_raise_leave_no_condition(breaks):
     found = attempt(with_host(breaks=breaks))
     assert (found.obstacle, found.unchecked) == ("", ())
+
+
+@frozen
+class Listing(Host):
+    order: tuple = durable(())
+
+    @on(Hello)
+    def count(self, _, guest):
+        if guest not in self.seen:
+            order = (*self.order, guest)
+            return self.become(seen=self.seen | {guest}, order=order, is_broken=self.breaks(order, guest))
+
+
+def with_forgotten_list(monkeypatch, breaks):
+    monkeypatch.setattr(translation, "_WORK_PER_STEP", 0)
+    return party(host_class=type("Listing", (Listing,), {"__slots__": (), "breaks": breaks}))
+
+
+def holds_by_raising(self, order, guest):
+    if len(self.seen) > 70:
+        return order[len(order)] != guest
+    return False
+
+
+def test_a_line_that_is_left_open_cannot_keep_a_promise_by_raising(monkeypatch):
+    found = attempt(with_forgotten_list(monkeypatch, holds_by_raising))
+    assert found.reason == "z3 could not show for all sizes that the promise holds after Listing.count."
+
+
+def test_a_line_that_raises_in_a_random_run_is_not_left_open(monkeypatch):
+    protocol = with_forgotten_list(monkeypatch, lambda self, order, guest: ["abc"[len(order)]] == [])
+    assert attempt(protocol).obstacle == "raises"
 
 
 @frozen
@@ -153,6 +188,11 @@ def needs_spares(self, k):
 def test_the_headline_has_the_exact_range(label, scope):
     (result,) = prove_protocol(type("Sized", (Sized,), {"label": label})(), checks_first=False).promises
     assert headline(result) == f"proved for {scope}, without lemmas"
+
+
+def test_observers_that_fail_at_a_large_size_are_refused():
+    found = attempt(party(observers=lambda self: {} if self.guests < 70 else 1 // 0))
+    assert "observers(), which may raise for some parameters" in found.reason
 
 
 @frozen
@@ -235,7 +275,7 @@ def test_the_audit_catches_items_of_a_map_without_the_default(monkeypatch, tmp_p
 def test_an_exception_of_a_faulty_builtin_proves_nothing(monkeypatch):
     monkeypatch.setitem(prelude.FUNCTIONS, sum, adds_a_count)
     found = attempt(with_host(breaks=lambda self, seen, _: len(seen) > 11 and bool(joined(seen))))
-    assert found.subject is Subject.EXCEPTION
+    assert found.reason == "z3 could not show for all sizes that the promise holds after Host.count."
 
 
 @pytest.mark.slow

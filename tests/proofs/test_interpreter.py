@@ -3,22 +3,13 @@
 import itertools
 import random
 
+import operand_types
 import pytest
-from random_programs import HEADER, expand
+from interpreted import compare, interpret, load
+from random_programs import expand
 
-from everyway.api.loading import file_module
-from everyway.language import Map
-from everyway.proofs.protocols.structure import Structure
-from everyway.proofs.protocols.trusted import terms
-from everyway.proofs.protocols.trusted.interpreter.interpreter import Interpreter
-from everyway.proofs.protocols.trusted.interpreter.node_names import Family
-from everyway.proofs.protocols.trusted.paths import Paths, Refusal
+from everyway.proofs.protocols.trusted.paths import Refusal
 from everyway.proofs.protocols.trusted.smt import Solver
-from everyway.proofs.protocols.trusted.terms import BOOL, INT
-from everyway.proofs.protocols.trusted.values import Bag, Generator, Scalar
-
-NAMES = ["n8", "n9", "n10"]
-SIGNATURE = "(a, b, me, nodes, numbers, log, table)"
 
 BODIES = [
     "return $i",
@@ -50,94 +41,6 @@ BODIES = [
 ]
 
 
-def load(bodies, path):
-    functions = [f"def f{k}{SIGNATURE}:\n " + body.replace("\n", "\n ") for k, body in enumerate(bodies)]
-    path.write_text(HEADER + "\n".join(functions) + "\n")
-    module = file_module(str(path))
-    return [getattr(module, f"f{k}") for k in range(len(bodies))]
-
-
-def interpret(function, solver):
-    """Return the machine, and the paths through a function for all arguments."""
-    paths = Paths(solver, 12_000)
-    machine = Interpreter(paths)
-    machine.names.families["N"] = Family("N", ("n", ""), 8)
-    x, k, v = paths.variable("N"), paths.variable(INT), paths.variable(INT)
-    length = terms.apply("length", INT)
-    paths.facts.append(length >= 0)
-    arguments = [
-        *(Scalar(terms.apply(name, sort)) for name, sort in (("a", INT), ("b", INT), ("me", "N"))),
-        Bag(frozenset, (Generator((x,), terms.apply("nodes", BOOL, x), Scalar(x)),)),
-        Bag(frozenset, (Generator((v,), terms.apply("numbers", BOOL, v), Scalar(v)),)),
-        Bag(tuple, (Generator((k, v), terms.apply("log", BOOL, k, v), Scalar(v), k),), length),
-        Bag(Map, (Generator((k, v), terms.apply("table", BOOL, k, v), (Scalar(k), Scalar(v))),), default=0),
-    ]
-    return machine, paths.explore(machine.call, function, *arguments)
-
-
-def inputs(chance):
-    """Return concrete arguments, and the same as a structure."""
-    a, b, me = chance.randint(-2, 3), chance.randint(-1, 3), chance.choice(NAMES)
-    nodes = frozenset(name for name in NAMES if chance.random() < 0.6)
-    numbers = frozenset(k for k in range(-1, 4) if chance.random() < 0.4)
-    log = tuple(chance.randint(0, 2) for _ in range(chance.randint(0, 3)))
-    table = Map({k: chance.randint(0, 2) for k in range(3)}, default=0)
-    tables = {
-        name: {(): value}
-        for name, value in (("a", a), ("b", b), ("me", NAMES.index(me)), ("length", len(log)))
-    }
-    relations = {
-        "nodes": zip(map(NAMES.index, nodes)),
-        "numbers": zip(numbers),
-        "log": enumerate(log),
-        "table": table.entries,
-    }
-    tables |= {name: dict.fromkeys(rows, 1) for name, rows in relations.items()} | {"size:N": {(): 3}}
-    for how, order in (("index", NAMES), ("rank", sorted(NAMES))):
-        tables[f"{how}:N"] = {(k,): order.index(name) for k, name in enumerate(NAMES)}
-    structure = Structure(tables, {"N": range(3), INT: sorted(range(-14, 15), key=abs)})
-    return (a, b, me, nodes, numbers, log, table), structure
-
-
-def verdicts(machine, paths, structure, expected):
-    """Yield for each path that the input may take whether it must, and whether it may and must give a value."""
-    for path in paths:
-        same = machine.comparisons.equal(path.value, machine.objects.lift(expected))
-        for values in structure.solutions(path.variables, [terms.upper(path.guard)], {}):
-            conditions = (~terms.upper(~path.guard), terms.upper(same), ~terms.upper(~same))
-            yield [structure.value(one, values) for one in conditions]
-
-
-def may_raise(machine, structure):
-    """Return whether the interpreter foresees an exception for an input, or says that it cannot tell."""
-    conditions = [terms.upper(failure.condition) for failure in machine.paths.failures]
-    is_foreseen = any(
-        structure.value(terms.exists(condition.free, condition), {}) for condition in conditions
-    )
-    return is_foreseen or bool(machine.paths.visits.unchecked)
-
-
-def compare(body, function, solver, chance):
-    """Assert that Python's result is among those of the paths, and the only one if they are exact."""
-    try:
-        machine, paths = interpret(function, solver)
-    except Refusal:
-        return "refused"
-    exact = 0
-    for _ in range(6):
-        arguments, structure = inputs(chance)
-        try:
-            expected = function(*arguments)
-        except (LookupError, ValueError):
-            assert may_raise(machine, structure), (body, arguments)
-            continue
-        found = list(verdicts(machine, paths, structure, expected))
-        assert any(may_agree for _, may_agree, _ in found), (body, arguments, expected)
-        assert all(may_agree for is_taken, may_agree, _ in found if is_taken), (body, arguments, expected)
-        exact += all(is_taken and agrees for is_taken, _, agrees in found)
-    return "exact" if exact else "approximate"
-
-
 @pytest.mark.parametrize(("seed", "count"), [(5, 42), pytest.param(5, 210, marks=pytest.mark.slow)])
 def test_random_programs_give_what_python_gives(seed, count, tmp_path):
     chance, solver = random.Random(seed), Solver()
@@ -167,6 +70,23 @@ SUBTLE = [
     "return (a, 0) in table.items()",
     "xs = set(numbers)\nxs.remove(a)\nreturn len(xs)",
     "x, y = log\nreturn x + y",
+    "return f'{table.put(1, Label(a))}' == ''",
+    "return repr(Letter(a)) == ''",
+    "return len({Box([a]) if a > 0 else a})",
+    "return Typed(a or None)",
+    "return (*log, 0, 0)[a / 2]",
+    "return numbers.difference([[a]])",
+    "return table.merged([(a, b)])",
+    "groups = {}\nfor x in log:\n groups.setdefault([x], []).append(1)\nreturn 0",
+    "return max([a], key=lambda x: 1 // (x // 2))",
+    "return sum([me], '')",
+    "return list(product((), a))",
+    "return {**[(a, b)]}",
+    "return evolve(Span(a, b), stop=1)",
+    "return dataclasses.replace(Point(a, b), x=1)",
+    "for x in log:\n pass\nreturn x",
+    "def inner():\n if a > 0:\n  b = 1\n return b\nreturn inner()",
+    "k = 0\nfor x in log:\n k = k + 1 if x else None\nreturn 0",
 ]
 
 
@@ -174,6 +94,13 @@ def test_subtle_programs_give_what_python_gives(tmp_path):
     chance, solver = random.Random(1), Solver()
     for body, function in zip(SUBTLE, load(SUBTLE, tmp_path / "subtle_programs.py"), strict=True):
         assert compare(body, function, solver, chance) != "refused", body
+
+
+@pytest.mark.slow
+def test_an_exception_for_an_operand_of_a_wrong_type_is_foreseen(tmp_path):
+    results = list(operand_types.results(0.01, tmp_path))
+    assert [result for result in results if isinstance(result, AssertionError)] == []
+    assert results.count("refused") < len(results) // 4
 
 
 ALIASED = "a change in place of xs, which is not a new list, set or dict with one name"
@@ -208,6 +135,12 @@ REFUSED = {
     "xs, ys = (), [1]\nfor x in log:\n xs += (1,)\n xs = ys\nreturn len(ys)": ALIASED,
     "return Counter({1: 0}) == Counter()": "a Counter that is made from a map",
     "def each():\n for x in (1, 2):\n  yield lambda: x\nreturn [f() for f in each()]": YIELDS_CLOSURE,
+    "return dict(table).get(a, default=1)": "a call with these arguments",
+    "return max(a, b, default=0)": "a call with these arguments",
+    "xs = [0, 1]\nxs[(a := 0)] = a\nreturn xs": "an assignment expression in a change of an item",
+    "match Point(a, b):\n case Point(0, x=0):\n  return 1": "the pattern `Point(0, x=0)`",
+    "return Checked(a)": "Checked, which has an InitVar",
+    "return INCOMPARABLE == a": "Incomparable, which has its own __eq__",
     "return Pair.A == (1, 2)": "Pair, which derives from tuple",
     "return list(map(lambda t: next(iter(t)), [(), (2,)]))": "map or filter with a function that may raise",
 }

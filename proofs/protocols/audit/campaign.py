@@ -30,7 +30,7 @@ from .comparison import Comparison
 from .encoding import Mismatch
 from .tracing import Executed, operations_of, tracing
 
-_RUNS, _RUN_LENGTH = 3, 25
+_RUNS, _RUN_LENGTH, _LONG_RUN_LENGTH = 3, 25, 100
 _PATIENCE = 100
 """The samples in a row without a new path, after which an instance is left."""
 _PATIENCE_FOR_MISSING_OPERATIONS, _PATIENCE_FOR_MISSING_LINES = 300, 1_500
@@ -65,6 +65,7 @@ class Campaign:
     """The whole comparison of one translation, whose ``invariant`` has been proved.
 
     Hints are not compared: they are lemmas, and the final check has proved whatever their translations say.
+    ``open_lines`` are those for which the theorem leaves open whether they raise.
     """
 
     def __init__(
@@ -73,9 +74,10 @@ class Campaign:
         promise: Property,
         invariant: Collection[Term],
         on_progress: Callable[[str], None],
+        open_lines: Collection[Line] = (),
     ) -> None:
         self.translation, self.invariant, self._promise = translation, list(invariant), promise
-        self._on_progress = on_progress
+        self._on_progress, self.open_lines = on_progress, open_lines
         self.chance = random.Random(0)
         self._conditions = _conditions_by_point(translation)
         self.files = {point[0] for point in self._conditions}
@@ -96,6 +98,8 @@ class Campaign:
             if position < 2:
                 instance.follow_runs()
             instance.fuzz(_PATIENCE)
+            if self.open_lines:
+                instance.look_for_exceptions()
         unreachable = {point for point in sorted(self.missing) if self._is_unreachable(point)}
         self.missing -= unreachable
         thresholds = self._thresholds(self.missing)
@@ -196,13 +200,26 @@ class _Instance:
 
     def follow_runs(self) -> None:
         """Compare each step of some random runs, which include the steps of the network."""
+        for start, world, action, after in self._random_steps(_RUN_LENGTH, self._chance):
+            self._comparison.compare_state(start, world, self._comparison.is_broken_in(world))
+            is_broken = self._comparison.is_broken_by(world, action, after)
+            self._comparison.compare_step(start, world, action, after, is_broken)
+            self._corpus.append(self._worlds.adopt(start, after, action.node))
+
+    def look_for_exceptions(self) -> None:
+        """Take longer runs of the real code alone. No theorem may leave open an exception that they meet."""
+        for _ in self._random_steps(_LONG_RUN_LENGTH, random.Random(0)):
+            pass
+
+    def _random_steps(self, length: int, chance: random.Random) -> Iterator[tuple[int, World, Action, World]]:
+        """Yield each step of some random runs, after the number of its run's initial state."""
         system = self._system.again()  # the cache of handlers would hide their lines from the fuzzer
         starts = list(system.initial())
         for turn in range(_RUNS):
             self._campaign.report_progress()
             start = turn % len(starts)
             world = starts[start]
-            for _ in range(_RUN_LENGTH):
+            for _ in range(length):
                 try:
                     options = list(system.steps(world))
                 except ModelError as error:
@@ -210,11 +227,8 @@ class _Instance:
                 if not options:
                     break
                 weights = [0.1 if action.is_fault or after == world else 1 for action, after in options]
-                ((action, after),) = self._chance.choices(options, weights)
-                self._comparison.compare_state(start, world, self._comparison.is_broken_in(world))
-                is_broken = self._comparison.is_broken_by(world, action, after)
-                self._comparison.compare_step(start, world, action, after, is_broken)
-                self._corpus.append(self._worlds.adopt(start, after, action.node))
+                ((action, after),) = chance.choices(options, weights)
+                yield start, world, action, after
                 world = after
 
     def fuzz(self, patience: int, *, ends_early: bool = False) -> None:
@@ -330,7 +344,7 @@ class _Instance:
     def _try_exception(self, sample: Sample, world: World, executed: Executed, error: ModelError) -> bool:
         """Check that the proof excludes a state in which the real code raises. Return whether that was new."""
         campaign = self._campaign
-        if not executed.lines.isdisjoint(campaign.translation.unchecked_lines):
+        if not executed.lines.isdisjoint(campaign.open_lines):
             return False  # the theorem leaves these exceptions open
         if self._comparison.satisfies(sample.start, world, campaign.invariant):
             raise UnforeseenError(error) from error

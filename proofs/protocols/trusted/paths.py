@@ -78,6 +78,7 @@ class Unchecked(NamedTuple):
     line: Line
     reasons: tuple[str, ...]
     """Why its operands are unknown, as far as they are."""
+    is_in_promise: bool = False
 
 
 @define(eq=False)
@@ -208,6 +209,15 @@ class Paths:
             yield
         finally:
             self.is_declaring = False
+
+    @contextmanager
+    def recording(self, visits: Visits) -> Iterator[None]:
+        """Replace ``visits`` within a context."""
+        enclosing, self.visits = self.visits, visits
+        try:
+            yield
+        finally:
+            self.visits = enclosing
 
     def explore(self, run: Callable[..., Any], *arguments: Any, given: Term = TRUE) -> list[Generator]:
         """Return a generator of the result of each path through a function that ends normally."""

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, KeysView, Mapping
+from collections.abc import Callable, Hashable, Iterable, Iterator, KeysView, Mapping
 from enum import Enum
 from types import FunctionType, ModuleType
 from typing import Any, Literal, TypeAlias, TypeVar
@@ -169,7 +169,12 @@ class Unknown(Symbolic):
 
     why: str
     known_type: type | None = field(default=None, kw_only=True)
-    """``int`` or ``str``, if it is certainly one. This serves only to show that an operation cannot raise."""
+    """``int``, ``bool``, ``str`` or ``Hashable``, if it is certainly one. This serves only to exclude exceptions."""
+
+
+@frozen(eq=False)
+class Unbound(Unknown):
+    """A local variable that only a loop or a comprehension assigns, so that reading it may raise."""
 
 
 @frozen(eq=False)
@@ -219,7 +224,7 @@ class Shape:
             case "atom":
                 return self.detail[1]
             case "any":
-                return Unknown(self.detail)
+                return Unknown(self.detail, known_type=Hashable)  # as is everything in a state
             case "text":
                 return text(self.detail, [next(holes) for _ in self.parts])
         parts = tuple(part.filled(holes) for part in self.parts)
@@ -294,6 +299,34 @@ def are_strings(*values: object) -> bool:
     return all(known_type(value) is str for value in values)
 
 
+def hashed_parts(value: Value) -> tuple[Generator, ...]:
+    """Return the parts that are hashed with a value. Those of a frozenset or a ``Map`` were hashed when it was made."""
+    if isinstance(value, Record):
+        return listed(value.fields.values()).generators
+    if isinstance(value, Bag) and value.kind is tuple:
+        return value.generators
+    return listed(value).generators if type(value) is tuple else ()
+
+
+def is_hashable(value: Value) -> bool:
+    """Return whether a value can certainly be hashed."""
+    if isinstance(value, Stored):
+        return True
+    kind = known_type(value)
+    if kind is None or kind.__hash__ is None:
+        return False
+    return all(is_hashable(part.value) for part in hashed_parts(value))
+
+
+def common_type(*options: Value) -> type | None:
+    """Return the ``known_type`` of a value that is one of these."""
+    if are_integers(*options):
+        return int
+    if are_strings(*options):
+        return str
+    return Hashable if all(map(is_hashable, options)) else None
+
+
 def expect(cls: type[T], value: object) -> T:
     """Return a value that must be of a class. If it is not, the interpreter's ``TypeError`` becomes a refusal."""
     if not isinstance(value, cls):
@@ -330,7 +363,7 @@ def text(parts: tuple[str, ...], holes: list[Term]) -> Value:
             joined = f"{parts[index]}{hole.name}{parts[index + 1]}"
             return text((*parts[:index], joined, *parts[index + 2 :]), holes[:index] + holes[index + 1 :])
     if "" in parts[1:-1] or any(part[:1].isdigit() for part in parts[1:]):
-        return Unknown("a string in which numbers adjoin")
+        return Unknown("a string in which numbers adjoin", known_type=str)
     return Text(parts, tuple(holes)) if holes else parts[0]
 
 

@@ -5,6 +5,7 @@
 - ``comparisons``: equality, order, membership and truth, as formulas. ``node_names`` says which strings are nodes.
 - ``bags``: the primitive operations on collections of any size.
 - ``operators``: Python's operators, and the builtins that need more than those primitives.
+- ``hashing`` and ``formatting``: the exceptions of hashing a value, and of converting it to text.
 - ``objects``: constants, attributes and calls.
 - ``expressions``, ``statements``, ``patterns``, ``changes`` and ``loops``: the syntax, evaluated in ``frames``.
 

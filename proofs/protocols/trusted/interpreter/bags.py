@@ -6,7 +6,7 @@ Forgetting the order of a collection is always sound: whatever then asks for a p
 from __future__ import annotations
 
 import itertools
-from collections.abc import Callable, ItemsView, Iterable, KeysView, Sequence
+from collections.abc import Callable, Hashable, ItemsView, Iterable, KeysView, Sequence
 from enum import EnumType
 from operator import itemgetter
 from typing import Any, TypeAlias
@@ -35,6 +35,7 @@ from everyway.proofs.protocols.trusted.values import (
 )
 
 from .comparisons import Comparisons
+from .hashing import check_members_hashable
 from .node_names import Family, NodeNames
 
 Items: TypeAlias = "Value | list[Any]"
@@ -194,10 +195,15 @@ class Bags:
 
     def collected(self, kind: Any, value: Items = ()) -> Value:
         """Return what an iteration gives as a collection of some type."""
-        bag = self.members(value) if kind in (set, frozenset) else self.items(value)
+        if kind in (set, frozenset):
+            bag = self.members(value)
+            check_members_hashable(self.paths, bag.generators)
+        else:
+            bag = self.items(value)
         for source in bag.generators:
             if source.guard.doubt and type(source.value) is Unknown:  # any number of any values
-                return Unknown(source.value.why)
+                known_type = Hashable if values.is_hashable(bag.as_kind(kind)) else None
+                return Unknown(source.value.why, known_type=known_type)
         if kind is tuple and bag.fixed is not None:
             return tuple(bag.fixed)
         return bag.as_kind(kind)
@@ -325,6 +331,7 @@ class Bags:
 
     def mapping(self, pairs: Bag) -> Bag:
         """Return the dict of a list of pairs. If keys repeat, each pair may or may not be in it."""
+        check_members_hashable(self.paths, pairs.each(itemgetter(0)).generators)
         has_repeats = self._comparisons.has_repeats(pairs, itemgetter(0))
         if not has_repeats.doubt and not self.paths.holds(has_repeats):
             return pairs.as_kind(dict)
@@ -333,6 +340,7 @@ class Bags:
 
     def merged(self, old: Bag, new: Bag) -> Bag:
         """Return the dict with the pairs of two maps, of which the second takes precedence."""
+        check_members_hashable(self.paths, self.members(new).generators)
         sources = self.paths.opened(old.generators)
         replaced = [self._comparisons.contains(self.members(new), source.value[0]) for source in sources]
         if all(is_replaced is FALSE for is_replaced in replaced):

@@ -16,13 +16,16 @@ from everyway.proofs.protocols.trusted.values import Bag, Growing, Value, expect
 from . import prelude
 from .expressions import Expressions, Groups
 from .frames import Definition, Frame
+from .hashing import check_hashable
 from .objects import Objects
 from .operators import OPERATORS
-from .source import Change, assigned_in, callees_of
+from .source import Change, assigned_in, assigns_by_expression, callees_of
 
 _IMMUTABLE = (int, bool, str, tuple, frozenset)
 _COPYING = (list, set, frozenset, tuple, dict, Counter, sorted, len, any, all, bool)
 """The functions that keep no reference to their argument, and return a new object or an immutable one."""
+_CONVERTING = ((list, ast.Add), (dict, ast.BitOr))
+"""The augmented assignments that accept more types than their operators do."""
 _GROUP_KINDS: dict[str, type] = {"set": set, "list": list}
 
 
@@ -44,6 +47,8 @@ class Changes:
         name = change.variable.id
         if name not in frame.names:
             self._refuse_shared(name)
+        if change.method == "__setitem__" and any(map(assigns_by_expression, change.operands)):
+            self.paths.refuse("an assignment expression in a change of an item")  # the value would come first
         old = frame.names[name]
         kind = type_of_variable(old)
         operands = [self.iterable(operand, [name], frame) for operand in change.operands]
@@ -51,6 +56,8 @@ class Changes:
         if change.op and not change.method:  # such as xs += ys
             if not adds_a_number and kind not in _IMMUTABLE:
                 self._require_unshared(name, frame)
+            if (kind, change.op) in _CONVERTING:
+                operands = [self._objects.call(kind, *operands)]
             return self._operators.binary(OPERATORS[change.op], old, *operands)
         self._require_unshared(name, frame)
         if (change.op and not adds_a_number) or any(isinstance(operand, slice) for operand in operands):
@@ -63,7 +70,9 @@ class Changes:
             ]
         if change.method == "setdefault":
             key, empty, member = map(self._objects.storable, operands)
-            return self.accumulated(old, expect(Bag, empty).kind.__name__, listed([(key, member)]))
+            group_kind = expect(Bag, empty).kind
+            check_hashable(self.paths, (key, member) if group_kind is set else key)
+            return self.accumulated(old, group_kind.__name__, listed([(key, member)]))
         if method := prelude.CHANGES.get((kind, change.method)):
             return self._objects.call(method, old, *operands)
         return self.paths.unmodelled(f"the method .{change.method}", old)
@@ -88,7 +97,9 @@ class Changes:
         kind = _GROUP_KINDS.get(operation)
         if kind is None:
             is_known = kind_of(old) is not None
-            return self._objects.call(prelude.accumulated, old, operation, operands) if is_known else old
+            if is_known:
+                return self._objects.call(prelude.accumulated, old, operation, operands)
+            return self.paths.unknown("", old)
         if isinstance(old, Bag):
             is_empty_dict = old.kind is dict and not old.generators
             if is_empty_dict or (old.kind is Groups and old.default is kind):

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 import inspect
+import sys
 from enum import Enum
 from types import FunctionType
 from typing import Any
@@ -27,6 +28,8 @@ _COPYING = ("__getstate__", "__setstate__", "__getnewargs__", "__replace__")
 _OF_THE_CLASS = ("__init_subclass__", "__class_getitem__", "__annotat")
 _HARMLESS = (*_ORDER, *CHECKS, *_FORMATTING, *_COPYING, *_OF_THE_CLASS)
 """Prefixes of the special methods whose results the interpreter does not assume: it calls them, or allows any."""
+_TOTAL_ON_UNKNOWNS = ("__eq__", "__ne__", "__bool__", "__len__")
+"""The special methods behind the operations that are taken never to raise for an unknown value."""
 _ODD_FIELD = "a field with a converter, a validator, an alias, a property, init=False, or its own equality"
 _TYPE_CHECK = type(attrs.validators.instance_of(object))
 
@@ -58,9 +61,39 @@ def _changes_behaviour(name: str, member: Any, *, is_enum: bool) -> bool:
         return False
     if is_enum:  # its members exist already, so __init__ has run
         return isinstance(member, FunctionType) and member.__module__ != "enum" and name != "__init__"
-    return not _is_generated(member) or name.startswith(
-        "__getattr"
-    )  # attrs writes that for a cached_property
+    has_cached_property = name.startswith("__getattr")  # attrs implements it with that method
+    return has_cached_property or not _is_generated(member)
+
+
+def own_method(cls: type, name: str) -> Any:
+    """Return a method of a record, or None if it is generated or inherited from Python or everyway."""
+    owner = next(base for base in cls.__mro__ if name in vars(base))
+    method = vars(owner)[name]
+    return None if owner in _FRAMEWORK or _is_generated(method) else method
+
+
+def has_own_field_repr(cls: type) -> bool:
+    """Return whether a record shows one of its fields with a function of its own."""
+    return any(callable(field.repr) for field in getattr(cls, "__attrs_attrs__", ()))
+
+
+@per_class
+def check_opaque_class(cls: Any) -> None:
+    """Raise ``Refusal`` if comparing or testing an instance, which is read as an unknown value, runs the model."""
+    for base in cls.__mro__:
+        package = base.__module__.partition(".")[0]
+        if package == "everyway" or package in sys.stdlib_module_names:
+            continue
+        for name in _TOTAL_ON_UNKNOWNS:
+            if vars(base).get(name) is not None:
+                raise refusal_at(cls, f"{cls.__name__}, which has its own {name}")
+
+
+@per_class
+def type_checks(cls: Any) -> dict[str, Any]:
+    """Return the classes that ``instance_of`` requires of each field of a record."""
+    fields = attrs.fields(cls) if attrs.has(cls) else ()
+    return {field.name: field.validator.type for field in fields if type(field.validator) is _TYPE_CHECK}
 
 
 @per_class
@@ -83,14 +116,15 @@ def check_class(cls: Any) -> None:
         raise refusal_at(cls, f"{cls.__name__}, which has a metaclass")
 
 
-def _is_plain(field: Any) -> bool:
+def _is_plain(cls: type, field: Any) -> bool:
     """Return whether a field stores its argument as it is, and takes part in equality."""
     if isinstance(field, dataclasses.Field):
         return field.compare and field.init
     validator = field.validator
-    is_validator_known = validator is None or type(validator) is _TYPE_CHECK
-    if not is_validator_known and not validator.__module__.startswith("everyway."):
-        return False
+    if validator is not None and type(validator) is not _TYPE_CHECK:
+        checks_a_range = issubclass(cls, Model) and validator.__module__.startswith("everyway.")
+        if not checks_a_range:  # the theorem covers only that range
+            return False
     is_changed = field.converter or field.eq_key or field.alias != field.name
     return bool(field.eq and field.init and not is_changed)
 
@@ -103,14 +137,17 @@ def fields_of(cls: Any) -> tuple[str, ...]:
         return tuple(cls._fields)
     fields: Any = attrs.fields if attrs.has(cls) else dataclasses.fields
     for field in fields(cls):
-        if not _is_plain(field) or isinstance(inspect.getattr_static(cls, field.name, None), property):
+        if not _is_plain(cls, field) or isinstance(inspect.getattr_static(cls, field.name, None), property):
             raise refusal_at(cls, f"{cls.__name__}.{field.name}, {_ODD_FIELD}")
     if not issubclass(cls, Model):  # a protocol is never built or compared by the model's code
         for name in ("__eq__", "__init__"):
             owner = next(base for base in cls.__mro__ if name in vars(base))
             if not is_record(owner) or len(fields(owner)) < len(fields(cls)):
                 raise refusal_at(cls, f"{cls.__name__}, whose equality does not compare all its fields")
-    return tuple(field.name for field in fields(cls))
+    names = tuple(field.name for field in fields(cls))
+    if dataclasses.is_dataclass(cls) and inspect.signature(cls).parameters.keys() - names:
+        raise refusal_at(cls, f"{cls.__name__}, which has an InitVar")
+    return names
 
 
 def is_ordered(cls: Any) -> bool:

@@ -8,13 +8,24 @@ from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 from typing import Any
 
-from everyway.proofs.protocols.trusted.values import Bag, Unknown, Value, expect, kind_of, listed, scalar
+from everyway.proofs.protocols.trusted.values import (
+    MAPS,
+    Bag,
+    Unbound,
+    Unknown,
+    Value,
+    expect,
+    kind_of,
+    listed,
+    scalar,
+)
 
 from . import prelude
 from .bags import Items
 from .frames import SELF, Closure, Definition, Frame
 from .objects import Objects
 from .operators import OPERATORS
+from .source import locals_of
 
 _PURE_METHODS = {*dir(str), *(name for _, name in prelude.METHODS)}
 """The methods that are taken to change nothing when they are called on an unknown value."""
@@ -112,10 +123,14 @@ class Expressions:
         """Return the value of a variable."""
         scope = frame
         while name not in scope.names and scope.parent is not None:
+            if scope.definition is not None and name in locals_of(scope.definition):
+                self.paths.fail("UnboundLocalError")
             scope = scope.parent
         if name not in scope.names:
             return self._outside(name, scope)
         value = scope.names[name]
+        if isinstance(value, Unbound):
+            return self.paths.unmodelled("", value)
         if isinstance(value, Bag) and value.kind is Groups:
             return self._objects.call(prelude.grouped, value.as_kind(list), value.default)
         return value
@@ -215,11 +230,12 @@ class Expressions:
     def _formatted(self, node: ast.FormattedValue, frame: Frame) -> Value:
         value = self.value(node.value, frame)
         specification = self.value(node.format_spec, frame)
-        if node.conversion != -1:  # !r, !s or !a
-            value = self._operators.formatted(value)
-        if specification is None:
-            return self._operators.string(value)
-        return self._operators.formatted(value, specification)
+        formatting = self._objects.formatting
+        if node.conversion == ord("s"):
+            value = formatting.string(value)
+        elif node.conversion != -1:  # !r, or !a, which escapes more characters
+            value = self.paths.unknown("a formatted value", formatting.represented(value), of_type=str)
+        return formatting.formatted(value, "" if specification is None else specification)
 
     # Collections and calls.
 
@@ -238,7 +254,10 @@ class Expressions:
         result = listed([], dict)
         for key, part in entries:
             if key is None:
-                more = expect(Bag, self._objects.call(dict, self._stored(part, frame)))
+                spread = self._stored(part, frame)
+                if kind_of(spread) not in MAPS:  # dict() would also take a list of pairs
+                    self.paths.may_raise(spread)
+                more = expect(Bag, self._objects.call(dict, spread))
             else:
                 more = listed([(self._stored(key, frame), self._stored(part, frame))], dict)
             result = self._bags.merged(result, more)
@@ -270,7 +289,7 @@ class Expressions:
         # An assignment expression binds its name outside the comprehension, to its last value, which is not tracked.
         leaked = [part.target.id for part in ast.walk(node) if isinstance(part, ast.NamedExpr)]
         for name in leaked:
-            frame.names[name] = self.paths.unknown(f"{name}, which a comprehension assigns")
+            frame.names[name] = Unbound(self.paths.located(f"{name}, which a comprehension assigns"))
         if leaked and len(node.generators) > 1:
             self.paths.refuse("an assignment in a nested comprehension")
         return self._clauses(node.generators, item, frame, is_lazy=isinstance(node, ast.GeneratorExp))

@@ -7,7 +7,7 @@ from typing import Any
 
 from attrs import Factory, frozen
 
-from everyway.proofs.protocols.trusted.values import Opaque, Value
+from everyway.proofs.protocols.trusted.values import Opaque, Unbound, Value
 
 Definition = ast.FunctionDef | ast.Lambda
 YIELDED = "<yielded>"
@@ -29,6 +29,15 @@ class Frame:
     def inner(self) -> Frame:
         """Return an empty scope inside this one."""
         return Frame(self.function, None, self)
+
+    def is_bound(self, name: str) -> bool:
+        """Return whether a variable of this scope certainly has a value."""
+        return name in self.names and not isinstance(self.names[name], Unbound)
+
+    def reset(self, names: dict[str, Value]) -> None:
+        """Replace all variables. Closures keep seeing the current ones."""
+        self.names.clear()
+        self.names.update(names)
 
 
 @frozen(eq=False)

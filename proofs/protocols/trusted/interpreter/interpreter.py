@@ -6,7 +6,15 @@ import ast
 from collections.abc import Callable, Iterator
 
 from everyway.proofs.protocols.trusted.paths import Paths, remembered
-from everyway.proofs.protocols.trusted.values import Stored, Value, any_of, kind_of, listed, scalar
+from everyway.proofs.protocols.trusted.values import (
+    Stored,
+    Value,
+    any_of,
+    common_type,
+    kind_of,
+    listed,
+    scalar,
+)
 
 from . import prelude
 from .expressions import Expressions
@@ -48,13 +56,10 @@ class Interpreter:
         return self.objects.call(self.objects.attribute(value, name), *arguments)
 
     def _run(self, closure: Closure, arguments: tuple[Value, ...], named: dict[str, Value]) -> Value:
-        if (
-            closure.frame.function.__module__ == prelude.__name__
-        ):  # it consumes each iterator once, and at once
-            lists = tuple(
-                self.bags.items(value) if kind_of(value) is Iterator else value for value in arguments
-            )
-            return self._body(closure, self._parameters(closure, lists, named))
+        if closure.frame.function.__module__ == prelude.__name__:
+            # The prelude consumes each iterator once, and at once.
+            lists = [self.bags.items(value) if kind_of(value) is Iterator else value for value in arguments]
+            return self._body(closure, self._parameters(closure, tuple(lists), named))
         names = self._parameters(closure, tuple(map(self.objects.storable, arguments)), named)
         merged = self._merged(closure, names)
         return self._body(closure, names) if merged is None else merged
@@ -71,7 +76,8 @@ class Interpreter:
         more_arguments = arguments[len(positional) :]
         more_named = [(name, value) for name, value in named.items() if name not in keywords]
         has_too_many = (more_arguments and not declared.vararg) or (more_named and not declared.kwarg)
-        if has_too_many or names.keys() != {*positional, *keywords}:
+        has_duplicates = any(name in named for name in positional[: len(arguments)] if name in keywords)
+        if has_too_many or has_duplicates or names.keys() != {*positional, *keywords}:
             self.paths.refuse("a call with these arguments")
         if declared.vararg:
             names[declared.vararg.arg] = more_arguments
@@ -99,7 +105,11 @@ class Interpreter:
         finally:
             self._stack.pop()
         self.paths.line = line_of_call
-        return self.bags.collected(Iterator, frame.names[YIELDED]) if is_generator(definition) else result
+        if not is_generator(definition):
+            return result
+        if result is not None:  # that is an error in a handler
+            self.paths.may_raise()
+        return self.bags.collected(Iterator, frame.names[YIELDED])
 
     @remembered
     def _merged(self, closure: Closure, names: dict[str, Value]) -> Value:
@@ -117,9 +127,9 @@ class Interpreter:
         if len(self.paths.failures) > known_failures:
             return None
         if kinds == {None, int}:
-            return self.paths.unknown("", *(result.value for result in results))
-        if kinds != {bool} or any(
-            result.variables for result in results
-        ):  # z3 may not know that a pick exists
+            options = [result.value for result in results]
+            return self.paths.unknown("", *options, of_type=common_type(*options))
+        has_picks = any(result.variables for result in results)  # z3 may not know that a pick exists
+        if kinds != {bool} or has_picks:
             return None
         return scalar(any_of(result.where(self.comparisons.formula(result.value)) for result in results))

@@ -8,13 +8,11 @@ from __future__ import annotations
 
 import functools
 import inspect
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Hashable, Iterator
 from enum import Enum, EnumType
 from functools import cache, partial
-from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
-from typing import Any, NoReturn
-
-import attrs
+from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType, UnionType
+from typing import Any, NoReturn, get_args
 
 from everyway.inspection.factories import default_factories
 from everyway.inspection.references import defaults_of
@@ -39,9 +37,11 @@ from everyway.support.naming import order_key
 
 from . import prelude
 from .bags import Bags
-from .classes import CHECKS, check_class, fields_of, is_record
+from .classes import CHECKS, check_class, check_opaque_class, fields_of, is_record, type_checks
 from .comparisons import Comparisons
+from .formatting import Formatting
 from .frames import Closure, Frame
+from .hashing import check_hashable
 from .node_names import NodeNames
 from .operators import Operators
 from .source import definition_of
@@ -57,10 +57,10 @@ _TOTAL_METHODS = {
     "strip": str,
     "replace": str,
     "join": str,
-    "startswith": None,
-    "endswith": None,
+    "startswith": bool,
+    "endswith": bool,
 }
-"""The methods of strings that never raise if they are given strings, with the type of the result if it is ``str``."""
+"""The methods of strings that never raise if they are given the right number of strings, with their result types."""
 _signature = cache(inspect.signature)
 
 
@@ -72,15 +72,21 @@ class Objects:
         self.comparisons = Comparisons(paths, names)
         self.bags = Bags(paths, names, self.comparisons)
         self.operators = Operators(paths, names, self.comparisons, self.bags, self)
+        self.formatting = Formatting(paths, self, read)
         self._closures: dict[FunctionType, Closure] = {}
-        self._primitives: dict[str, Callable[..., Any]] = {"kind": kind_of}
+        self._primitives: dict[str, Callable[..., Any]] = {
+            "kind": kind_of,
+            "known_type": values.known_type,
+            "check_hashable": partial(check_hashable, paths),
+        }
         """What the prelude can call as methods of ``kernel``."""
         for owner, methods in (
             (paths, "refuse unknown unmodelled"),
             (self.comparisons, "decides enumerated less require with_others"),
             (self.bags, "collected is_fixed items joined keyed merged ordered pairs shuffled size the"),
-            (self.operators, "arbitrary_sum as_bool formatted is_instance range"),
-            (self.operators, "rounded select sort string type_of"),
+            (self.operators, "arbitrary_sum as_bool check_integer is_instance"),
+            (self.operators, "range rounded select sort type_of"),
+            (self.formatting, "formatted represented string"),
             (self, "attribute broken call_total evolved has_attribute name_of"),
         ):
             self._primitives |= {name: getattr(owner, name) for name in methods.split()}
@@ -94,7 +100,7 @@ class Objects:
             check_class(value if isinstance(value, type) else kind)
         if values.is_atom(value) or isinstance(value, _UNCHANGED):
             is_nan = value != value  # the interpreter takes every atom to equal itself
-            return self.paths.unknown("NaN") if is_nan else value
+            return self.paths.unknown("NaN", of_type=Hashable) if is_nan else value
         if isinstance(value, Model):  # its parameters would be constants, where the theorem lets them vary
             self.paths.refuse("a protocol with fixed parameters, used inside the model")
         if kind in (tuple, list, set, frozenset):
@@ -103,9 +109,8 @@ class Objects:
         if kind is dict:
             return listed(map(self.lift, value.items()), dict)
         if kind is Map:
-            return Bag(
-                Map, listed(map(self.lift, value.items())).generators, default=self.lift(value.default)
-            )
+            pairs = listed(map(self.lift, value.items()))
+            return Bag(Map, pairs.generators, default=self.lift(value.default))
         if kind is range:
             return self.operators.range(value.start, value.stop, value.step)
         if kind is MethodType:
@@ -114,13 +119,15 @@ class Objects:
             return self.lift(value.__wrapped__)
         if is_record(kind):
             return Record(kind, {name: self.lift(getattr(value, name)) for name in fields_of(kind)})
-        return self.paths.unknown(f"a value of the type {kind.__name__}")
+        check_opaque_class(kind)
+        known_type = Hashable if _can_hash(value) else None
+        return self.paths.unknown(f"a value of the type {kind.__name__}", of_type=known_type)
 
     def natively(self, function: Callable[..., Any], /, *arguments: Any, **named: Any) -> Value:
         """Apply a pure function of Python itself to concrete values. Its exception is one of the model."""
         try:
             result = function(*arguments, **named)
-        except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
+        except Exception as error:  # the methods of an enum may raise anything
             self.paths.fail(type(error).__name__)
         return self.lift(result)
 
@@ -145,7 +152,7 @@ class Objects:
         kind = kind_of(value)
         if kind is None:
             return self.paths.unmodelled("", value)
-        if isinstance(value, Bag) and name == "default":
+        if isinstance(value, Bag) and kind is Map and name == "default":
             return value.default
         if (kind, name) in prelude.METHODS:
             return partial(self.call, prelude.METHODS[kind, name], value)
@@ -178,8 +185,9 @@ class Objects:
         if type(member) is property:
             return self.call(self.lift(member.fget), record)
         if isinstance(member, FunctionType):
-            is_replace_of_named_tuple = (member.__module__, name) == ("collections", "_replace")
-            return partial(self.call, attrs.evolve if is_replace_of_named_tuple else member, record)
+            if (member.__module__, name) == ("collections", "_replace"):  # of a named tuple
+                return partial(self.evolved, record)
+            return partial(self.call, member, record)
         if type(member) in (staticmethod, classmethod):
             return self.lift(member.__get__(None, record.cls))
         if hasattr(type(member), "__get__"):
@@ -194,6 +202,7 @@ class Objects:
         if kind_of(value) is None and Callable in map(kind_of, given):
             self.paths.refuse(f"a call that depends on {self.paths.why('', value)}")
         if values.are_strings(value) and name in _TOTAL_METHODS:
+            self.natively(getattr("", name), *("" for _ in arguments), **dict.fromkeys(named, ""))
             if name == "join":
                 given = [source.value for part in given for source in self.bags.members(part).generators]
             if not values.are_strings(*given):
@@ -204,10 +213,12 @@ class Objects:
     def has_attribute(self, value: Value, name: Value) -> Value:
         """Return ``hasattr(value, name)``."""
         if type(name) is not str or not (isinstance(value, Record) or value is None):
-            return self.paths.unknown("an attribute of such a value", value, name)
+            if not values.are_strings(name) or values.known_type(value) in (None, Hashable):
+                self.paths.may_raise(value, name)  # it may be a property
+            return self.paths.unknown("an attribute of such a value", value, name, of_type=bool)
         kind = kind_of(value)
         if isinstance(inspect.getattr_static(kind, name, None), property) and self._may_raise(value, name):
-            return self.paths.unknown(f"the property .{name}, which may raise")
+            return self.paths.unknown(f"the property .{name}, which may raise", of_type=bool)
         is_field = isinstance(value, Record) and name in value.fields
         return is_field or any(name in vars(base) for base in kind.__mro__)
 
@@ -222,13 +233,12 @@ class Objects:
     def call(self, function: Value, /, *arguments: Value, **named: Value) -> Value:
         """Return the result of a call."""
         if callable(function) and function in prelude.FUNCTIONS:
+            self._check_first_argument(function, arguments)
             substitute = prelude.FUNCTIONS[function]
             function = partial(self._primitives[substitute]) if isinstance(substitute, str) else substitute
         elif self.paths.is_declaring and _is_library(function):
             return self.paths.unknown(f"a result of {_name(function)}")
-        if isinstance(
-            function, partial
-        ):  # the model cannot make one, since partial is not among the FUNCTIONS
+        if isinstance(function, partial):  # the model cannot make one: partial is not among the FUNCTIONS
             result = function(*arguments, **named)
             return scalar(result) if isinstance(result, Term) else result
         if isinstance(function, FunctionType):
@@ -243,6 +253,13 @@ class Objects:
         if isinstance(function, Unknown):
             self.paths.refuse(f"a call that depends on {function.why}")
         self.paths.refuse(f"a call of {_name(function)}")
+
+    def _check_first_argument(self, function: Any, arguments: tuple[Value, ...]) -> None:
+        accepts = prelude.FIRST_ARGUMENTS.get(function)
+        if accepts is not None and arguments:
+            kind = kind_of(arguments[0])
+            if kind is None or not accepts(kind):
+                self.paths.may_raise(arguments[0])
 
     def call_total(self, function: Value, argument: Value) -> Value:
         """Like ``call``, but refuse an exception. A ``StopIteration`` would silently end ``map`` or ``filter``."""
@@ -287,6 +304,10 @@ class Objects:
         for name in sorted(changes.keys() - record.fields.keys()):
             self._missing(record, name)
         made = Record(record.cls, record.fields | changes)
+        for name, classes in type_checks(record.cls).items():
+            if not isinstance(made.fields[name], Stored):  # that was checked when it was written
+                options = get_args(classes) if isinstance(classes, UnionType) else classes
+                self.comparisons.require(self.operators.is_instance(made.fields[name], options), "TypeError")
         for name in CHECKS:
             if hasattr(record.cls, name):
                 self.call(self.attribute(made, name))
@@ -295,6 +316,14 @@ class Objects:
     def broken(self, reason: Value, nodes: Value = ()) -> Record:
         """Return ``broken(reason, nodes)``."""
         return Record(Broken, dict.fromkeys(("reason", "nodes"), self.paths.unknown("a reason")))
+
+
+def _can_hash(value: object) -> bool:
+    try:
+        hash(value)
+    except TypeError:
+        return False
+    return True
 
 
 def _name(function: Value) -> str:

@@ -6,7 +6,9 @@ import ast
 import itertools
 import math
 import operator
-from collections.abc import Callable, ItemsView, KeysView
+from abc import ABCMeta
+from collections import Counter
+from collections.abc import Callable, Hashable, ItemsView, KeysView
 from enum import Enum, EnumType
 from typing import Any, Protocol
 
@@ -33,8 +35,10 @@ from everyway.proofs.protocols.trusted.values import (
     term_of,
 )
 
+from . import prelude
 from .bags import Bags, Items
 from .comparisons import Comparisons
+from .hashing import check_hashable
 from .node_names import NodeNames
 from .prelude import METHODS
 
@@ -55,7 +59,17 @@ OPERATORS: dict[type, str] = {
 _DIVISIONS = ("__truediv__", "__floordiv__", "__mod__")
 _TOTAL_ON_INTEGERS = ("__add__", "__sub__", "__mul__", "__or__", "__and__", "__xor__")
 """The operators that give an integer for any two integers, and never raise."""
+_RIGHT_OPERANDS: dict[type, tuple[type, ...]] = {
+    list: (list,),
+    tuple: (tuple,),
+    set: values.SETS,
+    frozenset: values.SETS,
+    dict: (dict, Counter),
+}
+"""What a collection can be combined with by an operator other than ``*``."""
+_HASHING_CONTAINERS = (*values.SETS, dict, Counter)
 _NEGATED: dict[type, type] = {ast.NotEq: ast.Eq, ast.IsNot: ast.Is, ast.NotIn: ast.In}
+_ORDINARY_METACLASSES = (type, EnumType, ABCMeta)
 _GENERIC_TYPES = (frozenset, set, tuple, list, dict, Map)
 
 
@@ -75,13 +89,8 @@ class Operators:
     def __init__(
         self, paths: Paths, names: NodeNames, comparisons: Comparisons, bags: Bags, calls: Calls
     ) -> None:
-        self.paths, self._names, self._comparisons, self._bags, self._calls = (
-            paths,
-            names,
-            comparisons,
-            bags,
-            calls,
-        )
+        self.paths, self._names, self._calls = paths, names, calls
+        self._comparisons, self._bags = comparisons, bags
 
     # Comparisons.
 
@@ -115,10 +124,14 @@ class Operators:
             if is_concrete(member, container):
                 return self._comparisons.formula(self._calls.natively(operator.contains, container, member))
             return self._comparisons.formula(self.paths.unmodelled("this test"))
+        if kind in _HASHING_CONTAINERS:
+            check_hashable(self.paths, member)
         is_member = self._comparisons.contains(self._bags.members(container), member)
-        return (
-            is_member | self.paths.maybe("'in' with the items of a Map") if kind is ItemsView else is_member
-        )
+        if kind is not ItemsView:
+            return is_member
+        if type(member) is not tuple or len(member) != 2:  # it is unpacked
+            self.paths.may_raise(member)
+        return is_member | self.paths.maybe("'in' with the items of a Map")
 
     def _precedes(self, a: Value, b: Value, *, is_strict: bool) -> Term:
         comparisons = self._comparisons
@@ -135,7 +148,10 @@ class Operators:
     # Binary operators.
 
     def grown(self, value: Growing, operation: str, operands: Items) -> Unknown:
-        """Return a loop's variable after it is combined with more operands. Mixed operations are not summarized."""
+        """Return a loop's variable after it is combined with more operands. Mixed operations are not summarized.
+
+        Whether the operation raises is left to ``Loops``, which evaluates it again with the variable's value.
+        """
         if value.operation not in ("", operation):
             return Unknown(value.why)
         return evolve(value, operation=operation, operands=self._bags.joined([value.operands, operands]))
@@ -181,9 +197,10 @@ class Operators:
             return self.paths.unmodelled("an operator on the items of a Map")
         if KeysView in kinds and isinstance(a, Bag) and a.kind in values.SETS:  # the result is then a set
             a = a.as_kind(set)
-        a = values.as_tuple(a)
+        a, b = values.as_tuple(a), values.as_tuple(b)
         method = METHODS.get((kind_of(a), name))
-        if method is None or kind_of(b) is None:
+        accepted = (int, bool) if name == "__mul__" else _RIGHT_OPERANDS.get(kind_of(a), ())
+        if method is None or kind_of(b) not in accepted:
             return self.paths.unmodelled("this operator", a, b)
         return self._calls.call(method, a, b)
 
@@ -213,7 +230,7 @@ class Operators:
                 return scalar(x + y)
             return scalar(x - y if self.paths.holds(x >= y, asks=True) else x)
         self._comparisons.require(scalar(y), "ZeroDivisionError")
-        return self.paths.unknown("this arithmetic", of_type=None if name == "__truediv__" else int)
+        return self.paths.unknown("this arithmetic", of_type=Hashable if name == "__truediv__" else int)
 
     def subscript(self, value: Value, index: Value) -> Value:
         """Return ``value[index]``."""
@@ -241,19 +258,10 @@ class Operators:
 
     # Builtins.
 
-    def string(self, value: Value) -> Value:
-        """Return ``str(value)``."""
-        if type(value) in (str, int, bool, type(None)):
-            return str(value)
-        if kind_of(value) is int:
-            return Text(("", ""), (term_of(value),))
-        return value if kind_of(value) is str else self.paths.unknown("a formatted value", value, of_type=str)
-
-    def formatted(self, value: Value, specification: Value = "") -> Value:
-        """Return ``format(value, specification)`` as an arbitrary string."""
-        if specification != "" and not _accepts_format(values.known_type(value), specification):
-            self.paths.may_raise(value, specification)
-        return self.paths.unknown("a formatted value", of_type=str)
+    def check_integer(self, value: Value) -> None:
+        """Note that the current line may raise, unless a value is certainly an integer."""
+        if not values.are_integers(value):
+            self.paths.may_raise(value)
 
     def range(self, *bounds: Value) -> Value:
         """Return ``range(*bounds)``."""
@@ -286,8 +294,7 @@ class Operators:
     def select(self, condition: Value, a: Value, b: Value) -> Value:
         """Return ``a if condition else b``; for integers if possible without a branch."""
         if kind_of(a) is None or kind_of(b) is None:
-            are_integers = all(values.known_type(value) is int for value in (a, b))
-            return self.paths.unknown("", a, b, of_type=int if are_integers else None)
+            return self.paths.unknown("", a, b, of_type=values.common_type(a, b))
         test = self._comparisons.formula(condition)
         is_open = not test.doubt and not self.paths.is_implied(test) and not self.paths.is_implied(~test)
         if is_open and kind_of(a) is int and kind_of(b) is int:
@@ -297,12 +304,10 @@ class Operators:
     def sort(self, bag: Bag, keys: Value, reverse: Value) -> Value:
         """Return a sorted list; in any order, unless it has only constants and no keys."""
         members = [source.value for source in bag.generators]
-        if (
-            keys is None
-            and all(source.is_certain for source in bag.generators)
-            and is_concrete(*members, reverse)
-        ):
+        is_constant = all(source.is_certain for source in bag.generators) and is_concrete(*members, reverse)
+        if is_constant and keys is None:
             return self._calls.natively(sorted, members, reverse=reverse)
+        self.check_integer(reverse)
         compared = bag if keys is None else self._bags.members(keys)
         for first, second in itertools.combinations_with_replacement(compared.generators, 2):
             self._comparisons.less(first.value, second.value)  # this notes a comparison that may raise
@@ -322,8 +327,8 @@ class Operators:
     def type_of(self, value: Value) -> Value:
         """Return ``type(value)``."""
         kind: type | None = kind_of(value)
-        if kind is None or kind.__module__ == "collections.abc":
-            return self.paths.unknown("the type of such a value", value)
+        if kind is None or kind.__module__ in ("collections.abc", prelude.__name__):  # these stand for others
+            return self.paths.unknown("the type of such a value", value, of_type=Hashable)
         return kind
 
     def is_instance(self, value: Value, classes: Any) -> Value:
@@ -332,17 +337,6 @@ class Operators:
         kind = self.type_of(value)
         if isinstance(kind, type) and all(type(option) in (type, EnumType) for option in options):
             return issubclass(kind, classes)
-        return self.paths.unknown("such a class", kind, classes)
-
-
-def _accepts_format(kind: Any, specification: Value) -> bool:
-    """Return whether every value of a type can be formatted with a specification."""
-    if kind not in (bool, int, float, str) or type(specification) is not str:
-        return False
-    if specification.endswith("c"):  # only some integers are characters
-        return False
-    try:
-        format(kind(), specification)
-    except ValueError:
-        return False
-    return True
+        if not all(type(option) in _ORDINARY_METACLASSES for option in options):
+            self.paths.may_raise(classes)
+        return self.paths.unknown("such a class", kind, classes, of_type=bool)

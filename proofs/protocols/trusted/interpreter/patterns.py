@@ -49,6 +49,8 @@ class Patterns:
             return False
         names = [*getattr(cls, "__match_args__", ())[: len(pattern.patterns)], *pattern.kwd_attrs]
         fields = value.fields if isinstance(value, Record) else {}
+        if len(set(names)) < len(names):  # that is a TypeError
+            return None
         if not isinstance(value, Unknown) and any(name not in fields for name in names):
             return None
         parts = zip([*pattern.patterns, *pattern.kwd_patterns], names, strict=True)

@@ -1,9 +1,9 @@
 """The builtins, the methods of collections and a few functions of everyway, as Python for the interpreter to run.
 
 The methods of ``kernel`` are the primitives that ``objects`` lists, and a string in a table names one of them.
-An iterator arrives here as a list. A function raises where the original does so for some values of the right types.
-The audit notices arguments of wrong types. These functions never run as plain Python. The tests of the
-interpreter compare each with the original.
+An iterator arrives here as a list. Wherever the original raises, a function here raises too, or notes that it may.
+These functions never run as plain Python. The tests of the interpreter compare each with the original, for operands of
+all types.
 """
 
 from __future__ import annotations
@@ -13,10 +13,11 @@ import itertools
 import math
 import typing
 from collections import Counter
-from collections.abc import Iterator, KeysView, ValuesView
+from collections.abc import Callable, Hashable, Iterator, KeysView, Sized, ValuesView
+from enum import EnumType
 from typing import Any
 
-from attrs import evolve, frozen
+from attrs import evolve, frozen, has
 
 from everyway.invariants import PropertyKind, always, broken, every_step, never
 from everyway.invariants.consistency import EverSeen
@@ -36,10 +37,14 @@ def _extreme(beats: Any, values: Any, key: Any = None, default: Any = ValueError
     xs, measure = tuple(values[0] if len(values) == 1 else values), key or (lambda x: x)
     if default is ValueError:
         kernel.require(xs, "ValueError")
+    elif len(values) > 1:
+        kernel.refuse("a call with these arguments")
     elif not xs:
         return default
     if kernel.is_fixed(xs):
         best = xs[0]
+        if key and len(xs) == 1:
+            key(best)  # it may raise
         for x in xs[1:]:
             best = kernel.select(beats(measure(x), measure(best)), x, best)
         return best
@@ -49,7 +54,7 @@ def _extreme(beats: Any, values: Any, key: Any = None, default: Any = ValueError
 
 
 def _sum(xs: Any, start: Any = 0) -> Any:
-    if kernel.is_fixed(xs):
+    if kernel.is_fixed(xs) and kernel.known_type(start) is not str:
         for x in xs:
             start = start + x
         return start
@@ -61,6 +66,7 @@ def _sum(xs: Any, start: Any = 0) -> Any:
 
 
 def _at(xs: Any, index: Any) -> Any:
+    kernel.check_integer(index)
     k = index + len(xs) if kernel.decides(index < 0) else index
     kernel.require(k >= 0, "IndexError")
     kernel.require(k < len(xs), "IndexError")
@@ -90,12 +96,18 @@ def _without(table: Any, key: Any) -> Any:
 
 def _slice(xs: Any, start: Any, stop: Any) -> Any:
     def clamped(k: Any) -> Any:
+        kernel.check_integer(k)
         is_negative = kernel.decides(k < 0)
         return max(k + len(xs), 0) if is_negative else k if kernel.decides(k <= len(xs)) else len(xs)
 
     low, high = 0 if start is None else clamped(start), len(xs) if stop is None else clamped(stop)
     pairs = [(i - low, x) for i, x in enumerate(xs) if low <= i and (stop is None or i < high)]
     return type(xs)(kernel.ordered(pairs, max(high - low, 0)))
+
+
+def _enumerate(xs: Any, start: Any = 0) -> Any:
+    kernel.check_integer(start)
+    return ((i + start, x) for i, x in kernel.enumerated(kernel.items(xs)))
 
 
 def _zip(xs: Any, ys: Any, *, strict: bool = False) -> Any:
@@ -107,6 +119,11 @@ def _zip(xs: Any, ys: Any, *, strict: bool = False) -> Any:
         kernel.require(len(xs) == len(ys), "ValueError")
     pairs = [(i, (x, y)) for i, x in enumerate(xs) for j, y in enumerate(ys) if i == j]
     return iter(kernel.ordered(pairs, min(len(xs), len(ys))))
+
+
+def _product(xs: Any, ys: Any, /) -> Any:
+    seconds = kernel.items(ys)  # this may raise even if xs is empty
+    return ((x, y) for x in xs for y in seconds)
 
 
 def _permutations(xs: Any, r: Any) -> Any:
@@ -129,7 +146,14 @@ def _dict(entries: Any = (), /, **named: Any) -> Any:
 
 def _map(entries: Any = (), *, default: Any = None) -> Any:
     pairs = kernel.shuffled(dict(entries).items())
+    kernel.check_hashable((default, *pairs))
     return kernel.shuffled([pair for pair in pairs if pair[1] != default], Map, default)
+
+
+def _merged(old: Any, new: Any) -> Any:
+    if kernel.kind(new) not in MAPS:
+        return kernel.unmodelled("merging with such a value", new)
+    return Map(kernel.merged(old, _dict(new)), default=old.default)
 
 
 def _counter(xs: Any = None) -> Any:
@@ -143,8 +167,37 @@ def _get(table: Any, key: Any, default: Any = None) -> Any:
     return kernel.the(found) if found else default
 
 
+def _get_by_hash(table: Any, key: Any, default: Any = None, /) -> Any:
+    kernel.check_hashable(key)
+    return _get(table, key, default)
+
+
 def _selected(xs: Any, ys: Any, is_shared: bool) -> Any:
     return type(xs)(x for x in kernel.shuffled(xs) if (x in ys if is_shared else x not in ys))
+
+
+def _print(*values: Any, **_options: Any) -> None:
+    for value in values:
+        str(value)
+
+
+def _enumerated(words: Any, last: Any = "and") -> Any:
+    if type(words) not in _LISTS:
+        return kernel.unmodelled("a formatted value")
+    last.join(words)
+    return kernel.unknown("a formatted value", of_type=str)
+
+
+def _text(text: Any) -> Any:
+    kernel.require(
+        kernel.known_type(text) is str or isinstance(text, str), "an error for a label that is no string"
+    )
+    return text
+
+
+def _weighted(step: Any, weight: Any) -> Any:
+    kernel.require(type(weight) in (int, float) and weight > 0, "an error for a weight that is not positive")
+    return evolve(step, weight=kernel.unknown("a weight", of_type=Hashable))
 
 
 def _send(to: Any, message: Any) -> Any:
@@ -178,9 +231,14 @@ class Claim:
 
     def is_broken(self, *arguments: Any) -> Any:
         """Return whether the promise is broken in a state or by a step."""
-        is_due = self.when is None or self.when(*arguments)
+        if self.when is not None:
+            is_due = self.when(*arguments)
+            if type(is_due) not in (bool, str):  # that is an error
+                return True
+            if not is_due:
+                return False
         # Only exactly True keeps a promise, or exactly False if it is a never. A reason or an error breaks it.
-        return bool(is_due) and self.predicate(*arguments) is not (self.kind is not PropertyKind.NEVER)
+        return self.predicate(*arguments) is not (self.kind is not PropertyKind.NEVER)
 
 
 def _claim(kind: PropertyKind, predicate: Any = None, *, name: Any = "", when: Any = None) -> Any:
@@ -212,15 +270,16 @@ FUNCTIONS: dict[Any, Any] = {
     **{cls: lambda xs=(), *, cls=cls: kernel.collected(cls, xs) for cls in (tuple, list, set, frozenset)},
     **{how: lambda x, *, how=how: kernel.rounded(how, x) for how in (int, math.floor, math.ceil)},
     format: "formatted",
-    **dict.fromkeys([repr, enumerated], lambda *_, **__: kernel.unknown("a formatted value", of_type=str)),
+    repr: "represented",
+    enumerated: _enumerated,
     round: lambda *_: kernel.unmodelled("round()"),
-    print: lambda *_, **__: None,
+    print: _print,
     typing.cast: lambda _, value: value,
     getattr: lambda x, name, *other: (
         other[0] if other and not hasattr(x, name) else kernel.attribute(x, name)
     ),
     divmod: lambda x, y: (x // y, x % y),
-    abs: lambda x: max(x, -x),
+    abs: lambda x: max(+x, -x),
     min: lambda *xs, **named: _extreme(lambda a, b: kernel.less(a, b), xs, **named),
     max: lambda *xs, **named: _extreme(lambda a, b: kernel.less(b, a), xs, **named),
     any: lambda xs: bool([0 for x in kernel.shuffled(xs) if x]),
@@ -231,13 +290,13 @@ FUNCTIONS: dict[Any, Any] = {
     ),
     iter: lambda xs: kernel.collected(Iterator, xs),
     next: lambda xs, *default: default[0] if default and not xs else _at(list(xs), 0),
-    enumerate: lambda xs, start=0: ((i + start, x) for i, x in kernel.enumerated(kernel.items(xs))),
+    enumerate: _enumerate,
     reversed: lambda xs: iter(kernel.ordered([(len(xs) - 1 - i, x) for i, x in enumerate(xs)], len(xs))),
     zip: _zip,
     map: lambda f, xs: (kernel.call_total(f, x) for x in xs),
     filter: lambda f, xs: (x for x in xs if kernel.call_total(f or bool, x)),
     itertools.chain: lambda *parts: (x for part in parts for x in part),
-    itertools.product: lambda xs, ys: ((x, y) for x in xs for y in ys),
+    itertools.product: _product,
     itertools.pairwise: lambda xs: _zip(xs, list(xs)[1:]),
     itertools.permutations: _permutations,
     itertools.combinations: _combinations,
@@ -247,9 +306,9 @@ FUNCTIONS: dict[Any, Any] = {
     Map: _map,
     Node.become: lambda node, /, **changes: Step(evolve(node, **changes)),
     Step.send: lambda step, to, message: evolve(step, sends=(*step.sends, _send(to, message))),
-    Step.named: lambda step, label: evolve(step, label=label),
-    Step.because: lambda step, note: evolve(step, note=note),
-    Step.weighted: lambda step, weight: evolve(step, weight=kernel.unknown("a weight")),
+    Step.named: lambda step, label: evolve(step, label=_text(label)),
+    Step.because: lambda step, note: evolve(step, note=_text(note)),
+    Step.weighted: _weighted,
     EverSeen: lambda of: Seen(of),
     always: lambda *arguments, **named: _claim(PropertyKind.ALWAYS, *arguments, **named),
     never: lambda *arguments, **named: _claim(PropertyKind.NEVER, *arguments, **named),
@@ -257,6 +316,15 @@ FUNCTIONS: dict[Any, Any] = {
     every: lambda kind, *, name="": _every(kind, 1, name),
     every_pair: lambda kind, *, name="": _every(kind, 2, name),
 }
+
+FIRST_ARGUMENTS: dict[Any, Callable[[type], bool]] = {
+    len: lambda kind: issubclass(kind, Sized),
+    next: lambda kind: issubclass(kind, Iterator),
+    reversed: lambda kind: issubclass(kind, (*SEQUENCES, str, dict, EnumType)),
+    evolve: has,
+    dataclasses.replace: dataclasses.is_dataclass,
+}
+"""Whether a function accepts a type as its first argument. The substitutes above would take more."""
 
 _SETS, _LISTS = (set, frozenset), (tuple, list)
 _METHODS: list[tuple[tuple[Any, ...], str, Any]] = [
@@ -268,8 +336,8 @@ _METHODS: list[tuple[tuple[Any, ...], str, Any]] = [
     (SEQUENCES, "index", lambda xs, x: min(i for i, y in enumerate(xs) if y == x)),
     ((list, dict, *_SETS), "copy", lambda xs: xs),
     (_SETS, "__or__ union", lambda a, *others: type(a)(kernel.joined((a, *others)))),
-    (_SETS, "__and__ intersection", lambda a, b: _selected(a, kernel.shuffled(b), True)),
-    (_SETS, "__sub__ difference", lambda a, b: _selected(a, kernel.shuffled(b), False)),
+    (_SETS, "__and__ intersection", lambda a, b: _selected(a, kernel.shuffled(set(b)), True)),
+    (_SETS, "__sub__ difference", lambda a, b: _selected(a, kernel.shuffled(set(b)), False)),
     (_SETS, "__xor__ symmetric_difference", lambda a, b: (a - set(b)) | (set(b) - a)),
     (_SETS, "issubset", lambda a, b: a <= set(b)),
     (_SETS, "issuperset", lambda a, b: a >= set(b)),
@@ -277,12 +345,14 @@ _METHODS: list[tuple[tuple[Any, ...], str, Any]] = [
     (MAPS, "items", lambda table: kernel.pairs(table)),
     (MAPS, "keys", lambda table: kernel.collected(KeysView, table)),
     (MAPS, "values", lambda table: kernel.collected(ValuesView, [value for _, value in table.items()])),
-    (MAPS, "get", _get),
+    ((Map,), "get", _get),
+    ((dict, Counter), "get", _get_by_hash),
     ((dict,), "__getitem__", _value_of),
     ((dict,), "__or__", lambda old, new: kernel.merged(old, _dict(new))),
-    ((Map, Counter), "__getitem__", lambda table, key: _get(table, key, table.default)),
+    ((Map,), "__getitem__", lambda table, key: _get(table, key, table.default)),
+    ((Counter,), "__getitem__", lambda table, key: _get_by_hash(table, key, 0)),
     ((Map,), "put", lambda table, key, value: table.merged({key: value})),
-    ((Map,), "merged", lambda old, new: Map(kernel.merged(old, _dict(new)), default=old.default)),
+    ((Map,), "merged", _merged),
     (
         (Map,),
         "without",

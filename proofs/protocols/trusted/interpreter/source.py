@@ -103,6 +103,29 @@ def assigned_in(node: ast.AST) -> tuple[str, ...]:
     return tuple(dict.fromkeys(names))
 
 
+def assigns_by_expression(node: ast.AST) -> bool:
+    """Return whether a node contains the operator ``:=``."""
+    return any(isinstance(part, ast.NamedExpr) for part in ast.walk(node))
+
+
+@cache
+def locals_of(node: ast.AST) -> frozenset[str]:
+    """Return the names that a function binds in its own scope, besides its parameters."""
+    names: set[str] = set()
+    for child in ast.iter_child_nodes(node):
+        if isinstance(node, ast.comprehension) and child is node.target:
+            continue
+        if isinstance(child, ast.Name) and not isinstance(child.ctx, ast.Load):
+            names.add(child.id)
+        elif isinstance(child, ast.alias):
+            names.add(child.asname or child.name)
+        elif isinstance(child, (ast.MatchAs, ast.FunctionDef)) and child.name:
+            names.add(child.name)
+        if not isinstance(child, Definition):
+            names |= locals_of(child)
+    return frozenset(names)
+
+
 def is_rebound(loop: ast.For, name: str) -> bool:
     """Return whether a loop has an augmented assignment to a name, and also binds it in another way."""
     augmented = {part.target for part in ast.walk(loop) if isinstance(part, ast.AugAssign)}
@@ -136,9 +159,7 @@ class _EscapeAnalysis:
 
     def is_unshared(self) -> bool:
         bound_otherwise = {node.arg for node in self._parents if isinstance(node, ast.arg)}
-        bound_otherwise |= {
-            getattr(node, "name", "") for node in self._parents
-        }  # by def, import or a pattern
+        bound_otherwise |= {getattr(node, "name", "") for node in self._parents}  # def, import or a pattern
         if self._name in bound_otherwise:
             return False
         last_line = self._last_line_with_changes()

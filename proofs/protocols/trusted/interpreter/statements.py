@@ -67,9 +67,8 @@ class Statements:
                 named = exception.func if isinstance(exception, ast.Call) else exception
                 self.paths.fail(ast.unparse(named) if named else "an exception")
             case ast.Assert(test):
-                if __debug__ and not expressions.is_true(
-                    test, frame
-                ):  # python -O skips the model's asserts too
+                # python -O skips the model's asserts too.
+                if __debug__ and not expressions.is_true(test, frame):
                     self.paths.fail("AssertionError")
             case ast.If(test, then, otherwise):
                 self.execute(then if expressions.is_true(test, frame) else otherwise, frame)

@@ -7,6 +7,7 @@
 - ``state``: reads and writes fields, and finds the symbols that they need.
 - ``messages``: the messages in flight.
 - ``promises``: the promises, and the world and the observers that they read.
+- ``handlers``: calls handlers, and checks their results as everyway does.
 - ``steps``: the effects of handlers, crashes, restarts and the network.
 - ``slicing``: leaves out what cannot influence the goals.
 """

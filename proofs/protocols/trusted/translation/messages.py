@@ -20,6 +20,7 @@ from everyway.proofs.protocols.trusted.cells import NETWORK, Cell, Updates
 from everyway.proofs.protocols.trusted.faults import Coverage
 from everyway.proofs.protocols.trusted.interpreter import prelude
 from everyway.proofs.protocols.trusted.interpreter.bags import Split, produces
+from everyway.proofs.protocols.trusted.interpreter.hashing import check_hashable
 from everyway.proofs.protocols.trusted.interpreter.interpreter import Interpreter
 from everyway.proofs.protocols.trusted.terms import FALSE, TRUE, Term
 from everyway.proofs.protocols.trusted.values import (
@@ -121,6 +122,7 @@ class Messages:
             self._paths.refuse(
                 f"a message that is {self._paths.why('a call, or no instance of a class', content)}"
             )
+        check_hashable(self._paths, content)
         fields = dict(content.fields)
         for name, value in content.fields.items():
             field = (repr(content.cls), name)

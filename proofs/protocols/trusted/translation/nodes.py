@@ -13,6 +13,7 @@ from attrs import evolve
 
 from everyway.language import Node, Process
 from everyway.proofs.protocols.trusted import terms, values
+from everyway.proofs.protocols.trusted.interpreter.hashing import check_members_hashable
 from everyway.proofs.protocols.trusted.interpreter.interpreter import Interpreter
 from everyway.proofs.protocols.trusted.interpreter.node_names import Family
 from everyway.proofs.protocols.trusted.terms import INT, TRUE, Term
@@ -26,6 +27,7 @@ from everyway.proofs.protocols.trusted.values import (
     Unknown,
     Value,
     any_of,
+    expect,
     kind_of,
     listed,
     renamed,
@@ -75,6 +77,7 @@ class Nodes:
         if kind_of(declared) not in MAPS:
             why = self._paths.why("a number of starts", declared)
             self._paths.refuse(f"nodes(), whose result depends on {why}")
+        check_members_hashable(self._paths, expect(Bag, declared).generators)
         return declared
 
     def _read(self, entries: list[Generator]) -> None:
@@ -211,9 +214,8 @@ class Nodes:
             self._paths.may_raise(name)
             name = self._bags.the(self.everybody(), name.why)
         if isinstance(name, str) and name in self.singles:
-            return self.singles[
-                self.singles.index(name)
-            ], ()  # the plain string, also for a member of a StrEnum
+            plain = self.singles[self.singles.index(name)]  # the name may be a member of a StrEnum
+            return plain, ()
         if isinstance(name, Scalar) and name.term.sort in self.families:
             return name.term.sort, (name.term,)
         if kind_of(name) not in (str, int, bool, type(None)):

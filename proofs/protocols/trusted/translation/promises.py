@@ -5,6 +5,8 @@ from __future__ import annotations
 from functools import partial
 from typing import Any
 
+from attrs import evolve
+
 from everyway.invariants import Property, PropertyKind
 from everyway.invariants.quantified import Quantified
 from everyway.language import Node, World
@@ -48,11 +50,18 @@ class Promises:
         self._nodes, self._state, self._messages = nodes, state, messages
         self.unlisted: dict[str, None] = {}
         """The safety promises that exist only for other parameters."""
+        self._observers = self._declared_observers()
+
+    def _declared_observers(self) -> dict[Value, Value]:
+        """Return the observers by name. If they cannot be read, only the promises that use one are refused."""
+        known_failures = len(self.paths.failures)
         try:
-            (result,) = declarations.results("observers", partial(interpreter.call, dict))
-            self._observers: dict[Value, Value] = dict(result.value.fixed)
-        except (Refusal, TypeError, ValueError):  # only the promises that use an observer are refused
-            self._observers = {}
+            (result,) = self._declarations.results("observers", partial(self._interpreter.call, dict))
+            return dict(result.value.fixed)
+        except (Refusal, TypeError, ValueError):
+            if len(self.paths.failures) > known_failures:
+                self.paths.refuse("observers(), which may raise for some parameters")
+            return {}
 
     def claims(self, promise: Property | str) -> Claims:
         """Return a promise for all parameters. A name stands for the one that the protocol lists for each."""
@@ -99,9 +108,13 @@ class Promises:
         paths, interpreter = self.paths, self._interpreter
         known_failures = len(paths.failures)
         outer_variables = {*paths.path.outer.free, *paths.path.guard.free, *paths.path.fresh}
-        results = paths.explore(
-            lambda: interpreter.call(prelude.Claim.is_broken, paths.pick(claims), *arguments)
-        )
+        visits = evolve(paths.visits, unchecked={})
+        with paths.recording(visits):
+            results = paths.explore(
+                lambda: interpreter.call(prelude.Claim.is_broken, paths.pick(claims), *arguments)
+            )
+        for operation, conditions in visits.unchecked.items():
+            paths.visits.unchecked.setdefault(operation._replace(is_in_promise=True), {}).update(conditions)
         cases = [any_of(result.where(interpreter.comparisons.formula(result.value)) for result in results)]
         for failure in paths.failures[known_failures:]:
             inner_variables = [name for name in failure.condition.free if name not in outer_variables]

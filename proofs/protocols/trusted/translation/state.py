@@ -21,6 +21,7 @@ from attrs import evolve
 from everyway.language import Map
 from everyway.proofs.protocols.trusted import terms
 from everyway.proofs.protocols.trusted.cells import NETWORK, Cell, Updates
+from everyway.proofs.protocols.trusted.interpreter.hashing import check_hashable
 from everyway.proofs.protocols.trusted.interpreter.interpreter import Interpreter
 from everyway.proofs.protocols.trusted.terms import TRUE, Term, conj, equal
 from everyway.proofs.protocols.trusted.values import (
@@ -124,7 +125,7 @@ class State:
         field = (stored.owner, stored.name)
         self.touched.add(field)
         if field in self.forgotten:
-            return Unknown(self.forgotten[field])
+            return Unknown(self.forgotten[field], known_type=Hashable)
         if (cell := self.cells.get(field)) is None:
             return self._nodes.initial_value(stored.owner, stored.name, stored.me)
         pairs = Bag(Map, tuple(self.entries(cell, stored.me)), default=cell.default)
@@ -144,6 +145,7 @@ class State:
     def write(self, owner: str, name: str, me: Me, value: Value) -> Updates:
         """Return the updates that set a field. If the vocabulary does not suffice, a discovery voids the result."""
         field = (owner, name)
+        check_hashable(self._paths, value)
         if field in self.forgotten or value == Stored(owner, name, me):
             return {}
         if isinstance(value, Stored):

@@ -7,12 +7,11 @@ left out, unless an observer or a promise about steps watches it.
 
 from __future__ import annotations
 
-import inspect
-from typing import Any
+from collections.abc import Hashable
 
 import attrs
 
-from everyway.language import LATER, Action, Event, Kind, Network, Step, Timeouts
+from everyway.language import Action, Event, Kind, Network, Step, Timeouts
 from everyway.language.behaviour import KINDS
 from everyway.language.handler import Handler, Occasion, handlers_for
 from everyway.language.node import is_exempt, survives
@@ -20,8 +19,9 @@ from everyway.proofs.protocols.trusted.cells import GHOST, NETWORK, UP, Updates
 from everyway.proofs.protocols.trusted.faults import Coverage
 from everyway.proofs.protocols.trusted.interpreter.interpreter import Interpreter
 from everyway.proofs.protocols.trusted.paths import Infeasible
-from everyway.proofs.protocols.trusted.values import Record, Stored, Unknown, Value, expect, kind_of
+from everyway.proofs.protocols.trusted.values import Record, Stored, Unknown, Value, expect
 
+from .handlers import Handlers
 from .messages import Messages, Sent
 from .nodes import Me, Nodes
 from .promises import Claims, Promises
@@ -35,7 +35,9 @@ def _action(
     kind: Kind, taken: Sent | None, node: Value = None, handler: str = "", *, crashed: bool = False
 ) -> Record:
     """Return the ``Action`` that observers and promises get. Its other fields are unknown."""
-    fields: dict[str, Value] = {name: Unknown(f"action.{name}") for name in attrs.fields_dict(Action)}
+    fields: dict[str, Value] = {}
+    for name in attrs.fields_dict(Action):
+        fields[name] = Unknown(f"action.{name}", known_type=Hashable)
     fields |= {"kind": kind, "node": node, "handler": handler, "crashed": crashed}
     fields["envelope"] = taken.envelope() if taken else None
     return Record(Action, fields)
@@ -55,6 +57,7 @@ class Steps:
     ) -> None:
         self._paths, self._interpreter, self._coverage = interpreter.paths, interpreter, coverage
         self._nodes, self._state, self._messages, self._promises = nodes, state, messages, promises
+        self._handlers = Handlers(interpreter, nodes)
         self.step_promises: dict[str, Claims] = {}
         """Each by the name of a flag that stays True until a step breaks it."""
 
@@ -104,15 +107,14 @@ class Steps:
 
     def node_step(self, owner: str, event: Handler | Kind) -> Updates:
         """Return the effect of a handler, or of a delivery, crash or restart that has none."""
-        handler, kind = (
-            (event, KINDS[event.trigger.occasion]) if isinstance(event, Handler) else (None, event)
-        )
+        handler = event if isinstance(event, Handler) else None
+        kind = KINDS[event.trigger.occasion] if isinstance(event, Handler) else event
         if not self._can_happen(owner, kind, handler):
             raise Infeasible
         me, node = self._actor(owner, is_up=kind is not Kind.RESTART)
         name = node.fields["id"]
         taken = self._messages.receive(node, handler) if kind is Kind.DELIVERY else None
-        step = self._handle(node, handler, self._arguments(kind, name, taken)) if handler else None
+        step = self._handlers.step(node, handler, self._arguments(kind, name, taken)) if handler else None
         handler_name = handler.name if handler and step else ""
         if step is None:
             step = self._idle_step(node, kind)
@@ -152,25 +154,6 @@ class Steps:
             raise Infeasible
         return name
 
-    def _handle(self, node: Record, handler: Handler, arguments: tuple[Value, ...]) -> Record | None:
-        """Return each ``Step`` that a handler returns, on one path each, or None if it returns none."""
-        paths, interpreter = self._paths, self._interpreter
-        paths.point_to(inspect.getattr_static(node.cls, handler.name))
-        result: Any = interpreter.call_method(node, handler.name, *arguments[: handler.arguments])
-        if result is LATER:  # the message stays, and nothing happens
-            raise Infeasible
-        if result is not None and kind_of(result) is not Step:
-            steps = interpreter.bags.members(result)
-            result = paths.pick(steps.generators) if interpreter.comparisons.truth(steps) else None
-        if result is None:
-            return None
-        state = result.fields["state"] if kind_of(result) is Step else result
-        if not isinstance(state, Record):
-            paths.refuse(f"the result of {handler.full_name}, which is {paths.why('no step', state)}")
-        if kind_of(result) is not Step or state.cls is not node.cls:
-            paths.fail("an error for a result that is no step")
-        return expect(Record, result)
-
     def _idle_step(self, node: Record, kind: Kind) -> Record:
         """Return the step of an event that no handler reacts to, if that event still has an effect."""
         removes_message = self._is_delivery_seen and self._coverage.networks != {Network.SET}
@@ -191,13 +174,23 @@ class Steps:
         """Return a node with its volatile fields reset. One that nothing ever writes has its initial value anyway."""
         written = {name for other, name in (*self._state.cells, *self._state.forgotten) if other == owner}
         written |= {name for name, value in node.fields.items() if value != Stored(owner, name, me)}
-        lost = [
-            field.name
-            for field in attrs.fields(node.cls)
-            if survives(field) is False and field.name in written
-        ]
-        initial = {name: self._nodes.initial_value(owner, name, me) for name in lost}
-        return expect(Record, self._interpreter.objects.evolved(node, **initial))
+        written.discard("id")
+        lost = {}
+        for field in attrs.fields(node.cls):
+            if field.name not in written or survives(field):
+                continue
+            initial = self._nodes.initial_value(owner, field.name, me)
+            if survives(field) is False:
+                lost[field.name] = initial
+            else:
+                self._require_unchanged(node, field.name, initial)
+        return expect(Record, self._interpreter.objects.evolved(node, **lost))
+
+    def _require_unchanged(self, node: Record, name: str, initial: Value) -> None:
+        """Raise the model's error for the crash of a node in which an undeclared field has changed."""
+        value = self._interpreter.objects.attribute(node, name)
+        if not self._paths.holds(self._interpreter.comparisons.equal(value, initial)):
+            self._paths.fail(f"an error for the field {name}, which is neither durable nor volatile")
 
     def _store(self, owner: str, me: Me, node: Record, is_up: bool | None) -> Updates:
         updates: Updates = {}

@@ -17,7 +17,6 @@ from everyway.proofs.protocols.trusted.cells import GHOST, NETWORK, Cell, Symbol
 from everyway.proofs.protocols.trusted.faults import Coverage
 from everyway.proofs.protocols.trusted.interpreter.classes import fields_of
 from everyway.proofs.protocols.trusted.interpreter.interpreter import Interpreter
-from everyway.proofs.protocols.trusted.interpreter.loops import CHANGED_BY_LOOP
 from everyway.proofs.protocols.trusted.interpreter.node_names import NUMBERINGS
 from everyway.proofs.protocols.trusted.paths import Failure, Infeasible, Line, Paths, Unchecked, Visits
 from everyway.proofs.protocols.trusted.smt import Query, Solver
@@ -106,23 +105,17 @@ class Translation:
         cells, all_goals = self.state.cells.values(), [*goals, *self.hazards]
         self.system = sliced(cells, self.paths.facts, initial, step_paths, all_goals, self.state.upper)
 
-    @property
-    def unchecked_lines(self) -> set[Line]:
-        """The lines that may raise an exception for which there is no goal."""
-        return {operation.line for visits in self.visits for operation in visits.unchecked}
-
     def reachable_unchecked(self, invariant: Sequence[Term]) -> tuple[list[Unchecked], list[Line]]:
         """Return the operations that may raise without a goal in a state that an invariant allows, in two groups.
 
-        The first prevent a proof. The second are the lines on which a proof is conditional: their operations are
-        modelled, but the prover has lost track of an operand. That is a field that was forgotten to save work or, in
-        the promise, a variable that a loop changes.
+        The first prevent a proof. The second are the lines of handlers that work on a field that was forgotten to save
+        work. The translation lets such an operation succeed with any result, so no goal holds because it raises.
         """
         obstacles, conditional = set(), set()
         for visits in self.visits:
-            excuses = [_TOO_COMPLEX, CHANGED_BY_LOOP] if visits is self._visits_of_promise else [_TOO_COMPLEX]
             for operation, conditions in visits.unchecked.items():
-                if any(excuse in reason for excuse in excuses for reason in operation.reasons):
+                has_forgotten_operand = any(_TOO_COMPLEX in reason for reason in operation.reasons)
+                if has_forgotten_operand and not operation.is_in_promise:
                     conditional.add(operation.line)
                 elif not self.is_impossible(terms.upper(terms.disj(*conditions)), invariant):
                     obstacles.add(operation)
