@@ -39,6 +39,7 @@ from everyway.language.time.timing import Bounds, Timing
 from everyway.language.transition_system import model_of
 from everyway.support.deprecation import warn
 from everyway.support.naming import enumerated, shown
+from everyway.support.spelling import normalize_name
 
 from .control.limits import Limits
 from .implicit import implicit_promises, promises_of_nodes
@@ -353,14 +354,14 @@ def find_property(name: str, properties: Sequence[Property]) -> Property:
 
     Raises ``UsageError``, with the closest name, if there is none.
     """
-    by_name = {_normalize_name(prop.name): prop for prop in properties}
-    if _normalize_name(name) not in by_name:
+    by_name = {normalize_name(prop.name): prop for prop in properties}
+    if normalize_name(name) not in by_name:
         known = [prop.name for prop in properties]
         raise UsageError(
             f"unknown property '{name}'.{did_you_mean(name, known)} "
             f"The model promises: {', '.join(known) or 'nothing'}."
         )
-    return by_name[_normalize_name(name)]
+    return by_name[normalize_name(name)]
 
 
 def _requested_properties(system: Any, properties: Properties, deadlock: bool | None) -> list[Property]:
@@ -371,7 +372,7 @@ def _requested_properties(system: Any, properties: Properties, deadlock: bool | 
     else:
         wanted = _as_list(properties)
         others = [
-            one for one in wanted if not (isinstance(one, str) and _normalize_name(one) == "no deadlock")
+            one for one in wanted if not (isinstance(one, str) and normalize_name(one) == "no deadlock")
         ]
         if len(others) < len(wanted):
             deadlock = True
@@ -385,7 +386,7 @@ def _requested_properties(system: Any, properties: Properties, deadlock: bool | 
         )
     if declares_final if deadlock is None else deadlock:
         asked.append(no_deadlock(system.is_final))
-    names = [_normalize_name(prop.name) for prop in asked]
+    names = [normalize_name(prop.name) for prop in asked]
     for name in names:
         if names.count(name) > 1:
             raise UsageError(f"two properties are called '{name}'; give one of them another name=...")
@@ -395,12 +396,8 @@ def _requested_properties(system: Any, properties: Properties, deadlock: bool | 
 def _known_by_name(system: Any) -> list[Property]:
     """Return the properties that a name may refer to: the listed promises, and the implicit ones."""
     listed = list(promised(system))
-    names = {_normalize_name(prop.name) for prop in listed}
-    return listed + [prop for prop in promises_of_nodes(system) if _normalize_name(prop.name) not in names]
-
-
-def _normalize_name(name: str) -> str:
-    return name.lower().replace("-", " ").replace("_", " ").strip()
+    names = {normalize_name(prop.name) for prop in listed}
+    return listed + [prop for prop in promises_of_nodes(system) if normalize_name(prop.name) not in names]
 
 
 def _as_list(properties: Any) -> list[Any]:

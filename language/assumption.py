@@ -8,6 +8,7 @@ from typing import Any
 from attrs import frozen
 
 from everyway.support.errors import ModelError, UsageError, did_you_mean
+from everyway.support.spelling import normalize_name
 
 from .faults import FAULT_KINDS, Faults
 
@@ -25,9 +26,13 @@ class Assumption:
         """Yield the assumption itself, so that ``assumes`` needs no tuple around a single one."""
         yield self
 
+    def applies_to(self, promise: str) -> bool:
+        """Return whether the named promise relies on this assumption. Names match in any spelling, as with ``-p``."""
+        return not self.promises or normalize_name(promise) in map(normalize_name, self.promises)
+
     def allows(self, promise: str, faults: Faults) -> bool:
         """Return whether ``faults`` satisfies this assumption, or the named promise does not rely on it."""
-        if self.promises and promise not in self.promises:
+        if not self.applies_to(promise):
             return True
         budgets = dict(faults)
         return all(kind not in budgets or budgets[kind].count <= most for kind, most in self.at_most)

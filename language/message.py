@@ -84,6 +84,11 @@ class Envelope:
         return f"{self.message} from {self.sender} to {self.to}"
 
 
+def message_names(kind: type) -> set[str]:
+    """Return the names that refer to a message in budgets and delays: those of its classes, also hyphenated."""
+    return {name for base in kind.__mro__ for name in (base.__name__, hyphenated(base.__name__))}
+
+
 def in_order(envelopes: Collection[Envelope]) -> tuple[Envelope, ...]:
     """Return envelopes sorted in an order that is the same in every process."""
     return tuple(sorted(envelopes, key=envelope_order) if len(envelopes) > 1 else envelopes)

@@ -19,6 +19,7 @@ from everyway.invariants.property import PropertyKind
 from everyway.language import Action, EverywayError, Model, System, Timing, UsageError
 from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.support.quantity import parse_duration
+from everyway.support.spelling import normalize_name
 
 from .check import check
 from .frontier import ClimbOptions, climb
@@ -133,12 +134,11 @@ def compare(
     frontiers = one, another
     if one.is_interrupted or another.is_interrupted:
         until = time.monotonic()
-    names = [{standing.property.name for standing in frontier.standings} for frontier in frontiers]
-    both = [
-        standing.property.name for standing in frontiers[0].standings if standing.property.name in names[1]
-    ]
+    of_second = {normalize_name(standing.property.name) for standing in another.standings}
+    of_first = [standing.property.name for standing in one.standings]
+    both = [name for name in of_first if normalize_name(name) in of_second]
     breaks = [
-        (found, breaker)
+        (found, breaker, name)
         for breaker, frontier in enumerate(frontiers)
         for name in both
         for found in frontier[name].breaks
@@ -146,9 +146,9 @@ def compare(
     breaks.sort(key=lambda one: (one[0].combination.size, one[0].length))
     kinds = [type(model_of(frontier.check.system)) for frontier in frontiers]
     are_related = kinds[0].textbook() is kinds[1].textbook()
-    differences, undecided = [], []
-    for found, breaker in breaks:
-        name, frontier = found.verdict.property.name, frontiers[1 - breaker]
+    differences, differing, undecided = [], set(), []
+    for found, breaker, name in breaks:
+        frontier = frontiers[1 - breaker]
         if any(_is_within(one.combination, found.combination) for one in frontier[name].breaks):
             continue  # both protocols break it
         other = _with_same_bounds(frontier.check.system, found)
@@ -158,9 +158,9 @@ def compare(
         if outcome is Outcome.HOLDS:
             parting = _find_divergence(found.verdict.path, other) if are_related else None
             differences.append(Difference(found, breaker, states, parting))
+            differing.add(name)
         elif outcome is Outcome.UNKNOWN:
             undecided.append(name)
-    differing = {one.promise for one in differences}
     still_undecided = tuple(name for name in both if name in undecided and name not in differing)
     alike = tuple(name for name in both if name not in differing and name not in still_undecided)
     return Comparison(frontiers, tuple(differences), alike, still_undecided)
@@ -171,7 +171,7 @@ def _require_shared_promise(first: Any, second: Any, properties: Properties) -> 
     models = [subject() if isinstance(subject, type) else subject for subject in (first, second)]
     names = [
         {
-            prop.name
+            normalize_name(prop.name)
             for prop in Check.of(model, properties).properties
             if prop.kind is not PropertyKind.NO_DEADLOCK
         }

@@ -108,7 +108,7 @@ def _exceeded_assumptions(frontier: Frontier) -> dict[str, int]:
     if not isinstance(system, System) or (frontier.mistakes and not is_undecided):
         return {}
     given = {kind: budget.count for kind, budget in system.faults if not FAULTS[kind].is_on_request}
-    relevant = [one for one in system.protocol.assumes if not one.promises or names & {*one.promises}]
+    relevant = [one for one in system.protocol.assumes if any(map(one.applies_to, names))]
     limits = sorted((limit for one in relevant for limit in one.at_most), key=lambda limit: -limit[1])
     return {kind: most for kind, most in limits if most < given.get(kind, 0)}
 

@@ -1,4 +1,4 @@
-"""Case-insensitive matching of the names and file endings that users type."""
+"""Matches the names and file endings that users type, in any of their spellings."""
 
 from __future__ import annotations
 
@@ -13,6 +13,15 @@ def match_case(name: str, known: Collection[str]) -> str:
     """
     matches = [other for other in known if other.casefold() == name.casefold()]
     return matches[0] if len(matches) == 1 else name
+
+
+def normalize_name(name: str) -> str:
+    """Return the form in which names of properties are compared: lower case, with spaces between the words.
+
+    >>> normalize_name("Non-blocking"), normalize_name("all_acked")
+    ('non blocking', 'all acked')
+    """
+    return name.lower().replace("-", " ").replace("_", " ").strip()
 
 
 def is_python_file(name: str) -> bool:

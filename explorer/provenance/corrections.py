@@ -11,11 +11,12 @@ from itertools import chain
 
 from attrs import frozen
 
+from everyway.inspection.classes import with_subclasses
 from everyway.inspection.references import names_in
 from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.faults import Faults
-from everyway.language.handler import Occasion, handlers_for
+from everyway.language.handler import Occasion, handlers_for, message_types
 from everyway.language.map import Map
 from everyway.language.network import Network
 from everyway.language.node import Process
@@ -23,6 +24,7 @@ from everyway.language.purity.model_code import ModelCode
 from everyway.language.shared import Shared, layout_of
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem, fault_budgets
+from everyway.support.naming import hyphenated
 
 REVISION = 4
 """Stored with every search. ``everyway-checkpoint/6`` and ``everyway-climb/1`` have revision 1."""
@@ -93,6 +95,14 @@ def _has_optional_steps(subject: Subject) -> bool:
 
 def _declares_timing(subject: Subject) -> bool:
     return isinstance(subject.system, System) and subject.system.declared_timing is not None
+
+
+def _names_a_base_of_messages(subject: Subject) -> bool:
+    if not isinstance(subject.system, System):
+        return False
+    kinds = with_subclasses(*message_types(subject.system.node_classes))
+    bases = {hyphenated(base.__name__) for kind in kinds for base in kind.__mro__[1:]}
+    return any(bases.intersection(budget.only) for _, budget in subject.faults)
 
 
 def _has_boundary(subject: Subject) -> bool:
@@ -178,6 +188,7 @@ CORRECTIONS = (
     ),
     Correction(4, "a step that need never happen held back late timeouts", _has_optional_steps),
     Correction(4, "the time bounds that the model declares were ignored", _declares_timing),
+    Correction(4, "a budget for a class of messages missed its subclasses", _names_a_base_of_messages),
 )
 
 

@@ -17,6 +17,7 @@ from everyway.language.finding import Finding
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import did_you_mean
+from everyway.support.spelling import normalize_name
 
 from .detection import SLIP
 
@@ -37,20 +38,22 @@ def unknown_promises_in_assumptions(
         with suppress(Exception):  # a base's method need not work for a variant
             listed = method(protocol)
             known.update(prop.name for prop in ([listed] if isinstance(listed, Property) else listed))
+    accepted = {normalize_name(name) for name in known.union(*map(_names_around, methods))}
     for name in names:
-        if name not in known and not any(name in _names_around(method) for method in methods):
+        if normalize_name(name) not in accepted:
             owner = next((base for base in type(protocol).__mro__ if "assumes" in vars(base)), type(protocol))
             advice = did_you_mean(name, known) or f" The promises are: {', '.join(sorted(known))}."
             text = f"assume(...) names '{name}', which is no promise, so the assumption has no effect on it.{advice}"
             yield Finding(SLIP, f"{_place(owner, name)}: {text}".removesuffix("."))
 
 
-def _names_around(method: Any) -> set[Any]:
+def _names_around(method: Any) -> set[str]:
     """Return a method's strings and the names of its module's promises, which other checks may select."""
     if not inspect.isfunction(method):
         return set()
     defined = (one.name for one in method.__globals__.values() if type(one) is Property)
-    return {*method.__code__.co_consts, *defined}
+    strings = (constant for constant in method.__code__.co_consts if isinstance(constant, str))
+    return {*strings, *defined}
 
 
 def _place(owner: type, name: str) -> str:

@@ -9,7 +9,7 @@ from math import gcd
 from everyway.inspection.classes import with_subclasses
 from everyway.language.faults import Timeouts
 from everyway.language.handler import Handler, Occasion, handlers_for, message_types
-from everyway.language.message import Envelope, NodeId
+from everyway.language.message import Envelope, NodeId, message_names
 from everyway.language.network import Network
 from everyway.language.node import Node, Process
 from everyway.language.system import System
@@ -109,10 +109,7 @@ class Bounds:
         sender, is_channel, to = name.partition(CHANNEL)
         if is_channel:
             return sender in self._names_of(envelope.sender) and to in self._names_of(envelope.to)
-        kind = type(envelope.message)
-        words = {base.__name__ for base in kind.__mro__} | {
-            hyphenated(base.__name__) for base in kind.__mro__
-        }
+        words = message_names(type(envelope.message))
         return name in words | self._names_of(envelope.sender) | self._names_of(envelope.to)
 
     def _check_delays(self) -> None:

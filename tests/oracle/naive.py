@@ -450,8 +450,8 @@ class Model:
     def losses_and_duplicates(self, state: State) -> Iterator[NaiveStep]:
 
         def words_for(sender: str, to: str, note: Any) -> set[str]:
-            words = self.node_words(sender) | self.node_words(to) | {type(note).__name__.lower()}
-            return words | {kind.__name__ for kind in type(note).__mro__}
+            classes = {kind.__name__ for kind in type(note).__mro__}
+            return self.node_words(sender) | self.node_words(to) | classes | set(map(str.lower, classes))
 
         for call in self.distinct_calls(state):
             words = words_for(call.caller, call.callee, call.note)

@@ -169,7 +169,7 @@ def _within_assumptions(
     by_levels: dict[tuple[int, ...], set[str]] = defaultdict(set)
     for name in properties:
         levels = dict(wanted)
-        assumptions = [one for one in system.protocol.assumes if not one.promises or name in one.promises]
+        assumptions = [one for one in system.protocol.assumes if one.applies_to(name)]
         for axis in axes:
             if axis.is_fault:
                 limits = [dict(one.at_most).get(axis.name, levels[axis.name]) for one in assumptions]

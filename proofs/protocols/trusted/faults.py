@@ -28,7 +28,7 @@ class Coverage:
         """Return the faults that a promise must survive: all but those assumed away, and those in ``without``."""
         limits = dict.fromkeys(without, 0)
         for assumption in protocol.assumes:
-            if not assumption.promises or promise in assumption.promises:
+            if assumption.applies_to(promise):
                 for kind, most in assumption.at_most:
                     limits[kind] = min(most, limits.get(kind, most))
         networks = frozenset(map(Network, (protocol.network, *protocol.links.values())))

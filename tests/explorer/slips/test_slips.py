@@ -647,15 +647,17 @@ def assuming(declared):
 
 
 def test_a_name_in_assume_that_is_no_promise_gets_a_notice():
-    model = assuming((ew.assume("mutual_exclusion", losses=0),))
+    model = assuming((ew.assume("mutual exclusoin", losses=0),))
     line = test_a_name_in_assume_that_is_no_promise_gets_a_notice.__code__.co_firstlineno + 1
     assert [one.text for one in ew.check(model).notices] == [
-        f"test_slips.py, line {line}: assume(...) names 'mutual_exclusion', which is no promise, so the assumption "
+        f"test_slips.py, line {line}: assume(...) names 'mutual exclusoin', which is no promise, so the assumption "
         f"has no effect on it. Did you mean 'mutual exclusion'?"
     ]
 
 
-@pytest.mark.parametrize("promise", ["mutual exclusion", "crowded", "no deadlock", alone], ids=str)
+@pytest.mark.parametrize(
+    "promise", ["mutual exclusion", "Mutual_exclusion", "crowded", "no-deadlock", alone], ids=str
+)
 def test_assume_takes_any_promise_of_the_protocol_and_needs_no_tuple(promise):
     model = assuming(ew.assume(promise, losses=0))
     assert ew.check(model).notices == ()
