@@ -24,7 +24,7 @@ from typing import Any
 
 from everyway.support.errors import ModelError
 
-from .attributes import CachedFunction, attributes_of, slots_of
+from .attributes import CachedFunction, attributes_of, per_class, slots_of
 
 ATOMS = frozenset({int, str, bool, type(None), bytes})
 """Immutable types that contain no other objects, and whose equal values are indistinguishable."""
@@ -45,6 +45,10 @@ _RECORDS = frozenset(
 )
 """Library classes, as (module, name), whose attributes hold user data and no caches."""
 _CODE = (FunctionType, type, ModuleType, staticmethod, classmethod, property, CachedFunction)
+_WITH_BUILTIN_PARTS = (
+    *(dict, MappingProxyType, list, tuple, set, frozenset, deque, ContextVar),
+    *(functools.partial, functools.partialmethod, MethodType, BuiltinFunctionType, MethodWrapperType),
+)
 
 
 def is_code(value: Any) -> bool:
@@ -63,7 +67,7 @@ def parts_of(value: Any, is_model_type: IsModelType) -> list[Any] | None:
         return list(value)
     if is_code(value) or issubclass(kind, Enum):
         return None
-    parts = _builtin_parts(value)
+    parts = _builtin_parts(value) if issubclass(kind, _WITH_BUILTIN_PARTS) else None
     if is_model_type(kind) or _is_library_container(kind):
         return [*(parts or ()), *(part for pair in data_attributes(value) for part in pair)]
     return parts
@@ -89,6 +93,7 @@ def _builtin_parts(value: Any) -> list[Any] | None:
     return [value.get(None)] if kind is ContextVar else None
 
 
+@per_class
 def _is_library_container(kind: type) -> bool:
     """Return whether a library class keeps its user's data in attributes, as ``UserDict`` and ``Queue`` do."""
     if issubclass(kind, Collection):
@@ -105,11 +110,13 @@ def _is_mutable_collection(kind: type) -> bool:
 
 def data_attributes(value: Any) -> list[tuple[str, Any]]:
     """Return an object's attributes, except for everyway's read tracking and cached properties that are up to date."""
-    _fill_cached_slots(value)
+    if hasattr(type(value), "__getattr__"):  # this is how attrs computes them
+        _fill_cached_slots(value)
+    cached = _cached_properties(type(value))
     return [
         (name, part)
         for name, part in attributes_of(value)
-        if name != "_watch" and not _is_cached(value, name, part)
+        if name != "_watch" and not (name in cached and _is_up_to_date(cached[name], value, part))
     ]
 
 
@@ -120,14 +127,17 @@ def _fill_cached_slots(value: Any) -> None:
             getattr(value, slot.__name__)
 
 
-def _is_cached(owner: Any, name: str, value: Any) -> bool:
-    """Return whether an attribute is a ``cached_property`` that would be computed again with the same value.
+@per_class
+def _cached_properties(kind: type) -> dict[str, functools.cached_property[Any]]:
+    declared = {name: value for base in reversed(kind.__mro__) for name, value in vars(base).items()}
+    return {name: value for name, value in declared.items() if type(value) is functools.cached_property}
+
+
+def _is_up_to_date(declared: functools.cached_property[Any], owner: Any, value: Any) -> bool:
+    """Return whether a ``cached_property`` would be computed again with the same value.
 
     Raises ``ModelError`` if the property is instrumented and impure.
     """
-    declared = next((vars(base)[name] for base in type(owner).__mro__ if name in vars(base)), None)
-    if type(declared) is not functools.cached_property:
-        return False
     has_equality = any("__eq__" in vars(base) for base in type(value).__mro__[:-1])
     try:
         return not has_equality or bool(declared.func(owner) == value)
@@ -167,11 +177,18 @@ def snapshot(value: Any, is_model_type: IsModelType) -> list[Any]:
             found.append(_Identity(part))
         else:
             seen[id(part)] = len(seen), part
-            parts, state = parts_of(part, is_model_type), _hidden_state(part)
+            parts = parts_of(part, is_model_type)
+            state = _hidden_state(part) if _may_hide_state(kind) else None
             is_opaque = parts is None and state is None
             found.append(_Identity(part) if is_opaque else (kind, state, len(parts or ())))
             waiting += parts or ()
     return found
+
+
+@per_class
+def _may_hide_state(kind: type) -> bool:
+    is_of_numpy = str(kind.__module__).startswith("numpy")
+    return is_of_numpy or issubclass(kind, (random.Random, bytearray, array, Iterator))
 
 
 def _hidden_state(value: Any) -> Any:

@@ -9,7 +9,7 @@ import importlib.util
 import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
-from functools import cache
+from functools import cache, lru_cache
 from itertools import accumulate
 from pathlib import Path
 from types import CellType, CodeType, FunctionType, ModuleType
@@ -112,7 +112,7 @@ def resolve_import(package: str | None, level: int, module: str, members: Iterab
 
 def imports_in(code: CodeType, package: str | None) -> Iterator[str]:
     """Yield the names of the modules that the import statements of some code may load, each after its packages."""
-    instructions = _instructions(code) if dis.opmap["IMPORT_NAME"] in code.co_code[::2] else []
+    instructions = _instructions(code) if dis.opmap["IMPORT_NAME"] in code.co_code[::2] else ()
     for level, members, one in zip(instructions, instructions[1:], instructions[2:], strict=False):
         if one.opname == "IMPORT_NAME":
             for name in resolve_import(package, level.argval, one.argval, members.argval or ()):
@@ -129,8 +129,9 @@ def assigns_nonlocals(code: CodeType) -> bool:
     )
 
 
-def _instructions(code: CodeType) -> list[dis.Instruction]:
-    return [one for one in dis.get_instructions(code) if one.opname != "EXTENDED_ARG"]
+@lru_cache(maxsize=1 << 10)  # each new system inspects the same functions again
+def _instructions(code: CodeType) -> tuple[dis.Instruction, ...]:
+    return tuple(one for one in dis.get_instructions(code) if one.opname != "EXTENDED_ARG")
 
 
 def cells_of(function: FunctionType) -> dict[str, CellType]:

@@ -22,6 +22,7 @@ _SINGULAR_ENDINGS = (
 """Patterns for the end of a plural, each with its replacement, or None if it is ambiguous. The first match applies."""
 
 
+@lru_cache(maxsize=1 << 12)
 def hyphenated(class_name: str) -> str:
     """Return a class name as a hyphenated word.
 

@@ -113,6 +113,7 @@ class ModelCode:
         self._packages = {(getattr(root, "__module__", None) or "").partition(".")[0] for root in owners}
         self._packages.discard("builtins")
         self._model_modules: dict[tuple[str, str], bool] = {}
+        self._model_types: dict[type, bool] = {}
         for root in roots:
             self._add_root(root)
         self._record_variables()
@@ -188,7 +189,10 @@ class ModelCode:
 
     def is_model_type(self, kind: type) -> bool:
         """Return whether the attributes of a class's instances count as the model's data."""
-        return kind in (SimpleNamespace, threading.local) or self._is_model_namespace(namespace_of(kind))
+        if kind not in self._model_types:
+            is_record = kind in (SimpleNamespace, threading.local)
+            self._model_types[kind] = is_record or self._is_model_namespace(namespace_of(kind))
+        return self._model_types[kind]
 
     def _add_callee(self, callee: Any) -> bool:
         """Add a function or class of the model that is being called; return whether it is new."""
