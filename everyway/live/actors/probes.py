@@ -16,6 +16,7 @@ from types import FunctionType
 from typing import Any
 
 from everyway.inspection.attributes import ATOMS, UNSET, attributes_of, instance_dict, native_base
+from everyway.inspection.classes import with_subclasses
 
 CONTAINERS = (dict, list, tuple, set, frozenset, deque)
 OUTPUT_NAME = "everyway-output"
@@ -55,7 +56,8 @@ def database_probes() -> Iterator[Probe]:
             return [connection.total_changes]
         return []
 
-    for one in gc.get_objects():
+    # An instance refers to its class. Listing all objects would write to each, and so copy the heap after a fork.
+    for one in gc.get_referrers(*with_subclasses(sqlite.Connection)):
         if issubclass(type(one), sqlite.Connection) and count_changes(one):
             yield functools.partial(count_changes, one)
 
