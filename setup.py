@@ -58,6 +58,15 @@ def find_compiler() -> list[str] | None:
     return next(filter(compiler_works, filter(None, [requested, ["cc"], ["gcc"], ["clang"]])), None)
 
 
+def is_compiled_from(library: Path, checksum: int) -> bool:
+    """Return whether this Python can load a library, and it was compiled from the source with this checksum."""
+    read = "import ctypes, sys; print(ctypes.CDLL(sys.argv[1]).everyway_source() & 0xFFFFFFFF)"
+    command = [sys.executable, "-S", "-c", read, str(library.resolve())]
+    return (
+        library.exists() and subprocess.run(command, capture_output=True).stdout.strip() == b"%d" % checksum
+    )
+
+
 SYSTEM_COMPILER = find_compiler()
 
 
@@ -74,6 +83,10 @@ class BuildKernel(build_ext):
         target = Path(self.get_ext_fullpath(extension.name))
         target.parent.mkdir(parents=True, exist_ok=True)
         checksum = zlib.crc32(b"".join(Path(name).read_bytes() for name in [source, *extension.depends]))
+        in_place = source.with_name(target.name)
+        if self.editable_mode and is_compiled_from(in_place, checksum):  # as when an extra is added
+            shutil.copy(in_place, target)
+            return
         compiler = [*(SYSTEM_COMPILER or FALLBACK_COMPILER), f"-DSOURCE={checksum}u"]
         with tempfile.TemporaryDirectory() as folder:  # on Windows the linker also writes .lib and .pdb files
             library = Path(folder, target.name)
