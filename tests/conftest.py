@@ -2,6 +2,7 @@
 
 import gc
 import os
+from pathlib import Path
 
 import pytest
 from random_cases import ignore_source_constants
@@ -9,6 +10,20 @@ from random_cases import ignore_source_constants
 ignore_source_constants()
 # By default, the collector scans thousands of tests and their modules again and again.
 gc.set_threshold(20_000)
+
+
+@pytest.fixture(autouse=True, scope="module")
+def _frozen_heap(request):
+    """Keeps the collector, also in forked workers, away from the objects that were there before a module's tests."""
+    if request.path.is_relative_to(Path(__file__).with_name("live")):
+        yield  # everyway.live searches the heap, and would not find frozen objects
+        return
+    gc.freeze()
+    yield
+    gc.collect()
+    gc.unfreeze()
+
+
 # Many live tests use sets or ids, after which the audit would spend seconds on new interpreters.
 os.environ["EVERYWAY_INTERPRETERS"] = "0"
 

@@ -130,6 +130,7 @@ def sends_twice(world: Any) -> bool:
     return not world["S"].has_sent
 
 
+@pytest.mark.slow
 def test_a_promise_that_is_made_only_with_other_parameters_is_checked_there() -> None:
     found = climb(Late(), within=5, workers=1)
     assert broken_by(found, "sends twice") == [("nothing failing (tries = 2)", 1, True)]

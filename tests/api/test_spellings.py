@@ -63,6 +63,7 @@ def test_an_assumption_applies_to_its_promise(spelling):
     assert assumption.allows("is heard twice", Faults(losses=1))
 
 
+@pytest.mark.slow
 def test_a_violation_outside_an_assumption_is_no_bug():
     class Assuming(Greeting):
         assumes = assume("is_heard", losses=0, partitions=0)
@@ -72,6 +73,7 @@ def test_a_violation_outside_an_assumption_is_no_bug():
     assert not frontier.mistakes
 
 
+@pytest.mark.slow
 def test_a_comparison_pairs_promises_that_are_spelled_differently():
     class Careful(Greeting):
         def promises(self):

@@ -75,6 +75,7 @@ def test_combinations_are_listed_only_with_verbose(everyway, transfer):
     assert "cuts and wipes were not tried: add --climb --cuts 1 --wipes 1" in plain
 
 
+@pytest.mark.slow
 def test_the_heading_leaves_out_parameters_that_are_off(everyway):
     result = everyway("check", "raft", "--max-work", 0.01, "--on", 1, "--entries", 0, "--terms", 1)
     assert result.stdout.startswith("raft, 3 servers, 1 term, 0 entries\n")
@@ -125,6 +126,7 @@ def test_invalid_and_incompatible_options_are_refused(everyway, transfer):
     assert "--max-work must be a positive number" in everyway.complaint("check", transfer, "--max-work", 0)
 
 
+@pytest.mark.slow
 def test_the_page_has_the_table_and_each_counterexample(everyway, transfer, tmp_path):
     page = tmp_path / "frontier.html"
     result = everyway("check", transfer, "--within", "100s", "--report", page)
@@ -178,6 +180,7 @@ def test_pictures_without_bounds_show_the_known_limit(everyway, tmp_path):
     assert result.stdout.count("saved ") == 2
 
 
+@pytest.mark.slow
 def test_pictures_show_a_witness_if_nothing_is_broken(everyway, tmp_path):
     diagram = tmp_path / "run.svg"
     arguments = ("check", "2pc", "--max-work", 0.01, "--on", 1, "--diagram", diagram)
@@ -194,6 +197,7 @@ def test_the_main_known_limit_is_a_safety_violation(everyway):
     assert "committed although" in report["known_limits"][0]["reason"]
 
 
+@pytest.mark.slow
 def test_a_terminal_shows_the_table_while_it_fills_in(transfer):
     pty = pytest.importorskip("pty")
     reader, writer = pty.openpty()

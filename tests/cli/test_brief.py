@@ -15,7 +15,7 @@ from everyway import Fairness
     [
         "2pc --crashes 1",
         "2pc --crashes 0",
-        "duel",
+        pytest.param("duel", marks=pytest.mark.slow),
         "3pc --timeouts early -p agreement",
         "job-table --variant read-then-write",
         "abd --max-states 50",
@@ -39,6 +39,7 @@ def test_a_violation_says_what_broke_and_how(everyway):
     assert "message inquire was sent, but never received" in told["never_happened"]
 
 
+@pytest.mark.slow
 def test_the_automatic_search_lists_what_each_promise_survives(everyway):
     told = json.loads(everyway("check", "2pc", "--max-work", "0.6", "--on", "1", "--brief").stdout)
     assert "known limit: broken by 1 crash, 2 steps" in told["promises"]["non-blocking"]

@@ -153,6 +153,7 @@ def test_an_automatic_search_resumes_as_one(everyway, tmp_path):
     assert f"{STATES} is for a single check" in everyway.complaint("resume", folder, STATES, 5)
 
 
+@pytest.mark.slow
 def test_max_work_applies_only_to_an_automatic_search(everyway, tmp_path):
     single, automatic = tmp_path / "single", tmp_path / "automatic"
     everyway("check", "gray-lamport", STATES, 20, "--checkpoint", single)

@@ -96,6 +96,7 @@ def test_a_port_in_use_is_a_usage_error(served):
 
 
 @pytest.mark.skipif(PROGRAM is None, reason="needs the program chromium (apt install chromium)")
+@pytest.mark.slow
 def test_the_page_expands_new_states_and_exports_the_path_as_a_test(
     served: tuple[PageBackend, int],
 ) -> None:

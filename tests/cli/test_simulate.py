@@ -76,6 +76,7 @@ def test_the_same_seed_gives_the_same_report(everyway):
     assert text("--seed", "5") != text("--seed", "6")
 
 
+@pytest.mark.slow
 def test_json_has_the_fields_of_a_check_and_of_the_walks(everyway):
     result = everyway(*BROKEN, "--json")
     report = json.loads(result.stdout)

@@ -181,8 +181,8 @@ def test_a_state_constraint_that_was_meant_to_prune_gets_advice(everyway, counti
     assert "within_boundary" not in everyway("check", "2pc", "--max-states", "9").stdout
 
 
-@pytest.mark.parametrize("words", [["--crashes", "1"], ["--crashes", "1", "--max-work", "1"]], ids=" ".join)
+@pytest.mark.parametrize("words", ["--crashes 1", "--crashes 1 --max-work 0.2 --on 1"])
 def test_a_counterexample_names_its_cause_and_how_to_save_it(everyway, words):
-    text = everyway("check", "2pc", *words).stdout
+    text = everyway("check", "2pc", *words.split()).stdout
     assert re.search(r"caused by +step 1: C .*crashes", text)
     assert text.count("save it with --diagram run.png, or explore it with --report run.html") == 1

@@ -10,6 +10,7 @@ import pytest
 LATE_NO = ("check", "3pc", "--variant", "as-noted", "--property", "agreement", "--delay", "1..10ms")
 
 
+@pytest.mark.slow
 def test_a_counterexample_has_a_time_axis(everyway, tmp_path: Path) -> None:
     picture = tmp_path / "late.svg"
     result = everyway(*LATE_NO, "--timeout-of", "participant=20ms", "--diagram", picture)

@@ -1,5 +1,7 @@
 """Each step is described in one sentence that needs no picture."""
 
+import pytest
+
 from everyway import Faults, System
 from everyway.counterexamples.replay import replayed
 from everyway.counterexamples.story import describe_write
@@ -23,6 +25,7 @@ def test_a_crash_in_the_middle_of_sending_says_what_was_not_sent():
     ]
 
 
+@pytest.mark.slow
 def test_partitions_and_timeouts_are_described():
     told = story(System(ThreePhaseCommit(), Faults(partitions=1)), agreement)
     assert told[5:8] == [

@@ -146,6 +146,7 @@ def test_two_lasting_cuts_leave_a_leader_that_commits_nothing_and_is_never_repla
     assert len(end.cut_links) == 2
 
 
+@pytest.mark.slow
 def test_each_cut_link_heals_if_heals_are_fair():
     assert check(Cluster(), cuts=2).outcome is Outcome.VIOLATED
     assert check(Cluster(), cuts=2, fairness="weak,heals=weak").outcome is Outcome.HOLDS

@@ -107,6 +107,7 @@ def test_the_json_lists_the_exempt_nodes():
     }
 
 
+@pytest.mark.slow
 def test_the_verdict_names_them_also_beside_a_bug():
     is_up = always(lambda world: world.is_up("client"), name="the client is up")
     found = climb(Payment(StableClient), [once, is_up], max_work=2)

@@ -302,6 +302,7 @@ class Growing(Protocol):
         return {"endless": Endless(), "spinner": Spinner(), "caller": Caller(), "callee": Spinner()}
 
 
+@pytest.mark.slow
 def test_a_depth_limit_ends_the_search_of_an_infinite_system(monkeypatch):
     for place in ("language.livelocks", "explorer.tables.search"):
         monkeypatch.setattr(f"everyway.{place}.MAX_LOOKAHEAD_WORLDS", 100)

@@ -90,11 +90,16 @@ def is_open_ended(words: str) -> bool:
     return is_automatic or name in ("compare", "strength")
 
 
+def is_cut_short(command: Command) -> bool:
+    """Return whether a command is open-ended, and the text says nothing that needs its whole search."""
+    return is_open_ended(command.words) and not command.output and not re.search(r"\d", command.claim)
+
+
 def run(command: Command, folder: Path) -> subprocess.CompletedProcess[str]:
     words = command.words
     for large, small in SMALLER.items():
         words = words.replace(large, small)
-    if is_open_ended(words) and not command.output and not re.search(r"\d", command.claim):
+    if is_cut_short(command):
         words += " --within 2s --on 1"
     arguments = shlex.split(words)[1:]
     for position, argument in enumerate(arguments):
@@ -115,6 +120,17 @@ def run(command: Command, folder: Path) -> subprocess.CompletedProcess[str]:
     with working_in(folder):
         result = CliRunner().invoke(app, arguments, env=ENVIRONMENT, catch_exceptions=False)
     return subprocess.CompletedProcess(arguments, result.exit_code, result.stdout, result.stderr)
+
+
+_results: dict[tuple[str, bool], subprocess.CompletedProcess[str]] = {}
+
+
+def run_once(command: Command, folder: Path) -> subprocess.CompletedProcess[str]:
+    """Run a command that names no file, unless another page has it too."""
+    key = command.words, is_cut_short(command)
+    if key not in _results:
+        _results[key] = run(command, folder)
+    return _results[key]
 
 
 @contextmanager
@@ -145,7 +161,7 @@ def test_the_commands_of_a_page_do_what_it_says(page: Path, tmp_path: Path) -> N
     for command in commands(page):
         if "--on mpi" in command.words:
             pytest.importorskip("mpi4py")
-        done = run(command, tmp_path)
+        done = run(command, tmp_path) if "." in command.words else run_once(command, tmp_path)
         context = f"{command.words}\n{done.stdout}{done.stderr}"
         assert done.returncode in expected_exit_codes(command), context
         printed = " ".join(done.stdout.split())

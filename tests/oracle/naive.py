@@ -119,8 +119,12 @@ class Model:
         self.timeouts = case.timeouts.value
         self.optional = case.protocol.optional
         self.budgets = {kind: getattr(case.faults, kind) for kind in KINDS}
-        self.futures: dict[State, set[State] | None] = {}
-        self.nexts: dict[State, list[State]] = {}
+        self.networks = {ends: self.network_between(set(ends)) for ends in product(self.names, repeat=2)}
+        self.states: list[State] = []
+        """The states of all look-aheads. These work on positions in this list, because hashing a state is slow."""
+        self.numbers: dict[State, int] = {}
+        self.futures: dict[int, set[int] | None] = {}
+        self.nexts: dict[int, list[int]] = {}
 
     def initial(self) -> list[State]:
         left = tuple(0 if self.budgets[kind] is None else self.budgets[kind].count for kind in KINDS)
@@ -165,34 +169,44 @@ class Model:
         before, after = ((one.actors, one.flight, one.calls, one.table) for one in (state, move.after))
         return not move.is_fault and before != after
 
-    def onward(self, state: State) -> list[State]:
+    def number(self, state: State) -> int:
+        """Return the position of a state in ``states``, which ignores the ledger."""
+        state = state._replace(ledger=None)
+        number = self.numbers.setdefault(state, len(self.states))
+        if number == len(self.states):
+            self.states.append(state)
+        return number
+
+    def onward(self, number: int) -> list[int]:
         """Return the successors by steps other than timeouts, faults and repairs."""
-        if state not in self.nexts:
-            self.nexts[state] = [move.after for move in self.own_moves(state) if self.has_effect(state, move)]
-        return self.nexts[state]
+        if number not in self.nexts:
+            state = self.states[number]
+            moves = [move for move in self.own_moves(state) if self.has_effect(state, move)]
+            self.nexts[number] = [self.number(move.after) for move in moves]
+        return self.nexts[number]
 
     def has_effect(self, state: State, move: NaiveStep) -> bool:
         """Whether a step is a change, or writes the table without changing it."""
         return self.is_change(state, move) or (not move.is_fault and bool(move.writes))
 
-    def ahead(self, state: State) -> set[State] | None:
+    def ahead(self, number: int) -> set[int] | None:
         """Return the states reachable without timeouts, faults and repairs; None if there are too many."""
-        state = state._replace(ledger=None)
-        if state not in self.futures:
-            seen, waiting = {state}, [state]
+        if number not in self.futures:
+            seen, waiting = {number}, [number]
             while waiting and len(seen) < MAX_LOOKAHEAD_STATES:
                 for after in self.onward(waiting.pop()):
                     if after not in seen:
                         seen.add(after)
                         waiting.append(after)
-            self.futures[state] = None if waiting else seen
-        return self.futures[state]
+            self.futures[number] = None if waiting else seen
+        return self.futures[number]
 
     def bottom_component(self, state: State) -> set[State]:
         """Return the bottom SCC that contains this state; empty if the state is transient."""
-        future = self.ahead(state) or set()
-        state = state._replace(ledger=None)
-        return future if all(state in (self.ahead(other) or ()) for other in future) else set()
+        number = self.number(state)
+        future = self.ahead(number) or set()
+        always_returns = all(number in (self.ahead(other) or ()) for other in future)
+        return {self.states[other] for other in future} if always_returns else set()
 
     # What nodes do.
 
@@ -760,8 +774,10 @@ class Model:
         return list(oldest.values())
 
     def network_of(self, letter: Letter) -> str:
-        """Return the network for a message: that of the first link declared between its nodes, if any."""
-        ends = {letter.sender, letter.to}
+        return self.networks[letter.sender, letter.to]
+
+    def network_between(self, ends: set[str]) -> str:
+        """Return the network of the first link that is declared between two nodes, or else the default."""
         return next((network for cable, network in self.cables if cable == ends), self.network)
 
     def crashed(self, state: State, name: str) -> State:

@@ -44,10 +44,10 @@ WRITING_FUNCTIONS = {
 
 
 def writes_a_file(call):
-    function = ast.unparse(call.func)
-    name = function.rpartition(".")[2]
+    name = getattr(call.func, "attr", None) or getattr(call.func, "id", None)
     if name != "open":
-        return name in WRITING_METHODS or function in WRITING_FUNCTIONS
+        owner = getattr(getattr(call.func, "value", None), "id", None)
+        return name in WRITING_METHODS or f"{owner}.{name}" in WRITING_FUNCTIONS
     text = ast.unparse(call)
     arguments = [*call.args, *(keyword.value for keyword in call.keywords)]
     words = [set(argument.value) for argument in arguments if isinstance(getattr(argument, "value", 0), str)]
@@ -55,6 +55,7 @@ def writes_a_file(call):
     return (has_writing_mode or "O_WRONLY" in text or "O_RDWR" in text) and "os.devnull" not in text
 
 
+@pytest.mark.slow
 def test_no_other_module_writes_an_output():
     calls = [
         (module, node)

@@ -37,6 +37,7 @@ def test_figure_8_is_found_without_narrowing_parameters():
     assert prop.judge(sample.replay(system.again(), prop)[-1].state) is not None
 
 
+@pytest.mark.slow
 def test_the_result_depends_neither_on_slices_nor_on_shared_tables():
     system = System(AdoptLowest(proposers=3, learners=0))
     whole = search(system, seed=1).advance(5)

@@ -131,6 +131,7 @@ def test_the_table_engine_takes_over_when_the_work_is_used_up(monkeypatch):
     assert "the reduced search gave up" in report.statistics.engine_note
 
 
+@pytest.mark.slow
 def test_at_the_default_limit_on_states_it_is_tried_without_being_asked_for(monkeypatch):
     monkeypatch.setattr(selection, "DEFAULT_MAX_STATES", 1_000)
     monkeypatch.setattr(diagram_selection, "is_worth_an_attempt", lambda check, tables: False)
@@ -143,6 +144,7 @@ def test_at_the_default_limit_on_states_it_is_tried_without_being_asked_for(monk
     assert (list(outcomes(mixed).values()), mixed.is_complete) == ([Outcome.HOLDS, Outcome.UNKNOWN], False)
 
 
+@pytest.mark.slow
 def test_a_large_check_names_the_option(monkeypatch):
     monkeypatch.setattr(wording, "MIN_STATES_TO_SUGGEST_REDUCTIONS", 1_000)
     advice = "--reduce may decide the promises about nodes with far fewer states"

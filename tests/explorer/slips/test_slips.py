@@ -612,7 +612,9 @@ def test_the_assertions_warn_and_fail_if_strict():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("options", [["--crashes", "0"], ["--on", "1"]], ids=["explicit", "automatic"])
+@pytest.mark.parametrize(
+    "options", [["--crashes", "0"], ["--on", "1", "--max-work", "0.1"]], ids=["explicit", "automatic"]
+)
 def test_the_command_prints_the_notice(options):
     command = ["check", f"{__file__}:SlippedLock", *options]
     assert NOTICE in " ".join(CliRunner().invoke(app, command).stdout.split())

@@ -33,6 +33,7 @@ def all_abort_while_the_manager_is_up(world):
     return states(world) == {RM.ABORTED} and world.is_up("TM")
 
 
+@pytest.mark.slow
 def test_a_predicate_may_read_more_in_a_few_states_that_are_found_late():
     looking_further = [
         is_quiet_when_all_is_done,
