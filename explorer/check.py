@@ -36,7 +36,7 @@ from everyway.language.fairness import check_exemptions, describe_fairness
 from everyway.language.faults import FaultKeywords, Scope
 from everyway.language.shared import State, inherited_action_names
 from everyway.language.time.timing import Bounds, Timing
-from everyway.language.transition_system import model_of
+from everyway.language.transition_system import TransitionSystem, has_parts, model_of
 from everyway.support.deprecation import warn
 from everyway.support.naming import enumerated, shown
 from everyway.support.spelling import normalize_name
@@ -142,7 +142,7 @@ class Check:
                 raise UsageError(
                     f"unknown {what} '{value}'.{did_you_mean(str(value), names)} Known: {', '.join(names)}."
                 )
-        uses_tables = isinstance(self.system, (System, Shared)) and self.engine == "auto" and not self.timing
+        uses_tables = has_parts(self.system) and self.engine == "auto" and not self.timing
         if self.spill is not None and not (uses_tables and self.search == "bfs"):
             raise UsageError(
                 "spill works only for breadth-first searches on the table engine, without time bounds. Leave it out."
@@ -317,7 +317,7 @@ def as_system(subject: Any, **options: Unpack[SystemOptions]) -> Any:
     return subject
 
 
-def refuse_declared_timing(system: Any, what: str) -> None:
+def refuse_declared_timing(system: TransitionSystem, what: str) -> None:
     """Raise ``UsageError`` if a system has declared time bounds, which ``what`` would ignore."""
     if isinstance(system, System) and system.declared_timing is not None:
         raise UsageError(f"{what} cannot keep to time bounds.\n{_declared_timing_advice(system)}")
@@ -338,7 +338,7 @@ def _refuse_unknown(options: Mapping[str, Any], known: type) -> None:
             raise UsageError(f"unknown option '{name}'.{advice}")
 
 
-def promised(system: Any) -> Sequence[Property]:
+def promised(system: TransitionSystem) -> Sequence[Property]:
     """Return the properties that the model's ``promises()`` lists; empty if it has no such method."""
     owner = model_of(system)
     if not hasattr(owner, "promises"):
@@ -393,7 +393,7 @@ def _requested_properties(system: Any, properties: Properties, deadlock: bool | 
     return apply_constraints(asked, system)
 
 
-def _known_by_name(system: Any) -> list[Property]:
+def _known_by_name(system: TransitionSystem) -> list[Property]:
     """Return the properties that a name may refer to: the listed promises, and the implicit ones."""
     listed = list(promised(system))
     names = {normalize_name(prop.name) for prop in listed}

@@ -15,8 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol, cast
 
 from everyway.invariants.property import Property, PropertyKind
-from everyway.language.shared import Shared
-from everyway.language.system import System
+from everyway.language.transition_system import has_parts
 from everyway.support.errors import UsageError
 
 from .check import Check
@@ -99,7 +98,7 @@ def explore(
         "on_progress": on_progress,
         "stop_when_decided": check.stop_when_decided,
     }
-    uses_tables = isinstance(system, (System, Shared)) and check.engine != "reference"
+    uses_tables = has_parts(system) and check.engine != "reference"
     if check.engine == "diagrams":
         if checkpoints is not None or ranks is not None:
             raise UsageError("checkpoints and MPI are for the table engine; leave out engine='diagrams'.")
@@ -165,7 +164,7 @@ def _go_beyond_state_limit(check: Check, search: Explored, on_progress: Progress
 def _enumerate_states(common: Mapping[str, Any], check: Check, spent: float) -> Explored:
     """Decide the properties that another engine has left, with ``spent`` seconds of the time limit used up."""
     common = {**common, "limits": check.limits, "stop_when_decided": check.stop_when_decided}
-    if isinstance(check.system, (System, Shared)):
+    if has_parts(check.system):
         return _search_on_tables(check, None, resumes=False, common=common, spent=spent)
     return Exploration(check.system, check.properties, **common).run()
 

@@ -6,17 +6,21 @@ defaults for everything else; ``is_fault`` and ``is_repair`` in ``action.py`` do
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Protocol
 
 from everyway.support.errors import ModelError
 
 from .action import is_fault, is_repair
+from .assumption import Assumption
 from .boundary import boundary_of
 from .faults import Faults
 from .message import NodeId
+from .model import Model, Parameter
 from .node import Node
+from .shared import Shared
 from .system import System
+from .time.rules import Timing
 
 
 class TransitionSystem(Protocol):
@@ -47,6 +51,27 @@ def initial_nodes(system: TransitionSystem) -> Mapping[NodeId, Node]:
 def fault_budgets(system: TransitionSystem) -> Faults:
     """Return the budgets of the faults that may strike. Only a ``System`` has any."""
     return system.faults if isinstance(system, System) else Faults()
+
+
+def fault_assumptions(system: TransitionSystem) -> Iterable[Assumption]:
+    """Return the assumptions about faults that the model declares. Only a ``System`` has any."""
+    return system.protocol.assumes if isinstance(system, System) else ()
+
+
+def time_bounds(system: TransitionSystem) -> Timing | None:
+    """Return the time bounds that the model declares, unless a timeout mode replaces them."""
+    return system.declared_timing if isinstance(system, System) else None
+
+
+def parameters_of(system: TransitionSystem) -> Sequence[Parameter]:
+    """Return the parameters of the model. A plain system declares none."""
+    model = model_of(system)
+    return type(model).parameters() if isinstance(model, Model) else ()
+
+
+def has_parts(system: TransitionSystem) -> bool:
+    """Return whether the states consist of nodes or variables, as the tables and the decision diagrams need."""
+    return isinstance(system, (System, Shared))
 
 
 class SearchedSystem:

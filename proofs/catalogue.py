@@ -13,7 +13,7 @@ from typing import Any
 from attrs import frozen
 
 from everyway.support.errors import UsageError, did_you_mean
-from everyway.support.spelling import match_case
+from everyway.support.spelling import find_variant, match_case
 
 from .language import Theory
 
@@ -89,11 +89,4 @@ def theory_variant(theory: type[Theory], variant: str, word: str) -> type[Theory
     """
     if not variant:
         return theory
-    variants = theory.variants()
-    variant = match_case(variant, variants)
-    if variant not in variants:
-        known = ", ".join(variants) or "it has none"
-        raise UsageError(
-            f"{word} has no variant '{variant}'.{did_you_mean(variant, variants)} Variants: {known}."
-        )
-    return variants[variant]
+    return find_variant(variant, theory.variants(), word)

@@ -11,7 +11,7 @@ from everyway.api.loading import file_module, named_module
 from everyway.language import Model, Protocol, Shared, UsageError, did_you_mean
 from everyway.language.declaration import check_not_hidden
 from everyway.models.catalogue import PLACES, model
-from everyway.support.spelling import is_python_file, match_case
+from everyway.support.spelling import find_variant, is_python_file, match_case
 
 
 def find_target(word: str, variant: str | None = None) -> type:
@@ -46,13 +46,7 @@ def variant_of(found: type, variant: str | None, word: str) -> type:
     if not variant:
         return found
     variants = found.variants() if issubclass(found, Model) else {}
-    variant = match_case(variant, variants)
-    if variant not in variants:
-        known = ", ".join(variants) or "it has none"
-        raise UsageError(
-            f"{word} has no variant '{variant}'.{did_you_mean(variant, variants)} Variants: {known}."
-        )
-    return variants[variant]
+    return find_variant(variant, variants, word)
 
 
 def may_be_target(word: str) -> bool:

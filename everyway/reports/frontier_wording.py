@@ -34,7 +34,7 @@ from everyway.invariants.property import PropertyKind
 from everyway.language import FAULT_KINDS, Model, Network, System
 from everyway.language.faults import FAULTS
 from everyway.language.time.timing import Bounds
-from everyway.language.transition_system import TransitionSystem, fault_budgets, model_of
+from everyway.language.transition_system import TransitionSystem, fault_assumptions, fault_budgets, model_of
 from everyway.support.naming import counted, enumerated
 
 from .wording import fairness_arguments, subject
@@ -105,10 +105,10 @@ def _exceeded_assumptions(frontier: Frontier) -> dict[str, int]:
     """
     system, names = frontier.check.system, {prop.name for prop in frontier.check.properties}
     is_undecided = any(one.outcome is Outcome.UNKNOWN for one in frontier.standings)
-    if not isinstance(system, System) or (frontier.mistakes and not is_undecided):
+    if frontier.mistakes and not is_undecided:
         return {}
-    given = {kind: budget.count for kind, budget in system.faults if not FAULTS[kind].is_on_request}
-    relevant = [one for one in system.protocol.assumes if any(map(one.applies_to, names))]
+    given = {kind: budget.count for kind, budget in fault_budgets(system) if not FAULTS[kind].is_on_request}
+    relevant = [one for one in fault_assumptions(system) if any(map(one.applies_to, names))]
     limits = sorted((limit for one in relevant for limit in one.at_most), key=lambda limit: -limit[1])
     return {kind: most for kind, most in limits if most < given.get(kind, 0)}
 

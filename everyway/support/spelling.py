@@ -2,7 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
+from typing import TypeVar
+
+from .errors import UsageError, did_you_mean
+
+T = TypeVar("T")
 
 
 def match_case(name: str, known: Collection[str]) -> str:
@@ -13,6 +18,15 @@ def match_case(name: str, known: Collection[str]) -> str:
     """
     matches = [other for other in known if other.casefold() == name.casefold()]
     return matches[0] if len(matches) == 1 else name
+
+
+def find_variant(name: str, variants: Mapping[str, T], owner: str) -> T:
+    """Return a variant of a model or a theory by name. Raises ``UsageError``, with a suggestion, if there is none."""
+    name = match_case(name, variants)
+    if name not in variants:
+        known = ", ".join(variants) or "it has none"
+        raise UsageError(f"{owner} has no variant '{name}'.{did_you_mean(name, variants)} Variants: {known}.")
+    return variants[name]
 
 
 def normalize_name(name: str) -> str:

@@ -16,8 +16,7 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.property import Property, PropertyKind
-from everyway.language.shared import Shared
-from everyway.language.system import System
+from everyway.language.transition_system import has_parts
 from everyway.support.naming import enumerated
 
 from .adapter import UnsupportedError
@@ -59,7 +58,7 @@ def _saturate(
     check: Check, on_progress: ProgressCallback | None, max_work: float = math.inf
 ) -> DiagramSearch:
     """Decide all properties except liveness. Raises ``UnsupportedError`` if the diagrams cannot."""
-    if not isinstance(check.system, (System, Shared)):
+    if not has_parts(check.system):
         raise UnsupportedError("the states of a plain transition system have no parts")
     if check.limits.max_depth is not None:
         raise UnsupportedError("saturation does not keep track of depth")

@@ -23,7 +23,7 @@ from everyway.language.node import Process
 from everyway.language.purity.model_code import ModelCode
 from everyway.language.shared import Shared, layout_of
 from everyway.language.system import System
-from everyway.language.transition_system import TransitionSystem, fault_budgets
+from everyway.language.transition_system import TransitionSystem, fault_budgets, time_bounds
 from everyway.support.naming import hyphenated
 
 REVISION = 4
@@ -94,7 +94,7 @@ def _has_optional_steps(subject: Subject) -> bool:
 
 
 def _declares_timing(subject: Subject) -> bool:
-    return isinstance(subject.system, System) and subject.system.declared_timing is not None
+    return time_bounds(subject.system) is not None
 
 
 def _names_a_base_of_messages(subject: Subject) -> bool:

@@ -13,9 +13,8 @@ from everyway.explorer.renaming import rename_nodes
 from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.property import Property
 from everyway.language.faults import Faults
-from everyway.language.model import Model
 from everyway.language.system import System
-from everyway.language.transition_system import TransitionSystem
+from everyway.language.transition_system import TransitionSystem, parameters_of
 from everyway.support.errors import EverywayError
 
 from .replayer import Replayer
@@ -127,7 +126,7 @@ def describe_lower_bounds(
 
 def _differences(system: TransitionSystem, smaller: Any) -> Iterator[str]:
     (model, faults), (small_model, fewer) = model_and_faults(system), model_and_faults(smaller)
-    for parameter in type(model).parameters() if isinstance(model, Model) else ():
+    for parameter in parameters_of(system):
         if (value := getattr(small_model, parameter.name)) != getattr(model, parameter.name):
             yield f"{parameter.name} = {value}"
     for kind, budget in fewer or ():
@@ -137,7 +136,7 @@ def _differences(system: TransitionSystem, smaller: Any) -> Iterator[str]:
 
 def _lowest_values(system: TransitionSystem) -> dict[str, Any]:
     model, faults = model_and_faults(system)
-    parameters = type(model).parameters() if isinstance(model, Model) else ()
+    parameters = parameters_of(system)
     numbers = {
         one.name: int(one.bounds[0] or 0) for one in parameters if type(getattr(model, one.name)) is int
     }
@@ -156,7 +155,7 @@ def _lower(
         if faults is not None and not budget.is_unlimited and (is_safety or kind != "restarts"):
             for count in range(lowest.get(kind, budget.count), budget.count):
                 yield {}, evolve(faults, **{kind: evolve(budget, count=count)})
-    for parameter in type(model).parameters() if is_safety and isinstance(model, Model) else ():
+    for parameter in parameters_of(found.system) if is_safety else ():
         name, value = parameter.name, getattr(model, parameter.name)
         if parameter.more not in ("helps", "narrows") and lowest.get(name, value) != value:
             for lower in [lowest[name]] if isinstance(value, bool) else range(lowest[name], value):

@@ -14,8 +14,7 @@ from everyway.explorer.implicit import promises_of_nodes
 from everyway.inspection.source import current_source
 from everyway.invariants.property import Property
 from everyway.language.finding import Finding
-from everyway.language.system import System
-from everyway.language.transition_system import TransitionSystem
+from everyway.language.transition_system import TransitionSystem, fault_assumptions, model_of
 from everyway.support.errors import did_you_mean
 from everyway.support.spelling import normalize_name
 
@@ -26,10 +25,8 @@ def unknown_promises_in_assumptions(
     system: TransitionSystem, checked: Sequence[Property]
 ) -> Iterator[Finding]:
     """Yield a notice for each name in ``assumes`` that neither the protocol nor one of its bases promises."""
-    if not isinstance(system, System):
-        return
-    protocol = system.protocol
-    names = dict.fromkeys(name for one in protocol.assumes for name in one.promises)
+    protocol = model_of(system)
+    names = dict.fromkeys(name for one in fault_assumptions(system) for name in one.promises)
     if not names:
         return
     known = {prop.name for prop in (*checked, *promises_of_nodes(system))} | {"no deadlock"}

@@ -29,7 +29,7 @@ from everyway.language import Action, Envelope, Faults, Kind, System
 from everyway.language.faults import FAULTS
 from everyway.language.finding import Finding
 from everyway.language.handler import Occasion, handlers_for, message_types
-from everyway.language.transition_system import TransitionSystem
+from everyway.language.transition_system import TransitionSystem, initial_nodes
 
 from .inference import PARTITION_NAMES, names_used
 
@@ -134,7 +134,7 @@ def _sees_partitions(system: System, properties: Sequence[Property]) -> bool:
 
 
 def _node_findings(system: TransitionSystem) -> list[Finding]:
-    nodes = system.start if isinstance(system, System) else {}
+    nodes = initial_nodes(system)
     return [one for node in nodes.values() for one in node._findings(nodes)]
 
 

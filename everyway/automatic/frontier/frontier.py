@@ -17,9 +17,10 @@ from everyway.explorer.implicit import is_implicit
 from everyway.explorer.vacuity import cannot_occur
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.property import Property, PropertyKind
-from everyway.language import Faults, System
+from everyway.language import Faults
 from everyway.language.faults import FAULTS, Scope
 from everyway.language.finding import Finding
+from everyway.language.transition_system import fault_budgets
 from everyway.support.naming import counted, enumerated
 
 from .axes import ANY
@@ -418,7 +419,7 @@ def _unused(climb: Climb, impossible: Mapping[str, str], required: Collection[st
 def _restrictions(climb: Climb) -> Iterator[Finding]:
     """Yield the limits on faults that all checks share, which a phrase such as "any 2 faults" does not show."""
     system = climb.check.system
-    for kind, budget in system.faults if isinstance(system, System) else ():
+    for kind, budget in fault_budgets(system):
         if kind == "heals":
             yield Finding("faults-restricted", f"heals ≤ {budget}", is_assumption=True)
         elif budget.only:

@@ -31,7 +31,8 @@ from everyway.explorer.provenance.provenance import (
 )
 from everyway.explorer.tables.checkpoints.checkpoint import LOCK, lock_folder
 from everyway.explorer.tables.checkpoints.identity import budgets, changed_setting
-from everyway.language import EverywayError, Faults, System, UsageError
+from everyway.language import EverywayError, Faults, UsageError
+from everyway.language.transition_system import fault_budgets
 from everyway.support.input_files import MAX_STORED_BYTES, parse_json, read_lines
 from everyway.support.output_files import write_file
 
@@ -196,7 +197,7 @@ class Journal:
     def _faults_at(self, levels: Sequence[int]) -> Faults:
         system, at = self.check.system, zip(self._axes, levels, strict=True)
         raised = {axis.name: axis.setting(level) for axis, level in at if axis.is_fault}
-        return evolve(system.faults, **raised) if isinstance(system, System) else Faults()
+        return evolve(fault_budgets(system), **raised)
 
     def _drop_corrected(self, revision: int, levels: Mapping[str, Sequence[int]]) -> None:
         """Drop the results under faults whose semantics has since been corrected; the search repeats those checks."""
