@@ -192,13 +192,24 @@ def test_the_remedy_for_a_number_from_max_keeps_both_rows(value, pattern, answer
     assert Remedies(steps, [], ["a"], lambda index: True).propose(conflict).startswith(start)
 
 
-def test_the_remedy_for_a_join_without_rows_does_not_lock_them():
-    join = "SELECT v.id FROM voucher v JOIN applied a ON a.voucher_id = v.id WHERE a.basket_id = 1"
-    requests = [
-        ("a", join, 0),
-        ("b", "INSERT INTO applied (basket_id, voucher_id) VALUES (1, 2)", 1),
-        ("a", f"{join} FOR UPDATE", 1),
-    ]
+JOIN = "SELECT v.id FROM voucher v JOIN applied a ON a.voucher_id = v.id WHERE a.basket_id = 1"
+
+
+@pytest.mark.parametrize(
+    "requests",
+    [
+        [
+            ("a", JOIN, 0),
+            ("b", "INSERT INTO applied (basket_id, voucher_id) VALUES (1, 2)", 1),
+            ("a", f"{JOIN} FOR UPDATE", 1),
+        ],
+        [
+            ("a", "SELECT 1 FROM applied WHERE basket_id = 1 AND voucher_id <> 1", 1),
+            ("b", "DELETE FROM applied WHERE basket_id = 1 AND voucher_id = 2", 1),
+        ],
+    ],
+)
+def test_the_parent_is_locked_if_a_join_finds_no_row_or_a_read_looks_for_another_one(requests):
     steps = tuple(
         LiveEvent(
             SimpleNamespace(actor=actor, move=Move.STEP, link=0),
@@ -367,6 +378,12 @@ def test_a_refusal_may_be_in_the_body(second, count, concurrent, is_finding):
         Oracle(EPOCH), orders, dict.fromkeys("ab", alone), {'token = "x"', 'token = "y"'}
     )
     assert outcomes.find_anomaly(answered(first, concurrent, count), {"a", "b"}).both_succeed is is_finding
+
+
+def test_a_cookie_that_is_only_renewed_is_no_part_of_an_answer():
+    headers = [("Set-Cookie", "session=a; Max-Age=9"), ("Set-Cookie", "message=b")]
+    answer = Answer.of_response(200, b"", headers, sent="[('HTTP_COOKIE', 'session=a')]")
+    assert answer.marks == {"the cookie message", "the cookie message=b"}
 
 
 def test_a_reopened_order_comes_before_a_second_empty_basket():

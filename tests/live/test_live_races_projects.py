@@ -249,6 +249,7 @@ def test_limits_tokens_and_features_of_postgres(tickets):
         ("duplicate", "POST /racy/seat/<int:room>"),
         ("lost-update", "POST /racy/offer"),
         ("lost-update", "POST /racy/visit"),
+        ("wrong-data", "POST /racy/buy"),
         ("double-success", "POST /racy/enter"),
         ("double-success", "POST /racy/nuclear"),
         ("double-success", "POST /racy/redeem"),
@@ -265,8 +266,8 @@ def test_limits_tokens_and_features_of_postgres(tickets):
 
 
 def test_a_race_that_everyway_cannot_run_is_counted_in_the_last_line(tickets):
-    assert tickets.output.splitlines()[-1].startswith("16 passed, 2 not raced in ")
-    assert "9 new findings, but everyway could not run 2 races." in tickets.output
+    assert tickets.output.splitlines()[-1].startswith("19 passed, 3 not raced in ")
+    assert "10 new findings, but everyway could not run 3 races." in tickets.output
 
 
 @pytest.fixture(scope="module")
@@ -287,7 +288,7 @@ def test_suites_on_sqlite_and_views_that_tests_call(club):
 
 
 def test_a_test_that_fails_only_on_postgres_is_named_with_the_option(club):
-    assert club.output.splitlines()[-1].startswith("2 failed, 7 passed")
+    assert club.output.splitlines()[-1].startswith("2 failed, 9 passed")
     assert club.report["passing_on_sqlite"] == ["cases.py::test_only_sqlite_has_this_function"]
     assert "--races-keep-sqlite turns that off.\n1 test fails only because of this switch" in club.output
 
@@ -297,17 +298,29 @@ def test_each_direct_call_of_a_view_is_raced_or_counted(tmp_path_factory):
         pytest.importorskip(module)
     run = hunt(tmp_path_factory, "django_views")
     assert [found[:2] for found in findings(run)] == [
+        ("lost-update", "POST /double"),
         ("lost-update", "POST add_point()"),
         ("double-success", "POST Codes.redeem()"),
     ]
-    assert raced(run) == ["POST AddPoint.post()", "POST Codes.redeem()", "POST Reset()", "POST add_point()"]
+    assert run.report["findings"][0]["code"] == [
+        "scores/views.py: double_points: await score.asave()",
+        "scores/views.py: double_points: score = await Score.objects.aget()",
+    ]
+    assert raced(run) == [
+        "POST /double",
+        "POST AddPoint.post()",
+        "POST Codes.redeem()",
+        "POST Reset()",
+        "POST add_point()",
+    ]
     assert {record["requests"][0]: record["reason"] for record in run.report["not_raced"]} == {
+        "GET /download": "it writes while its response is streamed",
         "POST Reset.reset()": "the test calls only a part of the view, which does not receive the request",
         "POST add_code_and_fail()": "the view raises an exception in the test",
         "POST add_code_and_refuse()": "the view raises an exception in the test",
         "Views that tests call themselves": "another profiler is running",
     }
-    assert run.output.splitlines()[-1].startswith("8 passed, 4 not raced in ")
+    assert run.output.splitlines()[-1].startswith("10 passed, 5 not raced in ")
 
 
 ROLES = """
@@ -339,8 +352,8 @@ def test_a_remedy_fits_the_rows_the_serial_orders_and_the_code(tmp_path_factory)
         "the check."
     )
     condition = (
-        "Use an atomic update with the old {} in its WHERE, and go on only if it changed a row (otherwise read it "
-        "again)"
+        "Before any other effect, use an atomic update with the old {} in its WHERE, and go on only if it changed a "
+        "row (otherwise read it again)"
     )
     assert {finding["table"]: finding["remedy"] for finding in run.report["findings"]} == {
         "ticket": f"{condition.format('stage')}; or lock the row when it is read (SELECT ... FOR UPDATE).",

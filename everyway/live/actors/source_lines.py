@@ -122,8 +122,12 @@ def _walk_stack() -> Iterator[tuple[FrameType, int]]:
 
 
 def _is_inside_task(entry: tuple[FrameType, int]) -> bool:
-    """Return false from where the stack is the event loop's, or the test's as it was at the fork."""
-    return entry[0].f_globals.get("__name__") not in ("asyncio.events", f"{__package__}.zygote")
+    """Return false from where the stack is the event loop's, or the test's as it was at the fork.
+
+    The same holds for a thread that runs calls for Django's async code while it waits for that code.
+    """
+    boundaries = ("asyncio.events", "asgiref.current_thread_executor", f"{__package__}.zygote")
+    return entry[0].f_globals.get("__name__") not in boundaries
 
 
 def start_tracing() -> None:

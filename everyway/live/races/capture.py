@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection
 
 from attrs import evolve, frozen
@@ -18,6 +19,7 @@ from .viewing import View, viewing
 
 SESSION_TABLES = frozenset({"django_session"})
 """Their rows are opaque and written by most requests, so they are not compared."""
+_ZERO = re.compile(rb"0(\.0+)?")
 
 
 @frozen
@@ -60,6 +62,18 @@ class SchemaVersion:
     """See ``View``."""
 
 
+def _find_new_zeros(before: bytes, after: bytes) -> set[int]:
+    """Return the positions at which a table's new rows have a zero, and the rows that they replace have none."""
+    old, new = set(split_messages(before)[0]), set(split_messages(after)[0])
+
+    def find_zeros(rows: set[bytes]) -> set[int]:
+        cells = (cell for row in rows for cell in enumerate(row[5:].rstrip(b"\n").split(b"\t")))
+        return {position for position, value in cells if _ZERO.fullmatch(value)}
+
+    replaced = old - new
+    return find_zeros(new - old) - find_zeros(replaced) if replaced else set()
+
+
 class ServerReader:
     """Follows the servers of a session. Each method raises ``UnsupportedError`` like ``View``."""
 
@@ -92,6 +106,20 @@ class ServerReader:
                 if relation.kind == "r" and oid in old and relation.version != old[oid].version:
                     written.add(table_name(relation))
         return written
+
+    def find_exhausted_columns(self, since: Capture) -> frozenset[str]:
+        """Return the columns, as a table and a position, in which a number has become zero since a capture.
+
+        It compares the snapshots that ``find_written_tables`` has left.
+        """
+        columns = set()
+        for name in self._databases.keys() & since.postgres.keys():
+            old = since.postgres[name].relations
+            for oid, relation in self._databases[name].snapshot.relations.items():
+                if relation.kind == "r" and oid in old and relation.version != old[oid].version:
+                    positions = _find_new_zeros(old[oid].content, relation.content)
+                    columns.update(f"{table_name(relation)}.{position}" for position in positions)
+        return frozenset(columns)
 
     def find_used_tables(self, statements: Collection[str]) -> set[str]:
         """Return the tables that masked statements may use, by the latest schemas."""

@@ -31,6 +31,8 @@ class SentRequest:
     written: frozenset[str]
     used: frozenset[str]
     """The tables that it read or wrote."""
+    exhausted: frozenset[str] = frozenset()
+    """The columns in which it has taken a number to zero."""
 
     @property
     def name(self) -> str:
@@ -41,12 +43,14 @@ class SentRequest:
     def key(self) -> str:
         """The same for requests that need only one race.
 
-        A count, a sum or a read of a table that the request writes may be a check that other requests skip.
+        A count, a sum or a read of a table that the request writes may be a check that other requests skip. To take
+        the last of something may do harm where taking one of many does not.
         """
         writes = [statement for statement in self.statements if guess_written_tables([statement])]
         aggregates = filter(_AGGREGATE.search, self.statements)
         reads = guess_read_tables(self.statements.difference(writes)) & self.written
-        return make_key(self.name, *_shapes(writes or self.statements), *_shapes(aggregates), *sorted(reads))
+        checks = [*_shapes(aggregates), *sorted(reads), *sorted(self.exhausted)]
+        return make_key(self.name, *_shapes(writes or self.statements), *checks)
 
     @property
     def refusal_key(self) -> str:

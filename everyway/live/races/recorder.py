@@ -18,7 +18,7 @@ from ..errors import UnsupportedError
 from ..postgres import sql
 from ..shim import Guard
 from .capture import SESSION_TABLES, Capture, ServerReader
-from .frameworks.request import FIRST_REFUSAL, SERVER_ERROR, RecordedRequest
+from .frameworks.request import FIRST_REFUSAL, SERVER_ERROR, Exchange, RecordedRequest
 from .hunter import OUT_OF_TIME, Assignment, Hunter, describe_error
 from .isolation import Patches, without_mocks
 from .ledger import MAX_ATTEMPTS, Ledger, RaceRecord, RequestTally
@@ -138,6 +138,32 @@ class Recorder:
             if is_alone:
                 self._lock.release()
 
+    @contextmanager
+    def watching_chunk(self, exchange: Exchange) -> Iterator[None]:
+        """See ``Listener``."""
+        if not self.is_listening or self._statements is not None:
+            yield
+            return
+        self._update_idle_log()
+        statements = self._statements = set[str]()
+        try:
+            yield
+        finally:
+            self._update_idle_log()
+            if self._statements is statements:  # else a request has begun meanwhile
+                self._statements = None
+            if guess_written_tables([*map(sql.mask, statements)]) and self._only in ("", exchange.name):
+                self.note_unseen(exchange.name, "it writes while its response is streamed")
+
+    def _update_idle_log(self) -> None:
+        """Read the latest statements, unless a request that is running will do that."""
+        if self._lock.acquire(blocking=False):
+            try:
+                with without_mocks():
+                    self._session.log.update()
+            finally:
+                self._lock.release()
+
     def note_unseen(self, name: str, reason: str) -> None:
         """See ``Listener``."""
         record = RaceRecord(make_key(name), self._test or "", (name,), MAX_ATTEMPTS)
@@ -222,14 +248,18 @@ class Recorder:
     ) -> SentRequest:
         """Find out which tables a request has used."""
         written, used = guess_written_tables(statements), guess_read_tables(statements)
+        exhausted: frozenset[str] = frozenset()
         if capture is not None and (statements or request.exchange.method not in _READING_METHODS):
             with suppress(UnsupportedError):  # the request has left the test's transaction in error
                 written = self._reader.find_written_tables(capture) - SESSION_TABLES
                 used = self._reader.find_used_tables(statements)
+                exhausted = self._reader.find_exhausted_columns(capture)
         if written and not statements:
             request.obstacle = "its statements are not seen, as with uvloop or in another process"
         self._tally.counts.update(using=int(bool(statements or written)), writing=int(bool(written)))
-        return SentRequest(request, capture, statements, frozenset(written), frozenset(written | used))
+        return SentRequest(
+            request, capture, statements, frozenset(written), frozenset(written | used), exhausted
+        )
 
     def _plan(self, sent: SentRequest, hunter: Hunter | str, imported: list[str]) -> None:
         """Choose the races of a request that has run, and let its hunter wait if there are any."""

@@ -136,8 +136,8 @@ class Remedies:
             ).lstrip()
         else:
             remedy = (
-                f"Use an atomic update with the old {column} in its WHERE, and go on only if it changed a row "
-                "(otherwise read it again)"
+                f"Before any other effect, use an atomic update with the old {column} in its WHERE, and go on only if "
+                "it changed a row (otherwise read it again)"
             )
         if read.locks:
             return f"{remedy}. {self._for_stale_read(conflict, read)}".rstrip()
@@ -174,6 +174,10 @@ class Remedies:
             return self._for_missing_rows(read)
         if conflict.pattern is Pattern.WRITE_SKEW:
             return "In one transaction, lock the rows that the decision depends on (SELECT ... FOR UPDATE)."
+        fixed = fixed_values(read.conditions)
+        if "id" not in fixed and len(read.conditions) > len(fixed) and _find_references(read):
+            # Such as a search for another administrator. Requests that lock each other's row would deadlock.
+            return self._for_missing_rows(read)
         return f"In one transaction, {_LOCK_ROW}, and handle a row that has changed or gone."
 
     def _for_missing_rows(self, read: Operation) -> str:

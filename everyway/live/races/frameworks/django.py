@@ -11,6 +11,7 @@ from importlib import import_module
 from typing import Any
 
 from .request import Answer, Exchange, Listener, RecordedRequest, UnreadableRequest
+from .streams import WatchedStream, watch_async_stream
 
 _CLIENT_ATTRIBUTES = ("_dont_enforce_csrf_checks", "_force_auth_user", "_force_auth_token")
 _replaced_connections: list[Any] = []
@@ -36,6 +37,7 @@ def hook(module: Any, listener: Listener) -> None:
         with listener.watching(recorded):
             response = get_response(handler, request)
             recorded.exchange.status = response.status_code
+        _watch_stream(response, recorded.exchange, listener)
         return response
 
     @functools.wraps(get_response_async)
@@ -45,9 +47,17 @@ def hook(module: Any, listener: Listener) -> None:
         with listener.watching(recorded):
             response = await get_response_async(handler, request)
             recorded.exchange.status = response.status_code
+        _watch_stream(response, recorded.exchange, listener)
         return response
 
     module.BaseHandler.get_response, module.BaseHandler.get_response_async = watched, watched_async
+
+
+def _watch_stream(response: Any, exchange: Exchange, listener: Listener) -> None:
+    """Replace the iterator itself, since to set ``streaming_content`` would also change a ``FileResponse``."""
+    if response.streaming:
+        watch = watch_async_stream if getattr(response, "is_async", False) else WatchedStream
+        response._iterator = watch(response._iterator, exchange, listener)
 
 
 class DjangoRequest(RecordedRequest):
@@ -99,7 +109,7 @@ class DjangoRequest(RecordedRequest):
             response = self._handler.get_response(request)
         except Exception as error:
             errors.append(error)
-        return Answer.of_error(errors[0]) if errors and errors[0] else answer_of(response)
+        return Answer.of_error(errors[0]) if errors and errors[0] else answer_of(response, self.exchange)
 
 
 def take_body(request: Any) -> bytes:
@@ -126,9 +136,9 @@ def reload_user(user: Any) -> None:
             user.refresh_from_db()
 
 
-def answer_of(response: Any) -> Answer:
+def answer_of(response: Any, exchange: Exchange) -> Answer:
     """Return the answer in a response. A body that is streamed, or has not been rendered, is left out."""
     has_body = not response.streaming and getattr(response, "is_rendered", True)
     cookies = [("Set-Cookie", cookie.OutputString()) for cookie in response.cookies.values()]
     body = response.content if has_body else b""
-    return Answer.of_response(response.status_code, body, [*response.items(), *cookies])
+    return Answer.of_response(response.status_code, body, [*response.items(), *cookies], exchange.credentials)

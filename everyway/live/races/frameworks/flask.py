@@ -10,6 +10,7 @@ from typing import Any
 
 from .request import SERVER_ERROR, Answer, Exchange, Listener, RecordedRequest, UnreadableRequest
 from .sqlalchemy import SessionReset
+from .streams import WatchedStream
 
 _CLIENT_KEYS = ("werkzeug.request", "werkzeug.debug.preserve_context", "flask._preserve_context")
 
@@ -22,14 +23,17 @@ def hook(module: Any, listener: Listener) -> None:
     def watched(app: Any, environ: dict[str, Any], start_response: Any) -> Any:
         if not listener.is_listening:
             return call(app, environ, start_response)
-        recorded = _record(app, environ)
+        recorded, is_streamed = _record(app, environ), False
 
-        def start(status: str, *arguments: Any) -> Any:
+        def start(status: str, headers: list[tuple[str, str]], *arguments: Any) -> Any:
+            nonlocal is_streamed
             recorded.exchange.status = int(status[:3])
-            return start_response(status, *arguments)
+            is_streamed = all(name.lower() != "content-length" for name, _ in headers)
+            return start_response(status, headers, *arguments)
 
         with listener.watching(recorded):
-            return call(app, environ, start)
+            chunks = call(app, environ, start)
+        return WatchedStream(chunks, recorded.exchange, listener) if is_streamed else chunks
 
     module.Flask.__call__ = watched
 
@@ -90,4 +94,4 @@ class FlaskRequest(RecordedRequest):
             return Answer.of_error(error)
         if errors and statuses[-1] == SERVER_ERROR:
             return Answer.of_error(errors[0])
-        return Answer.of_response(statuses[-1], body, response_headers)
+        return Answer.of_response(statuses[-1], body, response_headers, self.exchange.credentials)

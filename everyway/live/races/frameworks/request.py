@@ -39,8 +39,10 @@ class Answer:
     """
 
     @classmethod
-    def of_response(cls, status: int, body: bytes, headers: Iterable[tuple[str, str]] = ()) -> Answer:
-        """Return the answer with a body and headers."""
+    def of_response(
+        cls, status: int, body: bytes, headers: Iterable[tuple[str, str]] = (), sent: str = ""
+    ) -> Answer:
+        """Return the answer with a body and headers. ``sent`` has the text of the request's headers."""
         is_redirect = status // 100 == 3
         marks = set() if is_redirect else _split_body(body)
         for header, value in headers:
@@ -48,7 +50,8 @@ class Answer:
                 marks.update(f"'{word}' in its target" for word in _WORD.findall(value))
             elif header.lower() == "set-cookie":  # a login, or a message for the next page
                 cookie = value.partition(";")[0]
-                marks.update((f"the cookie {cookie.partition('=')[0]}", f"the cookie {cookie}"))
+                if cookie not in sent:  # else it is only renewed
+                    marks.update((f"the cookie {cookie.partition('=')[0]}", f"the cookie {cookie}"))
         return cls(status, marks=frozenset(marks))
 
     @classmethod
@@ -155,6 +158,9 @@ class Listener(Protocol):
 
     def watching(self, request: RecordedRequest) -> AbstractContextManager[None]:
         """Return the context in which the application handles a request."""
+
+    def watching_chunk(self, exchange: Exchange) -> AbstractContextManager[None]:
+        """Return the context in which the application produces a part of a streamed response."""
 
     def note_unseen(self, name: str, reason: str) -> None:
         """List requests that cannot be watched as not raced."""

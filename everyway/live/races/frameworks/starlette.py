@@ -110,4 +110,4 @@ class StarletteRequest(RecordedRequest):
                 await commit_in_loop(session)
         except Exception as error:
             return Answer.of_error(error)
-        return Answer.of_response(status, bytes(body), headers)
+        return Answer.of_response(status, bytes(body), headers, self.exchange.credentials)

@@ -104,4 +104,4 @@ class ViewCall(RecordedRequest):
         if hasattr(response, "accepted_renderer"):  # the REST framework's, which is rendered on demand
             with suppress(Exception):
                 response.render()
-        return answer_of(response)
+        return answer_of(response, self.exchange)

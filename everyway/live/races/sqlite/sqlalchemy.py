@@ -52,6 +52,7 @@ def switch(module: Any, stand_ins: StandIns, ids: RowIds) -> None:
                 options.pop(name, None)
         options["connect_args"] = {"cursor_factory": _make_cursor_class(driver, is_async)}
         engine = create(f"postgresql+{driver}://postgres@/sqlite?host={stand_ins.socket_folder}", **options)
+        _accept_on_conflict()
         _Listeners(stand_ins, ids, path, in_use).attach(engine)
         stand_ins.is_used = True
         return engine
@@ -59,6 +60,12 @@ def switch(module: Any, stand_ins: StandIns, ids: RowIds) -> None:
     for name, attribute in _IMPORTERS.items():
         if getattr(sys.modules.get(name), attribute, None) is create:
             setattr(sys.modules[name], attribute, create_engine)
+
+
+def _accept_on_conflict() -> None:
+    """Let PostgreSQL's compiler take SQLite's ``ON CONFLICT`` clauses, which lack only the name of a constraint."""
+    with suppress(ImportError):  # before SQLAlchemy 1.4
+        import_module("sqlalchemy.dialects.sqlite.dml").OnConflictClause.constraint_target = None
 
 
 def _find_driver(is_async: bool) -> str:

@@ -35,6 +35,12 @@ class Views(TestCase):
         views.Reset.as_view()(RequestFactory().post("/"))
         sys.setprofile(None)
 
+    def test_async_view_behind_the_client(self):
+        assert self.client.post("/double").status_code == 200
+
+    def test_streamed_response(self):
+        assert self.client.get("/download").getvalue() == b"code"
+
     def test_viewset(self):
         Code.objects.create(text="a")
         request = APIRequestFactory().post("/", {"text": "a"}, format="json")

@@ -4,7 +4,7 @@ from tickets import app, sql
 
 SCHEMA = """
 CREATE TABLE room (id int, places int); INSERT INTO room VALUES (1, NULL), (2, 3);
-CREATE TABLE seat (room int);
+CREATE TABLE seat (room int); CREATE TABLE stock AS SELECT 0 AS n;
 CREATE TABLE link (code text PRIMARY KEY);
 CREATE TABLE coupon (id int PRIMARY KEY, used bool);
 CREATE TABLE nonce (value text PRIMARY KEY);
@@ -44,6 +44,16 @@ def test_link(method, path):
 def test_coupon(kind):
     sql("DELETE FROM coupon; INSERT INTO coupon VALUES (1, false)")
     assert post(f"/{kind}/redeem").json["ok"]
+
+
+@pytest.mark.parametrize("stock", [9, 1])
+def test_buy(stock):
+    sql("UPDATE stock SET n = %s", stock)
+    assert post("/racy/buy").status_code == 200
+
+
+def test_streamed_response():
+    assert app.test_client().get("/download").text == "seats"
 
 
 def test_nonce():

@@ -25,6 +25,23 @@ def book_seat(room):
     return {}
 
 
+@app.post("/racy/buy")
+def buy():
+    if not sql("SELECT n FROM stock")[0][0]:
+        return "", 409
+    sql("UPDATE stock SET n = n - 1")
+    return ""
+
+
+@app.get("/download")
+def download():
+    def make_chunks():
+        yield "seats"
+        sql("INSERT INTO seat VALUES (7)")
+
+    return make_chunks()
+
+
 def consume_link():
     if not sql("SELECT 1 FROM link WHERE code = 'abc'"):
         return "", 404

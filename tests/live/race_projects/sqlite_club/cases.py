@@ -2,10 +2,11 @@ import asyncio
 
 import pytest
 import sqlalchemy
-from club.models import Member
+from club.models import Bookmark, Member
 from club.views import Reward, join
-from django.db import connection
+from django.db import IntegrityError, connection, transaction
 from notes import Note, create_app, db
+from sqlalchemy.dialects.sqlite import insert
 from sqlalchemy.ext.asyncio import create_async_engine
 
 
@@ -51,6 +52,23 @@ def test_a_pragma_turns_foreign_keys_on():
         await engine.dispose()
 
     asyncio.run(insert_orphan())
+
+
+def test_a_foreign_key_to_a_migrated_table(db):
+    bookmark = Bookmark.objects.create(kind_id=999)
+    with pytest.raises(IntegrityError), transaction.atomic():
+        connection.check_constraints()
+    bookmark.delete()
+
+
+def test_on_conflict():
+    with sqlalchemy.create_engine("sqlite://").begin() as connection:
+        db.metadata.create_all(connection)
+        note = insert(Note).values(id=1, stars=2)
+        add_stars = note.on_conflict_do_update(["id"], set_={"stars": Note.stars + note.excluded.stars})
+        for statement in (note, note.on_conflict_do_nothing(), add_stars):
+            connection.execute(statement)
+        assert connection.scalar(sqlalchemy.select(Note.stars)) == 4
 
 
 def test_only_sqlite_has_this_function(db):

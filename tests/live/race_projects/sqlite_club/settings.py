@@ -1,5 +1,5 @@
 SECRET_KEY = "secret"
-INSTALLED_APPS = ["club"]
+INSTALLED_APPS = ["club", "django.contrib.contenttypes"]
 ROOT_URLCONF = "club.views"
 DEFAULT_AUTO_FIELD = "django.db.models.AutoField"
 DATABASES = {

@@ -2,7 +2,8 @@ import asyncio
 from contextlib import suppress
 
 from django.db.models import F
-from django.http import Http404, HttpResponse
+from django.http import Http404, HttpResponse, StreamingHttpResponse
+from django.urls import path
 from django.views import View
 from rest_framework.response import Response
 from rest_framework.viewsets import ViewSet
@@ -52,3 +53,21 @@ async def add_code_and_fail(request):
 def add_code_and_refuse(request):
     Code.objects.create()
     raise Http404
+
+
+async def double_points(request):
+    score = await Score.objects.aget()
+    score.points = 2 * score.points + 1
+    await score.asave()
+    return HttpResponse()
+
+
+def download(request):
+    def make_chunks():
+        yield b"code"
+        Code.objects.create()
+
+    return StreamingHttpResponse(make_chunks())
+
+
+urlpatterns = [path("double", double_points), path("download", download)]

@@ -9,3 +9,9 @@ class Member(models.Model):
 class Basket(models.Model):
     owner = models.ForeignKey(Member, models.CASCADE)
     status = models.TextField(default="open")
+
+
+class Bookmark(models.Model):
+    """This app has no migrations, so its tables are created before the one to which this key refers."""
+
+    kind = models.ForeignKey("contenttypes.ContentType", models.CASCADE)
