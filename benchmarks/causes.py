@@ -1,8 +1,8 @@
 """How often an explanation marks a step at which the correct protocol would have acted differently.
 
 The cases are the wrong variants in docs/library.md, and mutants of correct library models. A hash of its name puts each
-case into the half on which the rules were tuned, or into the half that is reported. A case counts as a hit if one of at
-most three marked steps is such a step. "last three" is what marking the last three steps of each run would score.
+case into the half on which the rules were tuned, or into the half that is reported. A case is a hit if one of the
+steps that pictures ring, at most three, is such a step. "last three" is what marking the last three steps would score.
 """
 
 from __future__ import annotations
@@ -16,7 +16,6 @@ from collections import Counter
 from collections.abc import Iterator
 from contextlib import nullcontext
 from functools import partial
-from itertools import zip_longest
 from pathlib import Path
 from typing import Any
 
@@ -26,7 +25,7 @@ from everyway import EverywayError, Limits, Outcome, System
 from everyway.api.check import run
 from everyway.api.schedules import follow, spell
 from everyway.automatic.mutation.mutants import mutants_of
-from everyway.counterexamples.explanation import causes_and_writes
+from everyway.counterexamples.causes.ranking import MAX_MARKS
 from everyway.counterexamples.parts import values_of, with_value
 from everyway.counterexamples.replay import replayed
 from everyway.counterexamples.trace import Trace
@@ -34,7 +33,6 @@ from everyway.explorer.check import Check, as_system
 from everyway.explorer.control.deadline import try_until
 from everyway.models.catalogue import model
 
-MAX_MARKS = 3
 MAX_MUTANTS = 30
 CASE_SECONDS = 20
 """A case is left out if its search or its replay takes longer."""
@@ -179,24 +177,6 @@ def differing_steps(case: Case, trace: Trace) -> set[int]:
     return found
 
 
-def marked_steps(trace: Trace) -> list[int]:
-    """Return three steps of nodes that the explanation names: the last of each section, then the last but one."""
-    causes, writes = causes_and_writes(trace)
-    facts = [
-        fact.step for name in ("origins", "obstacles") for fact in getattr(trace, name, ())
-    ]  # new in 0.5
-    sections = [
-        [
-            number
-            for number in reversed(section)
-            if number and (trace.steps[number - 1].node or not trace.lifelines)
-        ]
-        for section in (list(dict(causes)), facts, list(dict(writes)))
-    ]
-    named = (number for numbers in zip_longest(*sections) for number in numbers if number)
-    return list(dict.fromkeys(named))[:MAX_MARKS]
-
-
 def explained_cases(runs: dict[str, Any], halves: list[str]) -> Iterator[tuple[str, Case, Trace, set[int]]]:
     """Yield the half, the trace and the differing steps of each case that has some. New runs are added to ``runs``."""
     for case in (*wrong_variants(), *mutants()):
@@ -225,7 +205,7 @@ def main() -> None:
     runs = json.loads(options.runs.read_text()) if options.runs and options.runs.exists() else {}
     scores: dict[str, Counter[str]] = {}
     for half, case, trace, differing in explained_cases(runs, options.half):
-        marked, last = marked_steps(trace), len(trace.steps)
+        marked, last = list(trace.marked), len(trace.steps)
         if options.runs:
             options.runs.write_text(json.dumps(runs))
         if options.verbose:

@@ -105,7 +105,8 @@ def find_evidence(
             when = "" if at == len(steps) else f" after step {at}" if at else " at the start"
             notes.append(f"Premise{when}: {_join([one.text for one in premise.conditions])}.")
     found = []
-    for operand in (one.whole or one for one in operands[:MAX_OPERANDS]):
+    about_model = {one.source for part in _main_conditions(comparison.conditions) for one in part.operands}
+    for operand in (one.whole or one for one in operands[:MAX_OPERANDS] if one.source in about_model):
         if write := _last_write(operand, states[: position + 1], steps):
             found.append(evolve(write, is_lasting=loop is not None and _lasts(operand, states[position:])))
     if prop.kind in _SAFETY_KINDS and headline and not queries and not is_built_in(predicate):
@@ -214,15 +215,19 @@ def _split(conditions: Sequence[Condition]) -> tuple[str, str]:
     """Return the conditions for the headline, and the others.
 
     Failed comparisons are preferred, and then the last conditions, because an implication ends with its conclusion.
-    Conditions on faults come last: they usually excuse a promise, as in ``done or len(world.live()) < len(world)``.
     """
     texts = list(dict.fromkeys(one.text for one in conditions))
-    main = [one for one in conditions if not _ABOUT_FAULTS.search(one.text)] or conditions
+    main = _main_conditions(conditions)
     failed = [one for one in main if one.has_failed] or main
     chosen = list(dict.fromkeys(one.text for one in failed))[-MAX_CONDITIONS:]
     while len(chosen) > 1 and len(_join(chosen)) > MAX_HEADLINE_CHARS:
         del chosen[0]
     return _join(chosen), _join([text for text in texts if text not in chosen])
+
+
+def _main_conditions(conditions: Sequence[Condition]) -> Sequence[Condition]:
+    """Leave out the conditions on faults, which usually excuse a promise, as in ``done or world.is_partitioned``."""
+    return [condition for condition in conditions if not _ABOUT_FAULTS.search(condition.text)] or conditions
 
 
 def _join(texts: Sequence[str]) -> str:

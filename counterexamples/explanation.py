@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from attrs import frozen
 
 from everyway.support.naming import counted, enumerated
 
+from .labels import describe_observed
 from .story import UNCHANGED, describe_write
 from .trace import Cause, Trace
 
@@ -18,6 +19,7 @@ HEADINGS = {
     "what blocks it": "stuck since",
     "where it entered": "value from",
     "last writes": "last written by",
+    "observed steps": "observer saw",
     "initial values": "never changed",
     "the mistake": "variant's bug",
     "the variant": "variant",
@@ -101,23 +103,43 @@ def cause_sections(trace: Trace) -> Iterator[tuple[str, list[str]]]:
         "what blocks it": [f"step {fact.step}: {fact.text}" for fact in trace.obstacles],
         "where it entered": [f"step {origin.step}: {origin.text}" for origin in trace.origins],
         "last writes": [f"step {number}: {text}" for number, text in writes if number],
+        "observed steps": [f"step {number}: {text}" for number, text in observed_steps(trace)],
         "initial values": [text.replace(UNCHANGED, "") for number, text in writes if not number],
     }
     yield from ((name, lines) for name, lines in sections.items() if lines)
 
 
+def observed_steps(trace: Trace) -> Iterator[tuple[int, str]]:
+    """Yield the steps that are no causes and are blamed only because an observer recorded them, with its changes."""
+    listed = _only_observed(trace) - {cause.step for cause in trace.root_causes}
+    for number, text in blamed_steps(trace):
+        if number in listed:
+            changes = ", ".join(describe_observed(trace.steps[number - 1], trace.states[number]))
+            yield number, f"{text} ({changes})" if changes else text
+
+
+def _only_observed(trace: Trace) -> set[int]:
+    writers = {cause.step for cause in trace.blame if cause.value}
+    return {cause.step for cause in trace.blame if cause.is_noted and cause.step} - writers
+
+
 def causes_and_writes(trace: Trace) -> tuple[list[tuple[int, str]], list[tuple[int, str]]]:
     """Return the tested causes of a violation, and the other steps that last wrote its values, each with its text."""
     causes = {cause.step: cause.text for cause in trace.root_causes}
-    return sorted(causes.items()), [
-        (number, text) for number, text in blamed_steps(trace) if number not in causes
-    ]
+    others = causes.keys() | _only_observed(trace)
+    writes = [(number, text) for number, text in blamed_steps(trace) if number not in others]
+    return sorted(causes.items()), writes
 
 
 def innocent_writers(trace: Trace) -> set[int]:
-    """Return the marked steps that are no causes, in a run that has causes and whose steps list their changes."""
-    causes = {number for cause in trace.root_causes for number in (cause.step, cause.after)}
-    return set(trace.blamed - causes) if causes and any(step.edits for step in trace.steps) else set()
+    """Return the blamed steps that are neither marked nor faults. Their writes are shown in amber instead of red."""
+    faults = {step.number for step in trace.steps if step.is_fault}
+    return set(trace.blamed - faults - set(trace.marked)) if trace.marked else set()
+
+
+def describe_marked(numbers: Sequence[int]) -> str:
+    """Return the text for the steps to inspect first, e.g. "steps 4 and 7"."""
+    return f"{'step' if len(numbers) == 1 else 'steps'} {enumerated([str(number) for number in numbers])}"
 
 
 def blamed_steps(trace: Trace) -> Iterator[tuple[int, str]]:

@@ -128,12 +128,26 @@ def describe_changes(action: Any, before: Any, after: Any, first: Collection[str
 def with_edits(trace: Trace) -> tuple[TraceStep, ...]:
     """Return the steps of a trace with their ``edits``, unless the labels of the steps already show them all."""
     rewrites = {one.step: (one.rewrite,) for one in trace.root_causes if one.rewrite}
+    noted = {cause.step for cause in trace.blame if cause.is_noted}
     steps = []
     for step, (before, after) in zip(trace.steps, itertools.pairwise(trace.states), strict=True):
         again = () if step.writes else rewrites.get(step.number, ())
-        steps.append(evolve(step, edits=again + describe_changes(step.action, before, after, trace.read)))
+        own = describe_changes(step.action, before, after, trace.read)
+        observed = describe_observed(step, after) if step.number in noted else ()
+        steps.append(evolve(step, edits=again + own + observed))
     is_redundant = all(len(step.edits) == 1 and repeats_label(step) for step in steps if step.edits)
     return trace.steps if is_redundant else tuple(steps)
+
+
+def describe_observed(step: TraceStep, after: World) -> tuple[str, ...]:
+    """Return what the model's own observers changed in a step, e.g. "history.floor 0 → 1"."""
+    observers = zip(after.roster.observers, after.memory, strict=True)
+    names = {name for name, memory in observers if not is_built_in(type(memory))}
+    return tuple(
+        describe_change(f"{change.where}.{change.field}", change.before, change.after)
+        for change in step.changes
+        if change.where in names
+    )
 
 
 def repeats_label(step: TraceStep) -> bool:

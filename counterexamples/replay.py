@@ -145,7 +145,13 @@ def replayed(
         found = diagnose(
             Run(recording, Dataflow(fresh, states, recording), experiments, blame, evidence.read)
         )
-        trace = evolve(trace, root_causes=found.root_causes, origins=found.origins, obstacles=found.obstacles)
+        trace = evolve(
+            trace,
+            root_causes=found.root_causes,
+            origins=found.origins,
+            obstacles=found.obstacles,
+            marked=found.marked,
+        )
         is_short = is_built_in(type(model_of(fresh))) and len(states) <= MAX_UNFOLDED_STEPS
         if trace.lifelines and not (is_short or shadow or timing):
             trace = evolve(trace, unrelated=unrelated_steps(trace, evidence.read, is_stuck=trace.is_stuck))

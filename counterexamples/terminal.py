@@ -23,7 +23,7 @@ from everyway.support.printable import printable
 
 from .drawing.layout import WRITES_HEADING, Mark, Route, lay_out, start_values
 from .drawing.metrics import cut, pieces
-from .explanation import HEADINGS, Explanation, cause_sections, innocent_writers
+from .explanation import HEADINGS, Explanation, cause_sections, describe_marked, innocent_writers
 from .folding import describe_fold
 from .labels import repeats_label
 from .narration import format_steps
@@ -52,7 +52,7 @@ _MAX_COMPACT_SHARE = 0.4
 """The largest share of the width that the lifelines of a compact diagram take."""
 _BLAMED_STYLE = "bold reverse red"
 _WRITTEN_STYLE = "bold yellow"
-"""For the last write of a value of the promise, in a step that is not a cause."""
+"""For the last write of a value of the promise, in a step that is not marked."""
 _MAX_LIST_INDENT = 24
 """In a list, changes go below their action if they need several lines beside a wider one."""
 _SOURCE_STYLE = "cyan"
@@ -362,6 +362,8 @@ class _Painter:
         if self.explanation is None and is_analysed:
             sections = cause_sections(self.trace)
         facts = [(HEADINGS[name], lines) for name, lines in sections]
+        if facts and self.trace.marked:
+            facts.append(("look at", [describe_marked(self.trace.marked)]))
         if facts:
             yield Text("\n", end="")
         size = max((cell_len(heading) for heading, _ in facts), default=0) + 2
@@ -424,9 +426,9 @@ class _Painter:
         if not self.variables:
             yield from lines
             return
-        blamed = self.trace.blamed_writes(number)
+        blamed, style = self.trace.blamed_writes(number), self.blame_styles.get(number, _BLAMED_STYLE)
         writes = [
-            (line, _BLAMED_STYLE if one in blamed else "" if number else "dim")
+            (line, style if one in blamed else "" if number else "dim")
             for one in (self.trace.steps[number - 1].writes if number else [WRITES_HEADING])
             for line in self.glyphs.wrapped(one, self.variables - 2)
         ]

@@ -280,6 +280,8 @@ class Trace:
     """The step that introduced a value which later steps copied to where the promise read it."""
     obstacles: tuple[RootCause, ...] = field(default=(), kw_only=True)
     """If something never happens: steps that show why, but have not passed a test as causes."""
+    marked: tuple[int, ...] = field(default=(), kw_only=True)
+    """The numbers of the steps to inspect first, at most three; see ``causes/ranking.py``. They need not be causes."""
     way_out: tuple[int, str] | None = field(default=None, kw_only=True)
     """For pictures, if a search has found it: the last step with a safe alternative, and that alternative."""
     is_stuck: bool = field(default=False, kw_only=True)
@@ -327,12 +329,14 @@ class Trace:
     def rings(self) -> frozenset[tuple[int, str]]:
         """The steps that pictures mark, each with the node in whose column they do.
 
-        Where steps list their changes, the last writes are marked there, and only the causes get rings.
+        These are the ``marked`` steps, and the blamed initial states unless the steps list their changes. A run without
+        a ranking has rings on all blamed steps.
         """
-        roots = [Cause(number) for number in sorted(self.explaining)]
-        causes = [*roots, *(one for one in self.blame if one.is_noted or one.step == len(self.steps))]
-        has_edits = self.lifelines and any(step.edits for step in self.steps)
-        return self._rings(causes if causes and has_edits else [*self.blame, *roots])
+        if not self.marked:
+            return self._rings([*self.blame, *map(Cause, self.explaining)])
+        has_edits = any(step.edits for step in self.steps)
+        starts = [cause for cause in self.blame if not (cause.step or has_edits)]
+        return self._rings([*starts, *map(Cause, self.marked)])
 
     @builtins.property
     def explaining(self) -> frozenset[int]:
@@ -342,8 +346,8 @@ class Trace:
 
     @builtins.property
     def blamed(self) -> frozenset[int]:
-        """The numbers of the steps in ``blame`` and ``explaining``; 0 is the start."""
-        return self.explaining | {cause.step for cause in self.blame}
+        """The numbers of the steps in ``blame``, ``explaining`` and ``marked``; 0 is the start."""
+        return self.explaining | {cause.step for cause in self.blame} | set(self.marked)
 
     def _rings(self, causes: Iterable[Cause]) -> frozenset[tuple[int, str]]:
         actors = ["", *(step.node or "" for step in self.steps)]
@@ -371,6 +375,8 @@ class Trace:
         read = {re.split(r"\W", one)[0] for one in self.read}
         if names.isdisjoint(read) and any(cause.step == number for cause in self.blame):
             names |= read  # the cause is a node, or an expression over local variables
+        if any(cause.step == number and cause.is_noted for cause in self.blame):
+            names |= set(self.states[0].roster.observers)
         edits = self.steps[number - 1].edits if number else ()
         return tuple(one for one in edits if re.split(r"\W", one)[0] in names)
 

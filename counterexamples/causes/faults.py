@@ -9,6 +9,7 @@ from typing import Any
 from attrs import evolve
 
 from everyway.counterexamples.expressions import format_value
+from everyway.counterexamples.folding import causal_past
 from everyway.counterexamples.trace import Fate, Kind, RootCause, TraceMessage, TraceStep
 from everyway.language.action import Action
 from everyway.language.message import Envelope
@@ -110,6 +111,7 @@ def early_timeout(run: Run) -> list[RootCause]:
         if step.kind is Kind.TIMEOUT
         and not (step.action.is_late or step.is_fault)
         and step.number in run.past
+        and not _starts_the_run(run, step)
     ]
     for number in sorted(timeouts, key=run.lateness, reverse=True)[:MAX_TIMEOUTS]:
         step, rest = run.step(number), run.actions(run.after(number))
@@ -117,6 +119,13 @@ def early_timeout(run: Run) -> list[RootCause]:
         if run.experiments.avoidance(number - 1, [*awaited, *rest], last=step.action):
             return [RootCause(number, step.description + _describe_awaited(run, step), True)]
     return []
+
+
+def _starts_the_run(run: Run, timeout: TraceStep) -> bool:
+    """Return whether a timeout had nothing to wait for: all other steps follow from it, or are timeouts or faults."""
+    others = (step.number for step in run.steps if step.kind is not Kind.TIMEOUT and not step.is_fault)
+    follows = all(timeout.number in causal_past(run.steps, [number]) for number in others)
+    return follows and not run.experiments.states[0].in_flight()
 
 
 def _awaited_messages(run: Run, timeout: TraceStep) -> list[TraceMessage]:

@@ -93,7 +93,7 @@ def _blocker(run: Run, location: Location) -> Iterator[tuple[RootCause, bool]]:
         earlier = run.flow.values[writer - 1].get(location)
         try:
             path = earlier != value and experiments.path_to_goal([with_value(end, location, earlier)])
-            helpful = _first_disabled(run, path) if path else None
+            helpful = _disabled_step(run, path, location, earlier) if path else None
         except Exception:  # the altered state may be unreachable, so the model need not cope with it
             continue
         if helpful is not None:
@@ -143,14 +143,25 @@ def _describe_blocker(
     return RootCause(writer, text + _describe_guard(run, action, name), fields=(name,))
 
 
-def _first_disabled(run: Run, path: Sequence[Step]) -> Any:
-    """Return the first action of a path that cannot be taken from the real end of the run; None if all can."""
+def _disabled_step(run: Run, path: Sequence[Step], location: Location, earlier: Any) -> Any:
+    """Return the first action of a path that the real run cannot take, if the value in a location is what disables it.
+
+    The path starts in an altered state, so it may have messages that no real run sends. The action is therefore looked
+    up again in the state that the real run reaches, with only that value changed.
+    """
+
+    def same_step(state: Any, action: Any) -> Step | None:
+        step = run.experiments.similar_step(state, action, is_patient=True)
+        is_different = step and is_handled(action) and reaction_of(step[0]) != reaction_of(action)
+        return None if is_different else step
+
     state = run.experiments.states[-1]
     for action, _ in path[1:]:
-        step = run.experiments.similar_step(state, action, is_patient=True)
-        if step is None or (is_handled(action) and reaction_of(step[0]) != reaction_of(action)):
-            return action
-        state = step[1]
+        if step := same_step(state, action):
+            state = step[1]
+            continue
+        enabled = same_step(with_value(state, location, earlier), action)
+        return enabled[0] if enabled else None
     return None
 
 
@@ -192,9 +203,18 @@ def _missed_chance(run: Run) -> Iterator[RootCause]:
 
 
 def _dead_end(run: Run) -> list[RootCause]:
-    """Return the last step in which a message to or from a waiting node had no effect, or else got no reply."""
-    waiting = {cause.node for cause in run.blame if cause.node} or {node for node, _ in run.read}
-    found = list(_unhandled(run, waiting)) or list(_unanswered(run, waiting))
+    """Return the last step in which a message to or from a waiting node had no effect, or else got no reply.
+
+    The nodes of the promise may wait for others. So next come the nodes that retry in the loop, and then any node.
+    """
+    promised = {cause.node for cause in run.blame if cause.node} or {node for node, _ in run.read}
+    retrying = {step.node for step in run.steps[run.experiments.loop :] if step.node and step.message is None}
+    everyone = {lifeline.node for lifeline in run.recording.lifelines}
+    for waiting in (promised, retrying):
+        if found := list(_unhandled(run, waiting)) or list(_unanswered(run, waiting)):
+            break
+    else:
+        found = list(_unhandled(run, everyone))
     return sorted(found, key=lambda fact: run.lateness(fact.step))[-1:]
 
 
@@ -221,10 +241,11 @@ def _unhandled(run: Run, waiting: set[str]) -> Iterator[RootCause]:
         if step.message is None or step.is_fault or not (step.is_ignored or step.kind.effects.discards):
             continue
         message, kind = run.messages[step.message], type(step.action.envelope.message)
+        parties = {message.sender, message.to} & waiting
         is_made_up = any(
-            (other.to == message.sender and (other.delivered_by or 0) > message.sent_by)
+            (other.to in parties and (other.delivered_by or 0) > message.sent_by)
             or (other.sender, other.to, other_kind) == (message.sender, message.to, kind)
             for other, other_kind in handled
         )
-        if {message.sender, message.to} & waiting and not is_made_up:
+        if parties and not is_made_up:
             yield RootCause(step.number, step.description)

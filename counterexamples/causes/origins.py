@@ -5,7 +5,7 @@ Each link of the chain is tested. The step is called again with another value in
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 import attrs
@@ -23,12 +23,27 @@ MAX_NESTING = 3
 """How deep a value is looked for inside records and collections."""
 
 
-def origin(run: Run, *, with_trigger: bool) -> list[RootCause]:
-    """Return the step that introduced the last wrong value, or ``with_trigger`` the one that triggered its write."""
+def origin(run: Run, races: Sequence[RootCause]) -> list[RootCause]:
+    """Return the step that introduced the last wrong value, or else the one that triggered its write."""
     writes = _final_writes(run)
     last = max((number for number, _ in writes), key=run.lateness, default=0)
     latest = [(number, location) for number, location in writes if number == last]
-    return _copied_value(run, latest) or (_trigger(run) if with_trigger else []) or _copied_value(run, writes)
+    # The steps after a decisive pair only pass on its result.
+    trigger = [] if any(cause.after for cause in races) else _trigger(run)
+    return _arrival(run, races) or _copied_value(run, latest) or trigger or _copied_value(run, writes)
+
+
+def _arrival(run: Run, races: Sequence[RootCause]) -> list[RootCause]:
+    """Return the step that received the result of a race's first step, for the node that used it in the second."""
+    if len(races) < 2:
+        return []
+    first, second = races[0].step, races[1].step
+    for number in sorted(run.flow.sources(second)):
+        message = run.received(number)
+        if message and message.sent_by == first and message.to == run.step(second).node:
+            text = f"{run.step(number).description}; this brings what step {first} read to step {second}"
+            return [RootCause(number, text)]
+    return []
 
 
 def _final_writes(run: Run) -> list[tuple[int, Location]]:

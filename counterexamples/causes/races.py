@@ -15,7 +15,7 @@ from attrs import evolve
 from everyway.counterexamples.folding import causal_past
 from everyway.counterexamples.labels import describe_change, describe_values
 from everyway.counterexamples.parts import Location
-from everyway.counterexamples.trace import RootCause, TraceMessage
+from everyway.counterexamples.trace import RootCause, TraceMessage, TraceStep
 
 from .experiments import Avoidance, delivery_of, is_handled
 from .run import Run, name_of
@@ -40,6 +40,15 @@ def races(run: Run, *, has_faults: bool) -> list[RootCause]:
 
 
 def _swap(run: Run, first: int, second: int) -> Avoidance | None:
+    """Like ``_move_before``, but two equal steps have no other order."""
+    return None if _are_equal(run, first, second) else _move_before(run, first, second)
+
+
+def _are_equal(run: Run, first: int, second: int) -> bool:
+    return run.step(first).description == run.step(second).description
+
+
+def _move_before(run: Run, first: int, second: int) -> Avoidance | None:
     """Take step ``second``, with the steps that it needs, before step ``first``."""
     needed = run.flow.sources(second)
     if message := run.received(second):
@@ -104,13 +113,25 @@ def _stale_read_or_overtaking(run: Run, *, has_faults: bool) -> list[RootCause]:
     rewrites = [cause.step for cause in run.blame if cause.is_compared]
     for race in stale_reads(run.flow, run.recording, run.read, rewrites)[:MAX_CANDIDATES]:
         is_candidate = race.is_direct or (needs_overlap and not (has_faults or overtaken))
-        if is_candidate and _swap(run, race.reader, race.writer):
+        if is_candidate and _is_cured_by_reading_later(run, race):
             read, act = _describe_stale_read(run, race)
             if pair and pair[0].delivered_by == act.step:
                 newer = f"the newer {name_of(pair[1])} (step {pair[1].delivered_by})"
                 return [read, evolve(act, text=f"{act.text}; it comes after {newer}")]
             return [read, act, *overtaken]
     return overtaken
+
+
+def _is_cured_by_reading_later(run: Run, race: StaleRead) -> bool:
+    """Return whether the violation disappears if a read follows the write.
+
+    If one node takes all three steps, the reader must still take its step after the write. Otherwise a node's own
+    history would count, such as the term that it has recorded in a log entry.
+    """
+    found = _swap(run, race.reader, race.writer)
+    nodes = {run.step(number).node for number in (race.reader, race.writer, race.actor)}
+    is_own_history = len(nodes) == 1 and None not in nodes and not race.is_direct
+    return found is not None and not (is_own_history and run.step(race.reader).action in found.missed)
 
 
 def _describe_stale_read(run: Run, race: StaleRead) -> tuple[RootCause, RootCause]:
@@ -145,6 +166,7 @@ def _overtakings(run: Run) -> Iterator[tuple[TraceMessage, TraceMessage]]:
         (older, newer, newer.delivered_by)
         for older, newer in itertools.combinations(originals, 2)
         if (older.sender, older.to) == (newer.sender, newer.to)
+        and older.label != newer.label
         and newer.delivered_by in run.past
         and newer.delivered_by is not None
         and newer.delivered_by < (older.delivered_by or last + 1)
@@ -174,28 +196,45 @@ def _describe_overtaking(older: TraceMessage, newer: TraceMessage) -> RootCause:
 def _decisive_order(run: Run) -> list[RootCause]:
     """Return the last pair of conflicting steps in whose other order all steps happen and the promise holds."""
     for first, second in itertools.islice(_conflicts(run), MAX_PAIRS):
-        found = _swap(run, first, second)
+        found = _move_before(run, first, second)
         is_blamed = any(cause.step == first for cause in run.blame)
         excused = [] if is_blamed else run.actions([first])  # it may be too late now, like a stale request
         if not found or not all(action in excused for action in found.missed):
             continue
         # An earlier timeout or choice that does something else is another step, and not the same one in another order.
-        if run.received(second) or run.step(second).action not in found.changed:
+        if not run.received(second) and run.step(second).action in found.changed:
+            continue
+        rival = _nearest_rival(run, first, second, found)
+        if not _are_equal(run, rival, second):
             text = (
-                f"{run.step(second).description}, after step {first} ({run.step(first).description}); "
+                f"{run.step(second).description}, after step {rival} ({run.step(rival).description}); "
                 f"in the other order the promise holds"
             )
-            return [RootCause(second, text, fields=_fields_read(run, second), after=first)]
+            return [RootCause(second, text, fields=_fields_read(run, second), after=rival)]
     return []
+
+
+def _nearest_rival(run: Run, first: int, second: int, found: Avoidance) -> int:
+    """Return the last step that ``second`` must precede to avoid the violation as it does before ``first``.
+
+    On its way to ``first`` it passes the steps in between, and passing one of those may be all that matters.
+    """
+    for number in range(second - 1, first, -1):
+        if _is_ordinary(run, run.step(number)) and _do_conflict(run, number, second):
+            nearer = _swap(run, number, second)
+            if nearer and all(action in found.missed for action in nearer.missed):
+                return number
+    return first
+
+
+def _is_ordinary(run: Run, step: TraceStep) -> bool:
+    """Return whether a step is no fault, no step of the network and no ignored delivery."""
+    return not step.is_fault and bool(step.node or not run.recording.lifelines) and is_handled(step.action)
 
 
 def _conflicts(run: Run) -> Iterator[tuple[int, int]]:
     """Yield the pairs of steps that touch the same node or variable and could be swapped, the latest first."""
-    ordinary = [
-        step.number
-        for step in run.steps
-        if not step.is_fault and (step.node or not run.recording.lifelines) and is_handled(step.action)
-    ]
+    ordinary = [step.number for step in run.steps if _is_ordinary(run, step)]
     for second in sorted(ordinary, key=run.lateness, reverse=True):
         message = run.received(second)
         needed = set(causal_past(run.steps, [message.sent_by])) if message else set()

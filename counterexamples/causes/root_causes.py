@@ -4,13 +4,14 @@
 a cause only if it has passed an experiment (``experiments.py``): a fault or an early timeout (``faults.py``), one of
 two steps in a race (``races.py``), or a write that undoes another (``undoing.py``) or disables a helpful step for good
 (``obstacles.py``). ``origins.py`` finds where a wrong value came from, which is a fact and need not be a cause.
+``ranking.py`` picks the steps that pictures mark.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from everyway.counterexamples.trace import RootCause
 
@@ -18,6 +19,7 @@ from .faults import early_timeout, needed_faults
 from .obstacles import obstacles
 from .origins import origin
 from .races import races
+from .ranking import marked_steps
 from .run import Run
 from .undoing import undoing_write
 
@@ -32,20 +34,24 @@ class Diagnosis:
     root_causes: tuple[RootCause, ...] = ()
     origins: tuple[RootCause, ...] = ()
     obstacles: tuple[RootCause, ...] = ()
+    marked: tuple[int, ...] = ()
 
 
 def diagnose(run: Run) -> Diagnosis:
-    """Return the tested causes of a violation, and the facts that explain it."""
+    """Return the tested causes of a violation, the facts that explain it, and the steps to inspect first."""
     if not 0 < len(run.steps) <= MAX_STEPS:
         return Diagnosis()
+    found = _causes_and_facts(run)
+    return evolve(found, marked=marked_steps(run, found.root_causes, (*found.obstacles, *found.origins)))
+
+
+def _causes_and_facts(run: Run) -> Diagnosis:
     causes = needed_faults(run)
     if not run.experiments.is_stuck:
         causes = causes or early_timeout(run)
-        causes += races(run, has_faults=bool(causes)) or undoing_write(run)
-        has_order = any(
-            cause.after for cause in causes
-        )  # then the steps after that pair only pass on its result
-        return Diagnosis(_in_order(causes), origins=tuple(origin(run, with_trigger=not has_order)))
+        racing = races(run, has_faults=bool(causes))
+        causes += racing or undoing_write(run)
+        return Diagnosis(_in_order(causes), origins=tuple(origin(run, racing)))
     blockers, facts = obstacles(run)
     if run.experiments.is_trapped and not (causes or blockers):
         causes += early_timeout(run) or races(run, has_faults=False)

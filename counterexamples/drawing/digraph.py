@@ -37,7 +37,7 @@ def to_graphviz(trace: Trace, theme: ThemeName = "light") -> graphviz.Digraph:
     for number, lifeline in enumerate(trace.lifelines, 1):
         words = f"{lifeline.node}, {lifeline.role}: {trace.initial[lifeline.node]}"
         node(f"start {number}", words, layout.columns[lifeline.node], -0.2, "idle")
-    blamed = {cause.step for cause in trace.blame}
+    blamed = {number for number, _ in trace.rings}
     for step in trace.steps:
         words = f"{step.number}. {step.label or step.note or step.description}"
         words += f" ({', '.join(step.writes)})" if step.writes else ""

@@ -27,6 +27,7 @@ from everyway.counterexamples.trace import Fate, Tone, Trace, TraceMessage, Trac
 from everyway.support.duration import fitting_unit, format_time
 from everyway.support.naming import enumerated
 
+from .legend import LegendEntry, legend_entries
 from .metrics import common_prefix, shorten, text_width, without_fields, wrapped
 
 PAD = 24.0
@@ -53,6 +54,7 @@ MIN_WIDTH = 560.0
 """The minimum width of a picture, which leaves room for its headings."""
 STOPPED_HEIGHT, STOPPED_LENGTH = 24.0, 34.0
 """The height of the line for messages that never arrive, and the length of their arrow."""
+LEGEND_LINE_HEIGHT = 20.0
 LINE_HEIGHT = 14.0
 """The height of a line of small text."""
 _MAX_ROW_LINES = 6
@@ -166,6 +168,7 @@ class Layout:
     """The causes and the trace's notes, in lines."""
     stopped: tuple[Stopped, ...] = ()
     """The messages that are drawn although they never arrive; each group has a line below its step's row."""
+    legend: tuple[LegendEntry, ...] = ()
     rows: tuple[int, ...] = field(init=False)
     """The row of each step, by step number."""
 
@@ -241,9 +244,14 @@ class Layout:
         return self.bottom(len(self.trace.steps))
 
     @property
+    def legend_top(self) -> float:
+        """The y coordinate of the top of the legend, below the messages still in flight."""
+        return self.end + (14 + LINE_HEIGHT * len(self.undelivered) if self.undelivered else 0)
+
+    @property
     def height(self) -> float:
         """The height of the picture."""
-        return self.end + (14 + LINE_HEIGHT * len(self.undelivered) if self.undelivered else 0) + PAD
+        return self.legend_top + LEGEND_LINE_HEIGHT * len(self.legend) + PAD
 
     @property
     def lanes(self) -> tuple[float, float]:
@@ -276,6 +284,7 @@ def lay_out(trace: Trace, *, is_folded: bool = True) -> Layout:
     width = max(width + _writes_width(writes), MIN_WIDTH)
     stopped = tuple(group for group in stopped_messages(trace) if group.step not in hidden)
     left = _undelivered(trace, {number for group in stopped for number in group.messages})
+    has_ringed_start = any(mark.is_blamed and not mark.row for mark in marks)
     return Layout(
         trace,
         width,
@@ -303,6 +312,7 @@ def lay_out(trace: Trace, *, is_folded: bool = True) -> Layout:
             for line in wrapped(note, 12.5, width - 2 * PAD)
         ),
         stopped,
+        tuple(legend_entries(trace, hidden, has_ringed_start=has_ringed_start)),
     )
 
 

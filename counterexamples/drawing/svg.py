@@ -14,6 +14,7 @@ from .layout import (
     CHIP_SIZE,
     DOT_RADIUS,
     LABEL_SIZE,
+    LEGEND_LINE_HEIGHT,
     LINE_HEIGHT,
     PAD,
     ROW_HEIGHT,
@@ -81,6 +82,7 @@ class _Painter:
         self._variables()
         self._specification()
         self._undelivered()
+        self._legend()
         trace = self.trace
         return self.canvas.page(
             f"{trace.headline}: {trace.subject}",
@@ -125,9 +127,23 @@ class _Painter:
             y = self.layout.end + 18 + LINE_HEIGHT * number
             self.canvas.text(PAD, y, line, SMALL_SIZE, self.theme.soft, "start")
 
+    def _legend(self) -> None:
+        canvas, theme, x = self.canvas, self.theme, PAD + 12
+        for number, entry in enumerate(self.layout.legend, 1):
+            y = self.layout.legend_top + LEGEND_LINE_HEIGHT * number
+            if entry.symbol == "amber":
+                amber = theme.tones["near"]
+                canvas.text(x, y + 4, "x", SMALL_SIZE, amber.ink, bold=True, plate=amber.fill)
+            else:
+                colour = theme.fault if entry.symbol == "red ring" else theme.success
+                canvas.add(
+                    f'<circle cx="{x:.1f}" cy="{y:.1f}" r="6" fill="none" stroke="{colour}" stroke-width="2"/>'
+                )
+            canvas.text(PAD + 34, y + 4, entry.text, SMALL_SIZE, theme.soft, "start")
+
     def _story(self) -> None:
         canvas, theme, layout = self.canvas, self.theme, self.layout
-        has_edits = any(step.edits for step in self.trace.steps)
+        ringed = {number for number, _ in self.trace.rings}
         if layout.changes:
             self._lines(PAD + 34, layout.y(0), ("Start",), theme.soft)
             self._lines(PAD + STORY_WIDTH, layout.y(0), layout.changes[0], theme.soft)
@@ -137,12 +153,13 @@ class _Painter:
                 self._lines(PAD + 34, layout.y(step[0]), tuple(words[:3]), theme.soft)
                 continue
             lines, time = layout.story[step.number - 1], layout.times[step.number - 1]
-            is_cause = has_edits and step.number in self.trace.blamed - self.innocent
-            y, colour = layout.y(step.number), theme.fault if step.is_fault or is_cause else theme.soft
+            is_ringed = step.number in ringed
+            y, colour = layout.y(step.number), theme.fault if step.is_fault or is_ringed else theme.soft
+            outline = f'stroke="{theme.fault}" stroke-width="2.2"' if is_ringed else f'stroke="{theme.line}"'
             lift = 6 if time else 0
             canvas.add(
                 f'<circle cx="{PAD + 12:.1f}" cy="{y - lift:.1f}" r="10.5" fill="{theme.background}" '
-                f'stroke="{theme.fault if step.is_fault or is_cause else theme.line}"/>'
+                f"{outline}/>"
             )
             canvas.text(PAD + 12, y + 3.8 - lift, str(step.number), SMALL_SIZE, colour, bold=True)
             if self.trace.way_out and self.trace.way_out[0] == step.number:
@@ -176,7 +193,7 @@ class _Painter:
             self._lines(PAD + STORY_WIDTH + indent, y, (line,), ink, bold=True)
 
     def _blame_colours(self, number: int) -> tuple[str, str]:
-        """Return the ink and the background of a step's blamed changes: red for a cause, amber for a last write."""
+        """Return the ink and the background of a step's blamed changes: red if it is marked or a fault, else amber."""
         amber = self.theme.tones["near"]
         return (amber.ink, amber.fill) if number in self.innocent else (self.theme.fault, self.theme.glow)
 

@@ -32,13 +32,15 @@ function drawCaveats() {
 
 /** Show the explanation cards: the blamed steps, the variant, the faults needed, and the last way out. */
 function drawWhy() {
-  const { causes, obstacles = [], origins = [], lastWrites = [], mistake, needs, spare, exit, exitIsUnknown, loop } = promise(), cards = []
+  const { causes, obstacles = [], origins = [], lastWrites = [], observed = [], marked = [], mistake, needs, spare, exit, exitIsUnknown, loop } = promise(), cards = []
   const card = (heading, ...content) => cards.push(el('div', { class: 'card' }, el('h2', {}, heading), content))
   const link = ([step, words]) => el('button', { class: 'cause', onclick: () => back(step) }, el('span', { class: 'number' }, step ? String(step) : 'start'), words)
   if (causes.length) card('Caused by', causes.map(link))
   if (obstacles.length) card('Stuck since', obstacles.map(link))
   if (origins.length) card('Value from', origins.map(link))
   if (lastWrites.length) card('Last written by', lastWrites.map(link))
+  if (observed.length) card('Observer saw', observed.map(link))
+  if (marked.length) card('Look at the red rings', el('p', {}, `Inspect ${marked.length > 1 ? 'these steps' : 'this step'} first: ${marked.join(', ')}.`))
   if (mistake) card(mistake[0], el('p', {}, mistake[1]))
   if (needs.length) card('Faults and rules needed', needs.map(([isNeeded, what, rest]) => el('p', { class: !isNeeded && 'small' }, isNeeded ? el('b', {}, what) : what, rest)))
   if (spare.length) card('With one more fault', spare.map(([isBroken, what, rest]) => el('p', { class: !isBroken && 'small' }, isBroken ? el('b', {}, what) : what, rest)))
@@ -48,7 +50,7 @@ function drawWhy() {
       edge !== null && el('button', { class: 'more', onclick: () => { back(step - 1); take(edge) } }, 'Take this step'))
     cards.at(-1).classList.add('exit')
   } else if (exitIsUnknown) card('Last chance to avoid it', el('p', { class: 'small' }, 'Not computed.'))
-  else if (causes.length + lastWrites.length && loop === null && promise().taken.length) card('Last chance to avoid it', el('p', {}, 'None: a violation stays possible after every alternative step.'))
+  else if (causes.length + lastWrites.length + observed.length && loop === null && promise().taken.length) card('Last chance to avoid it', el('p', {}, 'None: a violation stays possible after every alternative step.'))
   $('why').replaceChildren(...cards)
   $('why').hidden = !cards.length
 }

@@ -97,7 +97,7 @@ def _explanation(report: Report, verdict: Any, number: int) -> dict[str, Any]:
         return {}
     trace = report.trace(verdict)
     facts = dict(report.explanation(verdict, trace).facts(trace))
-    names = ("what broke it", "what blocks it", "where it entered", "last writes")
+    names = ("what broke it", "what blocks it", "where it entered", "last writes", "observed steps")
     causes = [line for name in names for line in facts.pop(name, ())]
     causes += [f"at the start: {line}" for line in facts.pop("initial values", ())]
     found = {lead.replace(" ", "_"): first_lines(lines) for lead, lines in facts.items()}

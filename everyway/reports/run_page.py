@@ -16,7 +16,13 @@ from everyway.api.explanation import fault_margins
 from everyway.api.report import Report
 from everyway.counterexamples.abbreviations import abbreviate
 from everyway.counterexamples.drawing.layout import writes_heading
-from everyway.counterexamples.explanation import Explanation, Need, causes_and_writes, innocent_writers
+from everyway.counterexamples.explanation import (
+    Explanation,
+    Need,
+    causes_and_writes,
+    innocent_writers,
+    observed_steps,
+)
 from everyway.counterexamples.folding import describe_fold, folds
 from everyway.counterexamples.page import Space, as_html
 from everyway.counterexamples.recording import messages_of
@@ -259,6 +265,8 @@ class _Run:
             "obstacles": [[fact.step, fact.text] for fact in trace.obstacles],
             "origins": [[origin.step, origin.text] for origin in trace.origins],
             "lastWrites": [list(one) for one in writes],
+            "observed": [list(step) for step in observed_steps(trace)],
+            "marked": list(trace.marked),
             "mistake": [heading, explanation.mistake] if explanation.mistake else None,
             "needs": [[need.outcome == "holds", *_split_at_colon(str(need))] for need in explanation.needs],
             "exit": self._exit(report, space, explanation),

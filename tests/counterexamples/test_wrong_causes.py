@@ -1,0 +1,123 @@
+"""An explanation names no message that is never sent, no swap of equal steps, and no writer that wrote nothing."""
+
+from attrs import evolve, frozen
+from test_root_causes import causes, counterexample
+
+from everyway import (
+    Message,
+    Node,
+    Observer,
+    Protocol,
+    always,
+    always_eventually,
+    choice,
+    durable,
+    on,
+    timeout,
+)
+from everyway.counterexamples.drawing.layout import lay_out
+from everyway.counterexamples.explanation import cause_sections
+
+
+class Order(Message):
+    number: int
+
+
+class Receipt(Message):
+    number: int
+
+
+@frozen
+class Buyer(Node):
+    number: int = durable(0)
+    is_waiting: bool = durable(False)
+    receipts: int = durable(0)
+
+    @choice
+    def order(self):
+        if not self.is_waiting and self.number < 2:
+            return self.become(number=self.number + 1, is_waiting=True).send("shop", Order(self.number + 1))
+
+    @timeout
+    def retry(self):
+        if self.is_waiting:
+            return self.send("shop", Order(self.number))
+
+    @on(Receipt)
+    def file(self):
+        if self.is_waiting:
+            return self.become(is_waiting=False, receipts=self.receipts + 1)
+
+
+@frozen
+class Shop(Node):
+    served: frozenset[int] = durable(frozenset())
+
+    @on(Order)
+    def serve(self, order):
+        if order.number not in self.served:
+            return self.become(served=self.served | {order.number}).send("buyer", Receipt(order.number))
+
+
+@frozen
+class Tally(Observer):
+    orders: int = 0
+    is_too_many: bool = False
+
+    def observe(self, event):
+        if isinstance(event.after, Buyer) and event.after.number > self.orders:
+            return Tally(event.after.number, event.after.number > 1)
+        return self
+
+
+class Trade(Protocol):
+    def nodes(self):
+        return {"buyer": Buyer(), "shop": Shop()}
+
+    def observers(self):
+        return {"tally": Tally()}
+
+    def promises(self):
+        return [
+            always_eventually(
+                lambda world: not world["buyer"].is_waiting or len(world.live()) < len(world), name="settles"
+            ),
+            always(lambda world: world["buyer"].receipts <= len(world["shop"].served), name="earned"),
+            always(lambda world: not world.observer("tally").is_too_many, name="few"),
+        ]
+
+
+def test_a_message_that_only_an_altered_state_sends_is_not_called_disabled():
+    sections = dict(cause_sections(counterexample(Trade(), "settles", losses=1)))
+    assert sections["what broke it"] == ["step 3: The network loses receipt number=1 from shop to buyer"]
+    assert sections["what blocks it"] == [
+        "step 2: shop receives order number=1 from buyer and serves; from then on shop.served = {1}, so “shop receives "
+        "order number=1 from buyer and serves” does not happen again (if order.number not in self.served)"
+    ]
+    assert "initial values" not in sections
+
+
+def test_a_duplicate_races_with_the_step_before_it_and_not_with_its_original():
+    assert causes(counterexample(Trade(), "earned", duplicates=1)) == [
+        "step 3: The network duplicates receipt number=1 from shop to buyer",
+        "step 6: buyer receives receipt number=1 from shop and files, after step 5 (buyer orders); in the other order "
+        "the promise holds",
+    ]
+
+
+def test_the_steps_that_an_observer_recorded_show_its_changes_and_are_no_writers():
+    trace = counterexample(Trade(), "few")
+    sections = dict(cause_sections(trace))
+    assert sections["observed steps"] == ["step 1: buyer orders (tally.orders 0 → 1)"]
+    assert sections["last writes"] == ["step 4: observer('tally').is_too_many = yes"]
+    assert trace.blamed_edits(4) == ("tally.orders 1 → 2", "tally.is_too_many no → yes")
+
+
+def test_the_legend_explains_the_marks_that_the_picture_has():
+    trace = counterexample(Trade(), "earned", duplicates=1)
+    legend = lay_out(evolve(trace, way_out=(5, "something else"))).legend
+    assert [(entry.symbol, entry.text) for entry in legend] == [
+        ("red ring", "Look here first: steps 1, 5 and 6"),
+        ("amber", "Another write that is named above"),
+        ("green ring", "The last step with a safe alternative"),
+    ]
