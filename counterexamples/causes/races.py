@@ -8,7 +8,8 @@ still happen.
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from typing import Any
 
 from attrs import evolve
 
@@ -61,6 +62,18 @@ def _move_before(run: Run, first: int, second: int) -> Avoidance | None:
     return run.experiments.avoidance(first - 1, run.actions(order), required=run.step(second).action)
 
 
+def _is_cured_by_reading_later(run: Run, reader: int, writer: int, actor: int) -> bool:
+    """Return whether the violation disappears if a read follows a write, before ``actor`` uses what was read.
+
+    If one node takes all three steps, the reader must still take its step after the write. Otherwise a node's own
+    history would count, such as the term that it has recorded in a log entry, or the number that it has sent.
+    """
+    found = _swap(run, reader, writer)
+    nodes = {run.step(number).node for number in (reader, writer, actor)}
+    is_own_history = len(nodes) == 1 and None not in nodes
+    return found is not None and not (is_own_history and run.step(reader).action in found.missed)
+
+
 # Lost updates.
 
 
@@ -87,7 +100,7 @@ def _lost_update(run: Run, location: Location, lost: int, number: int) -> Iterat
         if location[0] in ("", run.step(source).node)
         and (source == lost or flow.depends(source, location, overwritten if source < lost else old))
     ]
-    if not readers or max(readers) >= lost or not _swap(run, max(readers), lost):
+    if not readers or max(readers) >= lost or not _is_cured_by_reading_later(run, max(readers), lost, number):
         return
     name, stale = location[1], flow.values[max(readers) - 1][location]
     step, message = run.step(number), run.received(number)
@@ -109,29 +122,17 @@ def _stale_read_or_overtaking(run: Run, *, has_faults: bool) -> list[RootCause]:
     """Return a stale read and an overtaken message. Indirect stale reads count only if nothing else is a cause."""
     needs_overlap = run.experiments.needs_overlap
     pair = next(_overtakings(run), None) if needs_overlap else None
-    overtaken = [] if pair is None else [_describe_overtaking(*pair)]
+    overtaken = [] if pair is None else [_describe_overtaking(run, *pair)]
     rewrites = [cause.step for cause in run.blame if cause.is_compared]
     for race in stale_reads(run.flow, run.recording, run.read, rewrites)[:MAX_CANDIDATES]:
         is_candidate = race.is_direct or (needs_overlap and not (has_faults or overtaken))
-        if is_candidate and _is_cured_by_reading_later(run, race):
+        if is_candidate and _is_cured_by_reading_later(run, race.reader, race.writer, race.actor):
             read, act = _describe_stale_read(run, race)
             if pair and pair[0].delivered_by == act.step:
                 newer = f"the newer {name_of(pair[1])} (step {pair[1].delivered_by})"
                 return [read, evolve(act, text=f"{act.text}; it comes after {newer}")]
             return [read, act, *overtaken]
     return overtaken
-
-
-def _is_cured_by_reading_later(run: Run, race: StaleRead) -> bool:
-    """Return whether the violation disappears if a read follows the write.
-
-    If one node takes all three steps, the reader must still take its step after the write. Otherwise a node's own
-    history would count, such as the term that it has recorded in a log entry.
-    """
-    found = _swap(run, race.reader, race.writer)
-    nodes = {run.step(number).node for number in (race.reader, race.writer, race.actor)}
-    is_own_history = len(nodes) == 1 and None not in nodes and not race.is_direct
-    return found is not None and not (is_own_history and run.step(race.reader).action in found.missed)
 
 
 def _describe_stale_read(run: Run, race: StaleRead) -> tuple[RootCause, RootCause]:
@@ -182,10 +183,15 @@ def _overtakings(run: Run) -> Iterator[tuple[TraceMessage, TraceMessage]]:
             yield older, newer
 
 
-def _describe_overtaking(older: TraceMessage, newer: TraceMessage) -> RootCause:
+def _describe_overtaking(run: Run, older: TraceMessage, newer: TraceMessage) -> RootCause:
     old, new = (f"{name_of(message)} (sent in step {message.sent_by})" for message in (older, newer))
-    if older.delivered_by:
-        return RootCause(older.delivered_by, f"{older.to} receives {old} after {new}")
+    if older.delivered_by and newer.delivered_by:
+        text, number = f"{older.to} receives {old} after {new}", older.delivered_by
+        rival = _nearest_rival(run, newer.delivered_by, number, excused=run.actions([number]))
+        if rival == newer.delivered_by:
+            return RootCause(number, text)
+        text += f" and after step {rival} ({run.step(rival).description}); before that step it is harmless"
+        return RootCause(number, text, after=rival)
     text = f"{older.to} receives {new} before {old}, which is still in flight"
     return RootCause(newer.delivered_by or 0, text, message=older.number)
 
@@ -204,7 +210,7 @@ def _decisive_order(run: Run) -> list[RootCause]:
         # An earlier timeout or choice that does something else is another step, and not the same one in another order.
         if not run.received(second) and run.step(second).action in found.changed:
             continue
-        rival = _nearest_rival(run, first, second, found)
+        rival = _nearest_rival(run, first, second, excused=found.missed)
         if not _are_equal(run, rival, second):
             text = (
                 f"{run.step(second).description}, after step {rival} ({run.step(rival).description}); "
@@ -214,15 +220,16 @@ def _decisive_order(run: Run) -> list[RootCause]:
     return []
 
 
-def _nearest_rival(run: Run, first: int, second: int, found: Avoidance) -> int:
+def _nearest_rival(run: Run, first: int, second: int, excused: Sequence[Any]) -> int:
     """Return the last step that ``second`` must precede to avoid the violation as it does before ``first``.
 
-    On its way to ``first`` it passes the steps in between, and passing one of those may be all that matters.
+    On its way to ``first`` it passes the steps in between, and passing one of those may be all that matters. Only
+    the ``excused`` actions may lose their effect.
     """
     for number in range(second - 1, first, -1):
         if _is_ordinary(run, run.step(number)) and _do_conflict(run, number, second):
             nearer = _swap(run, number, second)
-            if nearer and all(action in found.missed for action in nearer.missed):
+            if nearer and all(action in excused for action in nearer.missed):
                 return number
     return first
 

@@ -31,6 +31,8 @@ def marked_steps(run: Run, causes: Sequence[RootCause], facts: Sequence[RootCaus
     )
     named = [number for group in groups for number in sorted(group, key=run.lateness, reverse=True)]
     marked = [number for number in dict.fromkeys(named) if _runs_the_model(run, number) or number in erasing]
+    if run.experiments.is_stuck and any(not cause.is_fault and cause.fields for cause in causes):
+        return tuple(sorted(marked[:MAX_MARKS]))  # the steps after a disabling write only show its effect
 
     writers = {cause.step for cause in run.blame} - {0}
     ends = {len(run.steps), *writers, *(cause.after for cause in causes if cause.after)}

@@ -36,6 +36,8 @@ from .theme import THEMES, ThemeName
 
 _HANGING_INDENT = 12.0
 """The indentation of the further lines of a change."""
+_MAX_GAP = 3.0
+"""The largest distance between a mark and the start of an arrow that still looks connected."""
 _BEND_RADIUS = 7.0
 """The radius with which an arrow turns from its track."""
 
@@ -337,9 +339,12 @@ class _Painter:
         below = CHIP_HEIGHT / 2 if self.half_width.get(route.sent, 0) > 10 else DOT_RADIUS
         start = layout.y(route.sent) + below if route.sent else layout.top
         path = f"M{x:.1f} {start:.1f}"
-        if message.sender == message.to and route.sent in self.half_width:
+        sender, half_width = layout.columns[message.sender], self.half_width.get(route.sent)
+        if (
+            half_width and abs(x - sender) > half_width + _MAX_GAP
+        ):  # the track does not touch the sender's mark
             start = layout.y(route.sent)
-            path = f"M{layout.columns[message.to] + self.half_width[route.sent]:.1f} {start:.1f}H{x:.1f}"
+            path = f"M{sender + route.side * half_width:.1f} {start:.1f}H{x:.1f}"
         bend, turn = min(_BEND_RADIUS, max(y - start, 0)), 1 if stop > x else -1
         path += f"V{y - bend:.1f}q0 {bend:.1f} {turn * bend:.1f} {bend:.1f}H{stop - turn * 5:.1f}"
         colour = theme.fault if route.is_lost else theme.arrow

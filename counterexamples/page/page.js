@@ -32,7 +32,7 @@ function drawCaveats() {
 
 /** Show the explanation cards: the blamed steps, the variant, the faults needed, and the last way out. */
 function drawWhy() {
-  const { causes, obstacles = [], origins = [], lastWrites = [], observed = [], marked = [], mistake, needs, spare, exit, exitIsUnknown, loop } = promise(), cards = []
+  const { causes, obstacles = [], origins = [], lastWrites = [], observed = [], mistake, needs, spare, exit, exitIsUnknown, loop } = promise(), cards = []
   const card = (heading, ...content) => cards.push(el('div', { class: 'card' }, el('h2', {}, heading), content))
   const link = ([step, words]) => el('button', { class: 'cause', onclick: () => back(step) }, el('span', { class: 'number' }, step ? String(step) : 'start'), words)
   if (causes.length) card('Caused by', causes.map(link))
@@ -40,7 +40,6 @@ function drawWhy() {
   if (origins.length) card('Value from', origins.map(link))
   if (lastWrites.length) card('Last written by', lastWrites.map(link))
   if (observed.length) card('Observer saw', observed.map(link))
-  if (marked.length) card('Look at the red rings', el('p', {}, `Inspect ${marked.length > 1 ? 'these steps' : 'this step'} first: ${marked.join(', ')}.`))
   if (mistake) card(mistake[0], el('p', {}, mistake[1]))
   if (needs.length) card('Faults and rules needed', needs.map(([isNeeded, what, rest]) => el('p', { class: !isNeeded && 'small' }, isNeeded ? el('b', {}, what) : what, rest)))
   if (spare.length) card('With one more fault', spare.map(([isBroken, what, rest]) => el('p', { class: !isBroken && 'small' }, isBroken ? el('b', {}, what) : what, rest)))
@@ -57,7 +56,9 @@ function drawWhy() {
 
 function drawFoot() {
   const keys = [['←', '→'], ['1', '…', '9'], ['Esc'], ['t']], meaning = ['step', 'take another step', 'back to the run that was found', 'light or dark']
+  const { marked = [] } = promise()
   $('foot').replaceChildren(...[
+    marked.length > 0 && el('p', {}, `Red rings show where to look first: ${marked.length > 1 ? 'steps' : 'step'} ${marked.join(', ')}.`),
     data.command && el('p', {}, el('code', {}, data.command)),
     promise().test && el('details', {}, el('summary', {}, 'As a test'), el('pre', { tabindex: 0 }, promise().test)),
     data.live && el('details', {}, el('summary', { onclick: writeTest }, 'Your run as a test'), el('pre', { id: 'test', tabindex: 0 })),

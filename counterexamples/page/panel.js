@@ -21,7 +21,7 @@ function changesOf(step) {
 }
 
 function drawStory(visited, steps) {
-  const { exit, times, specification, loop, read = [] } = promise()
+  const { exit, times, specification, loop, read = [], marked = [] } = promise()
   const isFound = !isOffTrace()
   $('story').replaceChildren(...steps.map((step, at) => {
     const fold = foldAt(step.number)
@@ -34,7 +34,7 @@ function drawStory(visited, steps) {
     const writes = names.length ? [...blamed.filter((write) => !step.writes.includes(write)), ...step.writes] : []
     const isRepeated = !names.length && isFound && loop !== null && at >= loop
     const hasStopped = stoppedAfter(step.number).length > 0
-    const classes = ['row', isNow && 'now', step.number > position && 'later', step.isFault && 'fault', step.source && 'code', isRepeated && 'repeats', !names.length && isFound && promise().rings.some(([row]) => row === step.number) && 'blamed'].filter(Boolean)
+    const classes = ['row', isNow && 'now', step.number > position && 'later', step.isFault && 'fault', step.source && 'code', isRepeated && 'repeats', isFound && marked.includes(step.number) && 'marked', !names.length && isFound && promise().rings.some(([row]) => row === step.number) && 'blamed'].filter(Boolean)
     return el('li', { class: classes.join(' '), style: hasStopped && `padding-bottom:${STOPPED_HEIGHT * stoppedAfter(step.number).length}px` },
       el('button', { class: 'pick', 'aria-current': isNow && 'step', onclick: () => go(step.number) },
         el('span', { class: 'number' }, String(step.number), isFound && times[at] && el('small', {}, times[at])),

@@ -117,6 +117,7 @@ def save_trace_pictures(
     """Save the requested pictures of one run; return the lines that announce them."""
     from everyway.counterexamples.drawing.stategraph import around, parts_with_network, save_graph
     from everyway.counterexamples.render import save
+    from everyway.counterexamples.story import told
 
     if options.diagram is not None:
         save(trace, options.diagram, _theme(options))
@@ -127,6 +128,7 @@ def save_trace_pictures(
             system,
             path,
             parts_with_network,
+            lambda action: told(action, system),
             title=title,
             trapped=verdict.trapped,
             is_violation=trace.is_violation and trace.loop is None,

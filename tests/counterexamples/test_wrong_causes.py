@@ -121,3 +121,45 @@ def test_the_legend_explains_the_marks_that_the_picture_has():
         ("amber", "Another write that is named above"),
         ("green ring", "The last step with a safe alternative"),
     ]
+
+
+@frozen
+class Publisher(Node):
+    version: int = durable(0)
+
+    @choice
+    def publish(self):
+        if self.version < 2:
+            return self.become(version=self.version + 1).send("mirror", Order(self.version + 1))
+
+
+@frozen
+class Mirror(Node):
+    version: int = durable(0)
+    floor: int = durable(0)
+    count: int = durable(0)
+
+    @on(Order)
+    def apply(self, order):
+        version = order.number if order.number > self.floor else self.version
+        return self.become(version=version, floor=version, count=self.count + 1)
+
+    @choice
+    def prune(self):
+        if self.floor:
+            return self.become(floor=0)
+
+
+class Mirroring(Protocol):
+    def nodes(self):
+        return {"publisher": Publisher(), "mirror": Mirror()}
+
+    def promises(self):
+        return [always(lambda world: world["mirror"].version >= world["mirror"].count, name="current")]
+
+
+def test_an_overtaken_message_names_the_step_before_which_it_is_harmless():
+    assert causes(counterexample(Mirroring())) == [
+        "step 5: mirror receives order number=1 (sent in step 1) after order number=2 (sent in step 2) and after "
+        "step 4 (mirror prunes); before that step it is harmless"
+    ]

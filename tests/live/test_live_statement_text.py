@@ -110,3 +110,8 @@ def test_any_text_is_accepted():
         text = f"{generator.choice(['', 'SELECT', 'INSERT INTO t', 'UPDATE t SET', 'DELETE FROM'])} {text}"
         assert {use.verb for use in table_uses(text)} <= {"SELECT", "INSERT", "UPSERT", "UPDATE", "DELETE"}
         assert len(shorten_statement(text, [])) <= len(text) + 3
+
+
+def test_a_recursive_query_is_no_table():
+    statement = "WITH RECURSIVE up AS (SELECT id FROM folder UNION SELECT id FROM up) SELECT id FROM up"
+    assert [use.table for use in table_uses(statement)] == ["folder"]

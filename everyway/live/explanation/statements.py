@@ -82,7 +82,8 @@ def _uses(tokens: Tokens) -> Iterator[TableUse]:
 
 def _opaque_uses(tokens: Tokens, verb: str, parts: dict[str, list[Token]]) -> Iterator[TableUse]:
     """Yield the tables of a compound statement, with unknown rows and values."""
-    defined = {item[0].name for item in split(parts.get("WITH", ())) if item}
+    named_queries = [token for token in parts.get("WITH", ()) if token.keyword != "RECURSIVE"]
+    defined = {item[0].name for item in split(named_queries) if item}
     written = table_aliases(parts.get("FROM" if verb == "DELETE" else verb, ())) if verb != "SELECT" else {}
     names = _names(tokens)
     for table in dict.fromkeys(table for _, table in all_tables(tokens) if table not in defined):

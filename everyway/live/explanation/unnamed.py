@@ -56,7 +56,9 @@ class UnnamedCauses:
         stale = [part for part in of_swaps if part.stale_read]
         main = [*of_faults, *stale, *reversed(of_swaps)][0]
         parts = sorted([*of_faults, *of_swaps], key=lambda part: part.steps)
-        description = " ".join(part.sentences for part in parts)
+        # The description of a stale read has its effect too, so that pair needs no sentence of its own.
+        told = [part for part in parts if not any(set(part.steps) < set(other.steps) for other in stale)]
+        description = " ".join(part.sentences for part in told)
         steps = sorted({number for part in parts for number in part.steps if number <= self._length})
         culprit = main.culprit if main.culprit in steps else steps[-1]
         if (operation := main.operation) is None:
