@@ -62,16 +62,18 @@ def _move_before(run: Run, first: int, second: int) -> Avoidance | None:
     return run.experiments.avoidance(first - 1, run.actions(order), required=run.step(second).action)
 
 
-def _is_cured_by_reading_later(run: Run, reader: int, writer: int, actor: int) -> bool:
+def _is_cured_by_reading_later(run: Run, location: Location, reader: int, writer: int, actor: int) -> bool:
     """Return whether the violation disappears if a read follows a write, before ``actor`` uses what was read.
 
-    If one node takes all three steps, the reader must still take its step after the write. Otherwise a node's own
-    history would count, such as the term that it has recorded in a log entry, or the number that it has sent.
+    The reader must still take its step after the write, unless the new value is what stops it, as in check-then-act.
+    That exception does not apply if one node takes all three steps: its own history is no stale read.
     """
     found = _swap(run, reader, writer)
+    if found is None or run.step(reader).action not in found.missed:
+        return found is not None
+    is_guard = not run.flow.results(reader, None, location, run.flow.values[writer].get(location))
     nodes = {run.step(number).node for number in (reader, writer, actor)}
-    is_own_history = len(nodes) == 1 and None not in nodes
-    return found is not None and not (is_own_history and run.step(reader).action in found.missed)
+    return is_guard and (len(nodes) > 1 or None in nodes)
 
 
 # Lost updates.
@@ -100,7 +102,11 @@ def _lost_update(run: Run, location: Location, lost: int, number: int) -> Iterat
         if location[0] in ("", run.step(source).node)
         and (source == lost or flow.depends(source, location, overwritten if source < lost else old))
     ]
-    if not readers or max(readers) >= lost or not _is_cured_by_reading_later(run, max(readers), lost, number):
+    if (
+        not readers
+        or max(readers) >= lost
+        or not _is_cured_by_reading_later(run, location, max(readers), lost, number)
+    ):
         return
     name, stale = location[1], flow.values[max(readers) - 1][location]
     step, message = run.step(number), run.received(number)
@@ -126,7 +132,9 @@ def _stale_read_or_overtaking(run: Run, *, has_faults: bool) -> list[RootCause]:
     rewrites = [cause.step for cause in run.blame if cause.is_compared]
     for race in stale_reads(run.flow, run.recording, run.read, rewrites)[:MAX_CANDIDATES]:
         is_candidate = race.is_direct or (needs_overlap and not (has_faults or overtaken))
-        if is_candidate and _is_cured_by_reading_later(run, race.reader, race.writer, race.actor):
+        if is_candidate and _is_cured_by_reading_later(
+            run, race.location, race.reader, race.writer, race.actor
+        ):
             read, act = _describe_stale_read(run, race)
             if pair and pair[0].delivered_by == act.step:
                 newer = f"the newer {name_of(pair[1])} (step {pair[1].delivered_by})"
