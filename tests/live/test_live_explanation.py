@@ -4,6 +4,7 @@ import asyncio
 import json
 import pickle
 import re
+import time
 from contextlib import suppress
 from functools import partial
 
@@ -284,6 +285,21 @@ def test_an_expired_lock_comes_with_the_lost_update(live):
     report = explore(
         live, add, lambda run: int(store.get("n")) == len(run.records), pauses=1, pause_for="31s"
     )
+    assert patterns(report) == ["expired lock", "lost update"]
+
+
+def test_a_lock_that_expires_without_a_fault_comes_first_too(live):
+    store = connect_redis()
+
+    def add():
+        while not store.set("lock", "held", nx=True, ex=2):
+            time.sleep(3)
+        count = int(store.get("n") or 0)
+        time.sleep(5)
+        store.set("n", count + 1)
+        store.delete("lock")
+
+    report = explore(live, add, lambda: int(store.get("n")) == 2)
     assert patterns(report) == ["expired lock", "lost update"]
 
 

@@ -20,8 +20,9 @@ def find_candidates(
 ) -> list[Candidate]:
     """Return the patterns of a failing schedule in the order in which they are tested, and reported if they pass.
 
-    First come those that involve a fault, which shrinking would have removed if it were not needed; the last request
-    of an actor that failed; and the columns that the check read.
+    First comes an expired lock, which is what permits the other races. Then come those that involve a fault, which
+    shrinking would have removed if it were not needed; the last request of an actor that failed; and the columns that
+    the check read.
     """
     operations, checked = operations_of(steps), operations_of(check_requests)
     faults = {number for number, one in enumerate(steps, 1) if one.option.move in FAULTS}
@@ -36,6 +37,7 @@ def find_candidates(
         is_needed = not faults.isdisjoint(conflict.steps) or any(one.step in conflict.steps for one in last)
         is_checked = bool(reads) or is_service
         return (
+            conflict.pattern is Pattern.EXPIRED_LOCK,
             is_needed,
             is_checked and ("*" in names or not names.isdisjoint(conflict.columns)),
             is_checked,
