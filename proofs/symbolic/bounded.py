@@ -17,7 +17,7 @@ from everyway.language import EverywayError, World
 from .automata import Automata
 from .claims import Claim, FrameClaim
 from .frames import Frame, Frames, StepVariables
-from .sat import Solver, SolverGaveUpError
+from .sat import Solution, Solver, SolverGaveUpError
 
 INITIAL_COUNTER_CAP = 2
 
@@ -91,7 +91,7 @@ class BoundedChecker:
                 continue
             return self._path(solution, depth)
 
-    def _path(self, solution: frozenset[int], depth: int) -> tuple[Visit, ...]:
+    def _path(self, solution: Solution, depth: int) -> tuple[Visit, ...]:
         """Return the run that a solution encodes, after replaying it with the reference semantics."""
         system = self.automata.system
         worlds = [self.frames.world_in(frame, solution) for frame in self._frames[: depth + 1]]
@@ -123,7 +123,7 @@ class BoundedChecker:
             raise EverywayError("internal error: the run that the solver found is not a violation.")
         return tuple(path)
 
-    def _actions(self, solution: frozenset[int], number: int) -> list[object]:
+    def _actions(self, solution: Solution, number: int) -> list[object]:
         label = next(label for label, taken in self._taken[number].labels.items() if taken in solution)
         value = self.frames.values_in(self._frames[number], solution)[self.automata.labels[label].node]
         return [move.action for move in self.automata.labels[label].moves if move.source == value]
@@ -135,7 +135,7 @@ def world_of(visit: Visit) -> World:
     return visit.state
 
 
-def _is_true(literal: int, solution: frozenset[int]) -> bool:
+def _is_true(literal: int, solution: Solution) -> bool:
     return literal in solution if literal > 0 else -literal not in solution
 
 

@@ -21,7 +21,7 @@ from everyway.language import ModelError, UsageError, World
 
 from .automata import Automata
 from .frames import Frame
-from .sat import Solver
+from .sat import Solution, Solver
 
 MAX_TABULATED_COMBINATIONS = 4_096
 """A per-node or per-pair predicate is tabulated in advance if it has at most this many combinations of values."""
@@ -245,7 +245,7 @@ class FrameClaim:
         return self._groups[key]
 
     def is_spurious(
-        self, solution: frozenset[int], values: tuple[int, ...], copies: dict[int, int], world: World
+        self, solution: Solution, values: tuple[int, ...], copies: dict[int, int], world: World
     ) -> bool:
         """Evaluate the parts that a solution claims are violated, and return whether any claim was spurious."""
         wrong = False

@@ -14,7 +14,7 @@ from attrs import frozen
 from everyway.language import World
 
 from .automata import Automata
-from .sat import Solver
+from .sat import Solution, Solver
 
 
 @frozen(eq=False)
@@ -184,14 +184,14 @@ class Frames:
 
     # Reading solutions.
 
-    def values_in(self, frame: Frame, solution: frozenset[int]) -> tuple[int, ...]:
+    def values_in(self, frame: Frame, solution: Solution) -> tuple[int, ...]:
         """Return each node's value in a solution."""
         return tuple(
             next(value for value, variable in variables.items() if variable in solution)
             for variables in frame.values
         )
 
-    def copies_in(self, frame: Frame, solution: frozenset[int]) -> dict[int, int]:
+    def copies_in(self, frame: Frame, solution: Solution) -> dict[int, int]:
         """Return how many copies of each envelope are in flight in a solution."""
         counts = {
             envelope: sum(variable in solution for variable in copies)
@@ -199,7 +199,7 @@ class Frames:
         }
         return {envelope: count for envelope, count in counts.items() if count}
 
-    def world_in(self, frame: Frame, solution: frozenset[int]) -> World:
+    def world_in(self, frame: Frame, solution: Solution) -> World:
         """Return the world of a frame in a solution."""
         return self.automata.world_of(self.values_in(frame, solution), self.copies_in(frame, solution))
 

@@ -7,18 +7,25 @@ clauses a second, which is ten times faster than building terms in Python.
 from __future__ import annotations
 
 import math
-import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from everyway.language import EverywayError
 from everyway.proofs.solver import Answer, Engine, answer_of, new_context, new_solver, set_timeout
 
-_TRUE = re.compile(r"\(define-fun k!(\d+) \(\) Bool\s+true\)")
-
 
 class SolverGaveUpError(EverywayError):
     """The solver did not decide a query within its time limit."""
+
+
+class Solution:
+    """The true variables of a solution. Each is read on demand, because callers need few of very many."""
+
+    def __init__(self, is_true: Callable[[int], bool]) -> None:
+        self._is_true = is_true
+
+    def __contains__(self, literal: int) -> bool:
+        return literal > 0 and self._is_true(literal)
 
 
 class Solver:
@@ -93,7 +100,7 @@ class Solver:
         self.add(*literals)
         self.at_most_one(literals)
 
-    def solve(self, assumptions: Iterable[int] = ()) -> frozenset[int] | None:
+    def solve(self, assumptions: Iterable[int] = ()) -> Solution | None:
         """Return the true variables of a solution under the assumptions, or None if there is no solution.
 
         Raises ``SolverGaveUpError`` if the time limit is reached.
@@ -108,8 +115,8 @@ class Solver:
             return None
         if answer is Answer.UNKNOWN:
             raise SolverGaveUpError(f"z3 gave up ({self._solver.reason_unknown()})")
-        # Parsing the model as text is much faster than reading its terms in Python.
-        return frozenset(map(int, _TRUE.findall(self._solver.model().sexpr())))
+        model = self._solver.model()
+        return Solution(lambda variable: self._z3.is_true(model.eval(self._literal(variable))))
 
     def _literal(self, literal: int) -> Any:
         if literal not in self._terms:

@@ -105,7 +105,8 @@ def drawn(count):
     return found
 
 
-@mock.patch("everyway.explorer.large.ranks.SPIN_SECONDS", 0.001)  # there are more ranks than cores
+@mock.patch("everyway.explorer.large.ranks.SPIN_SECONDS", 0)  # there are more ranks than cores
+@mock.patch("everyway.explorer.large.ranks.POLL_SECONDS", 0.0002)
 @mock.patch.object(store, "MAX_BATCH", 20)
 @mock.patch.object(layout, "BITS_PER_WORD", 20)
 @mock.patch.object(team, "sources", mock.Mock(return_value={}))
