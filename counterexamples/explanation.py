@@ -43,10 +43,13 @@ class Need:
     """The number of states that this check visited."""
     length: int | None = None
     """If the outcome is "violated": the length of that counterexample."""
+    is_reduced: bool = False
+    """Whether each of the ``states`` stands for many."""
 
     def __str__(self) -> str:
         if self.outcome == "holds":
-            return f"{self.what}: {self.without} the promise holds in all {self.states:,} states"
+            states = f"{self.states:,} {'reduced states' if self.is_reduced else 'states'}"
+            return f"{self.what}: {self.without} the promise holds in all {states}"
         if self.outcome == "violated":
             steps = "" if self.length is None else f", in {counted(self.length, 'step')}"
             return (

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Hashable, Sequence
 
 from everyway.counterexamples.trace import RootCause
-from everyway.language.action import Action
+from everyway.language.action import Action, Kind
 
 from .run import Run
 
@@ -24,8 +24,10 @@ def marked_steps(run: Run, causes: Sequence[RootCause], facts: Sequence[RootCaus
     depends, the latest first: a shortest run ends soon after the mistake.
     """
     erasing = {cause.step for cause in causes if cause.fields}
+    if causes:  # then the step that merely submitted a value is no suspect
+        facts = [fact for fact in facts if run.step(fact.step).kind is not Kind.CHOICE]
     groups = (
-        [cause.step for cause in causes],
+        [_handling_step(run, cause.step) for cause in causes],
         [cause.after for cause in causes if cause.after],
         [fact.step for fact in facts],
     )
@@ -44,6 +46,12 @@ def marked_steps(run: Run, causes: Sequence[RootCause], facts: Sequence[RootCaus
         if all(_behaviour(run, number) != _behaviour(run, other) for other in marked):
             marked.append(number)
     return tuple(sorted(marked[:MAX_MARKS]))
+
+
+def _handling_step(run: Run, number: int) -> int:
+    """Return the step in which the model's code meets a cause: for a duplication, the delivery of the copy."""
+    copies = (message for message in run.messages if message.copied_by == number)
+    return next((copy.delivered_by for copy in copies if copy.delivered_by), number)
 
 
 def _runs_the_model(run: Run, number: int) -> bool:

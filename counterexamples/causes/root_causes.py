@@ -50,7 +50,9 @@ def _causes_and_facts(run: Run) -> Diagnosis:
     if not run.experiments.is_stuck:
         causes = causes or early_timeout(run)
         racing = races(run, has_faults=bool(causes))
-        causes += racing or undoing_write(run)
+        # Beside a crash that has erased a value, an ordinary reset such as the end of a lease is not to blame.
+        has_erasure = any(cause.fields for cause in causes)
+        causes += racing or ([] if has_erasure else undoing_write(run))
         return Diagnosis(_in_order(causes), origins=tuple(origin(run, racing)))
     blockers, facts = obstacles(run)
     if run.experiments.is_trapped and not (causes or blockers):

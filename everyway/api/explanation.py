@@ -171,7 +171,8 @@ def _needs(check: Check, verdict: Verdict, trace: Trace, seconds: float) -> Iter
             yield Need(what, without, Outcome.UNKNOWN.value, 0, None)
         else:
             (decided,), statistics = found
-            yield Need(what, without, decided.outcome.value, statistics.states, decided.length)
+            outcome = decided.outcome.value
+            yield Need(what, without, outcome, statistics.states, decided.length, statistics.is_reduced)
 
 
 def fault_margins(check: Check, verdicts: Sequence[Verdict], seconds: float) -> dict[str, list[Need]]:

@@ -115,15 +115,17 @@ def _verdict(report: Report, verdict: Verdict) -> dict[str, Any]:
     }
 
 
+def _without_flags(record: Any) -> dict[str, Any]:
+    """Return the fields of a record, except those that only choose its wording."""
+    return attrs.asdict(record, filter=lambda field, _: not field.name.startswith("is_"))
+
+
 def _explanation(report: Report, verdict: Verdict, trace: Trace) -> dict[str, Any]:
     explanation = report.explanation(verdict, trace)
     return {
-        "causes": [
-            attrs.asdict(cause, filter=lambda field, _: not field.name.startswith("is_"))
-            for cause in trace.blame
-        ],
+        "causes": [_without_flags(cause) for cause in trace.blame],
         "mistake": explanation.mistake or None,
-        "needs": [attrs.asdict(need) for need in explanation.needs],
+        "needs": [_without_flags(need) for need in explanation.needs],
         "ways_out": None if explanation.ways_out is None else [list(ways) for ways in explanation.ways_out],
     }
 

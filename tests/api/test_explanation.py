@@ -60,3 +60,9 @@ def test_fault_margins_name_the_faults_that_would_violate_a_property() -> None:
         ("a partition", "violated", 3),
     ]
     assert {need.outcome for need in found["agreement"]} == {"holds"}
+
+
+def test_a_count_of_reduced_states_is_called_so() -> None:
+    _, explanation = explained(ThreePhaseCommit(), "agreement", partitions=1, reduce=True)
+    [need] = explanation.needs
+    assert str(need) == f"a partition: without one the promise holds in all {need.states} reduced states"

@@ -1,7 +1,7 @@
 """An explanation names no message that is never sent, no swap of equal steps, and no writer that wrote nothing."""
 
 from attrs import evolve, frozen
-from test_root_causes import causes, counterexample
+from test_root_causes import Bank, causes, counterexample
 
 from everyway import (
     Message,
@@ -14,6 +14,7 @@ from everyway import (
     durable,
     on,
     timeout,
+    volatile,
 )
 from everyway.counterexamples.drawing.layout import lay_out
 from everyway.counterexamples.explanation import cause_sections
@@ -117,7 +118,7 @@ def test_the_legend_explains_the_marks_that_the_picture_has():
     trace = counterexample(Trade(), "earned", duplicates=1)
     legend = lay_out(evolve(trace, way_out=(5, "something else"))).legend
     assert [(entry.symbol, entry.text) for entry in legend] == [
-        ("red ring", "Look here first: steps 1, 5 and 6"),
+        ("red ring", "Look here first: steps 2, 5 and 6"),
         ("amber", "Another write that is named above"),
         ("green ring", "The last step with a safe alternative"),
     ]
@@ -163,3 +164,61 @@ def test_an_overtaken_message_names_the_step_before_which_it_is_harmless():
         "step 5: mirror receives order number=1 (sent in step 1) after order number=2 (sent in step 2) and after "
         "step 4 (mirror prunes); before that step it is harmless"
     ]
+
+
+class Acquire(Message): ...
+
+
+@frozen
+class Holder(Node):
+    has_asked: bool = durable(False)
+    token: int = durable(0)
+    can_fail = False
+
+    @choice
+    def ask(self):
+        if not self.has_asked:
+            return self.become(has_asked=True).send("lock", Acquire())
+
+    @on(Receipt)
+    def hold(self, receipt):
+        return self.become(token=receipt.number)
+
+
+@frozen
+class Lock(Node):
+    holder: str | None = durable(None)
+    counter: int = volatile(0)
+
+    @on(Acquire)
+    def grant(self, _, client):
+        if self.holder is None:
+            return self.become(holder=client, counter=self.counter + 1).send(
+                client, Receipt(self.counter + 1)
+            )
+
+    @choice
+    def expire(self):
+        if self.holder:
+            return self.become(holder=None)
+
+
+class Tokens(Protocol):
+    def nodes(self):
+        return {"a": Holder(), "b": Holder(), "lock": Lock()}
+
+    def promises(self):
+        return [
+            always(lambda world: not world["a"].token or world["a"].token != world["b"].token, name="own")
+        ]
+
+
+def test_the_end_of_a_lease_is_no_cause_beside_a_crash_that_erases_the_counter():
+    trace = counterexample(Tokens(), crashes=1, restarts=1)
+    assert [(cause.is_fault, cause.fields) for cause in trace.root_causes] == [(True, ("counter",))]
+
+
+def test_a_duplicate_is_marked_where_the_copy_is_handled():
+    trace = counterexample(Bank(), "once", duplicates=1)
+    [copy] = [message for message in trace.messages if message.copy_of is not None]
+    assert trace.marked == (1, copy.delivered_by)
