@@ -8,7 +8,7 @@ definitions of the properties rather than any algorithm.
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterator
-from itertools import combinations, product
+from itertools import combinations, groupby, product
 from typing import Any, NamedTuple
 
 from attrs import evolve
@@ -768,7 +768,7 @@ class Model:
 
     def deliverable(self, state: State) -> list[Letter]:
         oldest: dict[Any, Letter] = {}
-        for letter in state.flight:
+        for letter, _ in groupby(state.flight):  # a run of equal messages may be very long
             is_queue = self.network_of(letter) in ("fifo", "connection")
             oldest.setdefault(letter[:2] if is_queue else letter, letter)
         return list(oldest.values())

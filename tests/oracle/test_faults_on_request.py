@@ -1,12 +1,11 @@
 """The faults that random cases draw rarely, in every case: each engine agrees with the naive semantics."""
 
-from generated_systems import SMALL, cases
+from generated_systems import cases
 from hypothesis import strategies as st
-from naive import Model, Space
 from random_cases import tried
-from test_the_language_against_naive_semantics import assert_same_steps
+from test_the_language_against_naive_semantics import assert_same_counts, assert_same_steps
 
-from everyway import Faults, check
+from everyway import Faults
 
 BUDGETS = [
     Faults(cuts=1),
@@ -23,9 +22,4 @@ BUDGETS = [
 @tried(5, 30, case=cases(faults=st.sampled_from(BUDGETS)))
 def test_all_engines_have_the_states_and_steps_of_the_naive_semantics(case):
     assert_same_steps(case, max_states=40)
-    if not check(case.system(), [], deadlock=False, limits=SMALL).is_complete:
-        return
-    space = Space(Model(case))
-    for engine in ("auto", "diagrams"):
-        counts = check(case.system(), [], deadlock=False, engine=engine).statistics
-        assert (counts.states, counts.transitions) == (len(space.depths), space.transitions), engine
+    assert_same_counts(case)

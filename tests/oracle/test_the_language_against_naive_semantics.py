@@ -22,7 +22,7 @@ from everyway import (
     possible,
     recoverable,
 )
-from everyway.explorer import Exploration
+from everyway.explorer import Check, Exploration, explore
 from everyway.invariants import no_deadlock
 from everyway.language.message import Call as Part
 
@@ -94,6 +94,16 @@ def assert_same_steps(case: Case, max_states: int) -> None:
         steps = list(system.steps(world))
         assert Counter(text(case, *step) for step in steps) == Counter(model.moves(seen(case, world)))
         assert len({action for action, _ in steps}) == len(steps), "two steps with equal actions"
+
+
+def assert_same_counts(case: Case) -> None:
+    """Assert that the tables and the decision diagrams count the states and steps of a small case correctly."""
+    if not explore(Check.of(case.system(), [], deadlock=False, limits=SMALL)).is_complete:
+        return
+    space = Space(Model(case))
+    for engine in ("auto", "diagrams"):
+        counts = explore(Check.of(case.system(), [], deadlock=False, engine=engine)).statistics
+        assert (counts.states, counts.transitions) == (len(space.depths), space.transitions), engine
 
 
 @tried(20, 40, case=cases())

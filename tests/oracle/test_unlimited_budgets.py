@@ -3,12 +3,11 @@
 from attrs import evolve
 from generated_systems import SMALL, cases
 from hypothesis import strategies as st
-from naive import Model, Space
 from random_cases import tried
 from test_promises_over_time_on_tables import promises
-from test_the_language_against_naive_semantics import assert_same_steps
+from test_the_language_against_naive_semantics import assert_same_counts, assert_same_steps
 
-from everyway import Faults, Outcome, Timeouts, check
+from everyway import Faults, Outcome, Timeouts
 from everyway.explorer.tables.search import TableSearch
 from everyway.language.faults import FAULTS
 
@@ -25,12 +24,7 @@ BUDGETS = [
 @tried(3, 15, case=cases(faults=st.sampled_from(BUDGETS)))
 def test_all_engines_have_the_states_and_steps_of_the_naive_semantics(case):
     assert_same_steps(case, max_states=30)
-    if not check(case.system(), [], deadlock=False, limits=SMALL).is_complete:
-        return
-    space = Space(Model(case))
-    for engine in ("auto", "diagrams"):
-        counts = check(case.system(), [], deadlock=False, engine=engine).statistics
-        assert (counts.states, counts.transitions) == (len(space.depths), space.transitions), engine
+    assert_same_counts(case)
 
 
 @tried(
