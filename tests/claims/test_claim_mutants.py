@@ -10,6 +10,7 @@ from mutants import MUTANTS, mutated
 
 from everyway.claims import CLAIMS, Case, Expected
 from everyway.claims.deciding import decide
+from everyway.explorer import audit
 
 OPPOSITE = {
     Expected.HOLDS: Expected.VIOLATED,
@@ -53,7 +54,10 @@ def bounds(case):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("claim", "cases"), [*case_groups()])
-def test_a_mutant_of_the_model_changes_the_result(claim, cases):
+def test_a_mutant_of_the_model_changes_the_result(claim, cases, monkeypatch):
+    monkeypatch.setattr(
+        audit, "MAX_WORK", audit.MIN_WORK
+    )  # as for the library models that they are made from
     quick = [case for case in cases if not case.is_slow] or cases
     # A variant adds or fixes a bug, so the original protocol serves as its mutant.
     originals = [case.subject.textbook() for case in quick if getattr(case.subject, "variant", "")]
