@@ -18,6 +18,7 @@ class Difference(IntEnum):
     HOST_NAME = auto()
     RANDOM_CHOICE = auto()
     UNFINISHED_WORK = auto()
+    LATE_DAEMON = auto()
     EXIT_HANDLER = auto()
     APPLICATION_AS_FAKE = auto()
     ROW_ORDER = auto()
@@ -38,6 +39,7 @@ MAY_HIDE_BUG = (
     Difference.SHARED_ID,
     Difference.RANDOM_CHOICE,
     Difference.UNFINISHED_WORK,
+    Difference.LATE_DAEMON,
     Difference.EXIT_HANDLER,
     Difference.APPLICATION_AS_FAKE,
     Difference.ROW_ORDER,

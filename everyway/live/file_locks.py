@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import fcntl
 import os
+import re
 import socket
 import sys
 import traceback
@@ -20,11 +21,14 @@ from attrs import frozen
 
 from . import procfs
 from .actors import messages
+from .actors.private_files import original_path
 from .actors.safe_memory import is_harmless_module
 from .errors import UnsupportedError
 from .search.footprint import Access, Mode
 
 FILE_LOCKS = Access("file locks", "", Mode.EXCLUSIVE)
+_UNNAMED = re.compile(r"/#\d+ \(deleted\)$")
+"""How /proc shows a file from ``O_TMPFILE``, which no other actor can open."""
 
 
 @frozen
@@ -91,6 +95,9 @@ class LockAnnouncer:
             connection.recv(1)
 
     def _is_exempt(self, path: str) -> bool:
+        if _UNNAMED.search(path):
+            return True
+        path = original_path(path)
         if any(fnmatch(path, ignored) or path.startswith(ignored + os.sep) for ignored in self._ignored):
             return True
         frames = traceback.walk_stack(sys._getframe())

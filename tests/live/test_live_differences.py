@@ -18,6 +18,7 @@ import uuid
 from concurrent.futures import ThreadPoolExecutor
 from multiprocessing.pool import ThreadPool
 
+import filelock
 import numpy.random
 import pytest
 from live_support import ACCOUNTS, balance, connect_redis, outcomes, psycopg, redis, sql
@@ -87,7 +88,7 @@ LEFT_WORK = {
 def test_the_work_that_an_actor_leaves_is_run(live, work):
     connect_redis().ping()
     assert outcomes(live, both(LEFT_WORK[work]), counter) == [1, 2]
-    assert live.reports[-1].notices == []
+    assert_notices(live.reports[-1], "holds", *["the daemon thread from"] if work == "daemon thread" else [])
 
 
 def test_work_that_does_not_end_is_named(live):
@@ -220,6 +221,16 @@ def test_a_removed_lock_file_is_refused(live, tmp_path, mode):
         live.explore(both(locked), on=1)
 
 
+def test_the_package_filelock_takes_steps(live, tmp_path):
+    def locked(kind):
+        with kind(tmp_path / "lock"):
+            increment()
+
+    assert outcomes(live, both(lambda: locked(filelock.FileLock)), counter) == [2]
+    with pytest.raises(UnsupportedError, match="which changes during the search"):
+        live.explore(both(lambda: locked(filelock.SoftFileLock)), on=1)
+
+
 def test_a_lock_on_a_private_copy_and_on_its_original_is_refused(live, tmp_path):
     def locked(mode):
         with (tmp_path / "lock").open(mode) as file:
@@ -256,12 +267,17 @@ def test_uses_of_the_hash_seed_are_named(live):
         for name in list(set("xyx")):
             keys.incr(name)
 
+    def copy(names):
+        for name in tuple(names):
+            keys.incr(name)
+
     def explore(actor):
         return live.explore(both(actor), on=1)
 
     assert_notices(explore(lambda: keys.incr(hash("x"))), "holds", "a uses hash() of a string")
     assert_notices(explore(lambda: loop({"x", "y"})), "holds", "a sends requests in the order of a set")
     assert_notices(explore(deduplicate), "holds", "a sends requests in the order of a set")
+    assert_notices(explore(lambda: copy({"x", "y"})), "holds", "a sends requests in the order of a set")
     assert_notices(explore(lambda: loop(sorted({"x", "y"}))), "holds")
     assert_notices(explore(lambda: loop({hash(1), 2})), "holds")
 

@@ -89,6 +89,8 @@ TRAPS = {
     "table lock": ("", ["BEGIN", READ, "COMMIT"], ["BEGIN", "LOCK TABLE a NOWAIT", "COMMIT"]),
     "snapshot after a table lock": ("", [REPEATABLE, "LOCK TABLE b", "SELECT 1", READ, "COMMIT"], [WRITE]),
     "snapshot after NOTIFY": ("", [REPEATABLE, "NOTIFY c", "SELECT 1", READ, "COMMIT"], [WRITE]),
+    "weak table lock": ("", ["BEGIN", "LOCK a IN SHARE MODE NOWAIT", "COMMIT"], [WRITE]),
+    "read beside a table lock": ("", ["BEGIN", "LOCK a IN EXCLUSIVE MODE", WRITE, "COMMIT"], [READ]),
     "prepared write": ("", [f"PREPARE p AS {WRITE}", "EXECUTE p"], [READ]),
     "prepared unknown function": (CODE, ["PREPARE p AS SELECT careful()", "EXECUTE P"], ["SELECT bump()"]),
     "savepoint": (

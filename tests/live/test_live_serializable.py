@@ -147,6 +147,24 @@ def test_a_timestamp_in_a_pickle_does_not_mask_its_other_values(live):
     assert "'visits' 1" in anomaly(live, visit)
 
 
+def test_a_lost_extension_of_some_minutes_from_now_is_found(live):
+    keys = connect_redis()
+    found = anomaly(live, lambda: keys.set("until", max(int(keys.get("until") or 0), int(time.time())) + 900))
+    assert found.endswith("value is * +15 min instead of * +30 min")
+
+
+def test_generated_results_must_agree_if_they_do_in_every_serial_order(live):
+    def get_or_create(nx):
+        if not keys.exists("secret"):
+            keys.set("secret", uuid.uuid4().hex, nx=nx)
+        return keys.get("secret").decode()
+
+    keys = connect_redis()
+    found = anomaly(live, lambda: get_or_create(nx=False))
+    assert found == "results['a'] and results['b'] differ instead of being equal"
+    live.verify_serializable(dict.fromkeys("ab", lambda: get_or_create(nx=True)), on=1)
+
+
 def test_a_lost_extension_of_a_key_is_found(live):
     keys = connect_redis()
     keys.set("s", 1, ex=100)

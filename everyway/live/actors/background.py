@@ -72,6 +72,7 @@ class BackgroundWork:
         """The user's line that has started a task or thread."""
         self._timers: list[tuple[asyncio.TimerHandle, str]] = []
         """The callbacks that the user's code has passed to ``call_later``, with its line."""
+        self._outlives_script = False
         self._inherited = set(threading.enumerate())
         self._log_handlers: list[Any] = vars(logging)["_handlerList"]
         self._inherited_log_handlers = list(self._log_handlers)
@@ -186,7 +187,19 @@ class BackgroundWork:
             own = [thread for thread in self._threads() if thread.daemon and self._origins.get(thread)]
             if not own:
                 return
+            self._outlives_script = True
             own[0].join(end - time.monotonic())
+            self._outlives_script = False
+
+    def note_request(self) -> None:
+        """Name a request of a daemon thread that would have been killed by now if the actor were a script."""
+        thread = threading.current_thread()
+        if self._outlives_script and thread.daemon and (origin := self._origins.get(thread)):
+            self._differences.note(
+                Difference.LATE_DAEMON,
+                f"the daemon thread from {origin} sends a request after {self._actor} has returned. It was allowed to "
+                f"finish, as in a server, but a process that exits would lose this work. In that case, join it",
+            )
 
     def _threads(self) -> list[threading.Thread]:
         return [thread for thread in threading.enumerate() if thread not in self._inherited]

@@ -66,6 +66,7 @@ class Child:
     _page: Page
     _pid: int
     _files: FileObserver
+    _background: BackgroundWork | None = None
 
     def __init__(
         self,
@@ -195,6 +196,8 @@ class Child:
             os.write(self._sources, f"{os.fstat(descriptor).st_ino} {site}\n".encode())
         if self._nondeterminism:
             self._nondeterminism.note_request()
+        if self._background:
+            self._background.note_request()
         if misuse := self._shared_memory_misuse():
             self._end(misuse)
 
@@ -253,7 +256,7 @@ class Child:
         if self._nondeterminism:
             self._nondeterminism.actor = self._launch.name
             background = BackgroundWork(self._launch.name, self._scenario.run_for, self._differences)
-            discarded = DiscardedErrors(self._fail)
+            self._background, discarded = background, DiscardedErrors(self._fail)
             function = background.wrap(function, self._scenario.raises)
         if self._launch.watches_sets:
             watch_sets(self._differences)

@@ -34,6 +34,10 @@ _LOGGERS = frozenset({"logging", "loguru"})
 _HARMLESS_PACKAGES = frozenset({"importlib", "zipimport", "pkgutil", "linecache", "py_compile", "tempfile"})
 _HARMLESS_FUNCTIONS = frozenset({"makedirs", "mkdir", "realpath", "resolve"})
 """Functions of the standard library whose effect does not depend on what an earlier schedule has left."""
+_NATIVE_LOCKS = frozenset({"filelock._unix", "filelock._native._unix"})
+"""They look at a lock file only to create or open it for ``flock``, which is a step."""
+_SOFT_LOCKS = "filelock._soft"
+"""For these, the existence of the file is the lock."""
 _TEMPORARY = re.compile(r"/tmp\w{8}(\.log|\.txt)?$")
 _stat = os.stat
 
@@ -235,7 +239,9 @@ def _is_harmless() -> bool:
         if package == "everyway" and module != __name__:  # further out is pytest, from before the fork
             break
         owner = owner_of(frame.f_globals)
-        is_direct &= owner is not Owner.USER
+        is_direct &= owner is not Owner.USER and not module.startswith(_SOFT_LOCKS)
+        if is_direct and module in _NATIVE_LOCKS:
+            return True
         is_standard = owner is Owner.RUNTIME and frame.f_code.co_name in _HARMLESS_FUNCTIONS
         if package in _LOGGERS or (is_direct and (is_standard or package in _HARMLESS_PACKAGES)):
             return True

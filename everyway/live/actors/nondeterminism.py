@@ -195,7 +195,7 @@ class NondeterminismWatch:
             if type(iterator) in _ITERATORS and any(map(_has_seeded_order, gc.get_referents(iterator)))
         }
         if set not in kinds:
-            loops = [frame for frame in loops if list in kinds and _lists_a_set(frame.f_code)]
+            loops = [frame for frame in loops if list in kinds and _lists_a_set(frame)]
         if loops:
             self._differences.note(
                 Difference.SET_ORDER,
@@ -264,13 +264,15 @@ def _has_loop(code: CodeType) -> bool:
     return any(instruction.opname == "FOR_ITER" for instruction in dis.get_instructions(code))
 
 
-def _lists_a_set(code: CodeType) -> bool:
-    """Return whether a function has ``list(set(...))`` or the like, and sorts nothing."""
+def _lists_a_set(frame: FrameType) -> bool:
+    """Return whether a function has ``list(set(...))``, ``list(a_set)`` or the like, and sorts nothing."""
+    code, variables = frame.f_code, frame.f_locals
     if {"sort", "sorted"} & set(code.co_names):
         return False
+    sets = [name for name, value in variables.items() if type(value) in (set, frozenset)]
     return any(
         outer.opname == "LOAD_GLOBAL"
         and outer.argval in ("list", "tuple")
-        and (inner.opname == "BUILD_SET" or inner.argval in ("set", "frozenset"))
+        and (inner.opname == "BUILD_SET" or inner.argval in ("set", "frozenset") or inner.argval in sets)
         for outer, inner in itertools.pairwise(dis.get_instructions(code))
     )

@@ -19,7 +19,8 @@ _CHANGE_ADVISORY = Access("postgres", "(advisory locks)", Mode.EXCLUSIVE)
 READ_ADVISORY = _CHANGE_ADVISORY._replace(mode=Mode.READ)
 ASSIGN_ID = Access("postgres", "(transaction ids)", Mode.EXCLUSIVE)
 """A transaction gets the next id when it first writes. Only unknown code can see in which order that happened."""
-_MODES = {"AccessShareLock": Mode.READ, "RowShareLock": Mode.WRITE, "RowExclusiveLock": Mode.WRITE}
+_MODES = {"AccessShareLock": Mode.READ, "AccessExclusiveLock": Mode.EXCLUSIVE}
+"""All other locks on a relation count as ``Mode.WRITE``: they never block a plain reader."""
 _FIRST_SYSTEM_VIEW_OID = 12000
 
 
@@ -70,7 +71,7 @@ class LockTracker:
         return footprint
 
     def _note_relation(self, oid: int, lock: str) -> None:
-        catalog, mode = self._store.catalogs.get(self._database), _MODES.get(lock, Mode.EXCLUSIVE)
+        catalog, mode = self._store.catalogs.get(self._database), _MODES.get(lock, Mode.WRITE)
         if catalog is None or oid not in catalog.relations:
             if catalog is None or oid >= FIRST_USER_OID or mode is not Mode.READ:
                 self.note_unknown()

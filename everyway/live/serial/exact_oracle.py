@@ -10,7 +10,7 @@ import json
 import math
 import re
 from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
 from enum import IntEnum
@@ -23,9 +23,10 @@ from .expiries import pair_expiries, tolerance
 from .observer import Observation
 from .oracle import MASK, TIMESTAMP, Oracle, parts_of_results
 
-HOUR_SECONDS, DAY_SECONDS = 3600, 86_400
+MINUTE_SECONDS, HOUR_SECONDS, DAY_SECONDS = 60, 3600, 86_400
 ROUNDING_SECONDS = 470
 """Hours are counted from this long before each full one, where the usual durations do not end."""
+ROUNDING_SECONDS_OF_MINUTES = 23
 LONG_RUN_SECONDS = 60
 """If an actor sleeps this long, a timestamp may depend on the order of the actors in its minutes or hours too."""
 _TOKEN = re.compile(r"(?=[\w-]*[\dA-Z])[\w-]{16,}|(?<![0-9a-z])(?=[a-f]*\d)[0-9a-f]{6,}(?![0-9a-z])")
@@ -38,7 +39,7 @@ class _Mask(IntEnum):
 
     NOTHING = 0
     MINUTES = 1
-    """A timestamp keeps its distance from the start in hours, so that a lost extension of a lease still shows."""
+    """A timestamp keeps its rough distance from the start, so that a lost extension of a lease still shows."""
     TIMESTAMPS = 2
     TOKENS = 3
     NUMBERS = 4
@@ -56,10 +57,32 @@ class ExactOracle(Oracle):
         self._longest_seconds = 0.0
         self._random_expiries: set[str] = set()
         """The shapes of the keys of which it only counts whether they expire."""
+        self._ignored = frozenset(ignored)
+        self._serial_results: list[dict[str, str]] = []
+        self._compares_minutes = False
+
+    def judge(self, outcome: Observation, serial: Sequence[Observation], *, is_random: bool) -> str:
+        """Return how an outcome differs from every serial order, or "". ``is_random``: a random choice was made."""
+        # Only waiting and jitter can move a timestamp by more than the ticks of the audit.
+        self._compares_minutes = max(self._longest_seconds, outcome.seconds) < 1 and not is_random
+        return self.describe_anomaly(outcome, serial) or self._describe_disagreement(outcome)
+
+    def _describe_disagreement(self, outcome: Observation) -> str:
+        """Return which generated results differ, although they are equal in every serial order."""
+        first_of_group: dict[tuple[str, ...], tuple[str, str]] = {}
+        for place, value in parts_of_results(outcome):
+            usual = tuple(results.get(place, "") for results in self._serial_results)
+            if place in self._ignored or not all(usual) or self._time.search(value):
+                continue
+            other_place, other_value = first_of_group.setdefault(usual, (place, value))
+            if other_value != value:
+                return f"{other_place} and {place} differ instead of being equal"
+        return ""
 
     def learn(self, first: Observation, second: Observation) -> None:
         """See ``Oracle``."""
         super().learn(first, second)
+        self._serial_results += [dict(parts_of_results(outcome)) for outcome in (first, second)]
         for pair in pair_expiries(first, second, self._mask_key):
             if pair.distance > tolerance(first, second):
                 self._random_expiries.add(_shape(pair.key))
@@ -150,6 +173,10 @@ class ExactOracle(Oracle):
         offset = seconds - self._start
         if mask is _Mask.NOTHING:  # a later start does not show in a timestamp without seconds
             return MASK if -DAY_SECONDS < offset < self._longest_seconds + DAY_SECONDS else text
+        if mask is _Mask.MINUTES and self._compares_minutes:
+            minutes = int((offset + ROUNDING_SECONDS_OF_MINUTES) // MINUTE_SECONDS)
+            if minutes % 60:
+                return f"{MASK} {minutes:+} min"
         hours = int((offset + ROUNDING_SECONDS) // HOUR_SECONDS)
         return f"{MASK} {hours:+} h" if hours and mask is _Mask.MINUTES and not is_long else MASK
 

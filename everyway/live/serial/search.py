@@ -12,6 +12,7 @@ from everyway.executors.local import cores
 from everyway.language import UsageError
 
 from ..counterexample import describe_failure
+from ..differences import Difference
 from ..environment.session import Session
 from ..errors import EndlessError, OutOfTimeError
 from ..execution import Execution
@@ -58,7 +59,8 @@ def search_for_anomaly(
             oracle.tables(one)  # so that it lists their timestamps even if workers run the search
 
         def judge(execution: Execution) -> str:
-            anomaly = oracle.describe_anomaly(observer.observe(execution), serial)
+            is_random = Difference.RANDOM_CHOICE in runner.differences
+            anomaly = oracle.judge(observer.observe(execution), serial, is_random=is_random)
             return anomaly and f"no serial order ends like this: {anomaly}"
 
         runner.judge = judge
