@@ -65,7 +65,10 @@ static Choice situation_of(const Attempt *attempt, Member member) {
 static Choice change_of(const Attempt *attempt, Member member, const Step *step) {
   bool is_by_network = step->label.move < 0;
   int after = is_by_network ? NONE : step->move->after;
-  return (Choice){actor_of(attempt, member.actor).local, after, step->move->event, step->left};
+  int left = step->left;
+  if (step->label.move == DROPPED) /* it needs a restart to be left, which the others' silent steps must not spend */
+    left = spend(attempt->model, left, message_of(attempt->model, step->label.subject)->drop.cost);
+  return (Choice){actor_of(attempt, member.actor).local, after, step->move->event, left};
 }
 
 /* Returns the list of what silent steps lead to; with `is_acting`, also of the steps from there. `now` must be a state

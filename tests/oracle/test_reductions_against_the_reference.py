@@ -232,6 +232,10 @@ def test_a_connection_to_a_crashed_node_loses_all_that_it_holds():
     assert compare(random_system(10038), MAX_STATES)["compared"]
 
 
+def test_an_observed_drop_is_not_combined_with_the_last_restart_of_another_node():
+    assert compare(random_system(26139), MAX_STATES)["compared"]
+
+
 def test_the_audit_notices_a_state_that_is_not_covered(monkeypatch):
     a_suspicion_that_can_be_disabled_waits(monkeypatch)
     report = check(suspected_before_its_restart(), always(lambda world: True, name="anything"), reduce=True)
