@@ -29,7 +29,6 @@ from everyway import (
 )
 from everyway.api.frontier import survival
 from everyway.api.schedules import replay_schedule, spell
-from everyway.automatic.frontier import inference
 from everyway.counterexamples.render import save
 from everyway.counterexamples.terminal import to_text
 from everyway.explorer.check import as_system
@@ -242,13 +241,9 @@ def test_a_run_with_the_fault_is_shrunk_stored_and_drawn(kind, tmp_path):
 
 def test_a_shortcut_is_off_under_a_fault_that_it_does_not_list(monkeypatch):
     system = as_system(Office(), losses=1, timeouts="early")
-    assert inference.can_relax(system)
-    assert inference.delaying_faults(system)
-    for module in (symmetry, diagrams, inference, dead_messages):
+    for module in (symmetry, diagrams, dead_messages):
         monkeypatch.setattr(module, "SOUND_FAULTS", module.SOUND_FAULTS - {"losses"})
     assert dead_messages.reducible_networks(system, []) == (set(), "it is not known to be sound under losses")
-    assert not inference.can_relax(system)
-    assert not inference.delaying_faults(system)
     statistics = check(Office(), [], losses=1, deadlock=False, engine="diagrams").statistics
     assert statistics.states == len(reachable("losses"))
     assert statistics.asymmetry == "it is not known to be sound under losses"

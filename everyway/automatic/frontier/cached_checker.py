@@ -43,7 +43,7 @@ from everyway.language.shared import Shared
 from everyway.language.transition_system import TransitionSystem
 
 from .coverage import Coverage, measure_coverage, with_budgets
-from .inference import delaying_faults, is_node_invariant, parts_read
+from .inference import parts_read
 from .novelty_schedule import Attempt
 from .work import WORK_AFTER_BUG, Effort, work_of
 
@@ -120,8 +120,6 @@ class CheckResult:
     """Whether the search was a ``DeadMessageSearch``, which counts fewer states."""
     difference: str = ""
     """How the search differs from the reference semantics, if the audit found that it does."""
-    harmless: Mapping[str, frozenset[str]] = field(factory=dict, converter=_load_sets, eq=False)
-    """For each promise that holds and has read only nodes: the faults that cannot break it; see ``inference.py``."""
     max_work: float = field(default=0.0, eq=False)
     """The work limit, if the search has hit it."""
     waiting: int = field(default=0, eq=False)
@@ -327,7 +325,6 @@ class CachedChecker:
             stopped_by = stopped_by or search.time_limit.reason or StopReason.MAX_MEMORY
         actions = [search.model.actions[move] for move in search.tally.moves.nonzero()[0].tolist()]
         reads_of, is_at_limit = search.worker.property_tables.reads_of, stopped_by == StopReason.MAX_STATES
-        invariants = [prop.name for prop in properties if is_node_invariant(prop, reads_of(prop))]
         result = CheckResult(
             search.statistics.states,
             search.is_complete and not stopped_by,
@@ -341,7 +338,6 @@ class CachedChecker:
             stuck_call=search.time_limit.stuck_call,
             effort=effort,
             is_reduced=is_reduced,
-            harmless={name: delaying_faults(system) for name in invariants if name in held},
             max_work=search.max_work if is_at_limit and max_work < math.inf else 0,
             waiting=search.store.count - search.order.passed,
             lacks_dead_messages=isinstance(search, _DeadMessageSearch)

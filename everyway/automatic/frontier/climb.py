@@ -39,7 +39,7 @@ from .shrunk_violations import (
     lower_given_faults,
     shrink_violations,
 )
-from .tasks import ABORT_AFTER_SECONDS, CheckTemplate, Task, TaskFailure, relaxed, run
+from .tasks import ABORT_AFTER_SECONDS, CheckTemplate, Task, TaskFailure, run
 from .work import WORK_AFTER_BUG, SafetyLimits, WorkBudget
 
 MAX_DEPTH = 200
@@ -121,7 +121,7 @@ class Climb(Evidence):
         executor: Executor | None = None,
         on_progress: Callable[[Climb], None] | None = None,
     ) -> None:
-        super().__init__(model, template, faults, axes, skips_harmless=goals is None)
+        super().__init__(model, template, faults, axes)
         self.within, self.budget = within, WorkBudget(work)
         self.ended_by: Ending | None = None
         """None while the search is running."""
@@ -302,9 +302,10 @@ class Climb(Evidence):
             return evolve(task, max_work=planned.work, samples_predicates=is_sampled)
         if planned.width == DIAGRAM_WIDTH:
             return evolve(task, diagram_work=planned.work)
-        if self.space.is_relaxed(config):
-            task = relaxed(task, self.check.system.timeouts)
-        known_moves, is_large = self.budget.known_moves(self._tables_of(config)), planned.width > FIRST_WIDTH
+        known_moves, is_large = (
+            self.budget.known_moves(self.space.parameters_of(config)),
+            planned.width > FIRST_WIDTH,
+        )
         return evolve(
             task,
             max_work=planned.work if planned.width == UNLIMITED_WIDTH else math.inf,
@@ -317,11 +318,7 @@ class Climb(Evidence):
 
     def _purity_key(self, config: Configuration) -> Hashable:
         """Return a key for the checks that share a purity test. Many conditions are evaluated only after a crash."""
-        return self._tables_of(config), self.space.level("crashes", config) > 0
-
-    def _tables_of(self, config: Configuration) -> Hashable:
-        """Return a key that is equal for the configurations whose checks share their transition tables."""
-        return self.space.parameters_of(config), self.space.is_relaxed(config)
+        return self.space.parameters_of(config), self.space.level("crashes", config) > 0
 
     def _make_task(
         self, config: Configuration, work: float, skipped: frozenset[str] = frozenset(), width: int = 0
@@ -399,7 +396,7 @@ class Climb(Evidence):
 
     def _charge(self, config: Configuration, result: CheckResult, *, is_recalled: bool) -> float:
         """Count the work of a check, and return it."""
-        work = self.budget.charge(result.effort, self._tables_of(config))
+        work = self.budget.charge(result.effort, self.space.parameters_of(config))
         self.budget.cpu_seconds += result.cpu_seconds
         if result.effort.purity_cases and result.stopped_by in ("", StopReason.DECIDED):
             self._pure.add(self._purity_key(config))

@@ -57,10 +57,6 @@ class ConfigurationSpace:
         at = self._levels(self.default if config is None else config)
         return tuple(ANY if axis.is_fault and axis.name in kinds else level for axis, level in at)
 
-    def is_relaxed(self, config: Configuration) -> bool:
-        """Return whether a configuration is searched on a set network, because its duplicates have no limit."""
-        return self.level("duplicates", config) == ANY
-
     def has_default_parameters(self, config: Configuration) -> bool:
         """Return whether a configuration differs from the default only in its faults."""
         return all(axis.is_fault or level == axis.usual for axis, level in self._levels(config))

@@ -31,8 +31,13 @@ from everyway.language.finding import Finding
 from everyway.language.handler import Occasion, handlers_for, message_types
 from everyway.language.transition_system import TransitionSystem, initial_nodes
 
-from .inference import PARTITION_NAMES, names_used
+from .inference import names_used
 
+PARTITION_NAMES = frozenset(
+    {"is_partitioned", "can_reach", "sides", "cut_off", "PARTITION", "HEAL", "is_fault", "is_repair"}
+    | {"cut_links", "link", "CUT"}
+)
+"""Attributes through which a predicate or an observer can see a partition or a cut link."""
 MESSAGE_FAULTS = tuple(name for name, kind in FAULTS.items() if kind.target != "node" and kind.walk_number)
 """The faults that affect messages only. Whether they can do so depends on the link and the class of the message."""
 UNUSED_BUDGET = "fault-never-spent"

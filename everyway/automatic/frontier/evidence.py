@@ -18,15 +18,7 @@ from .axes import ANY, Axis, axes_of
 from .cached_checker import CheckResult, Violation
 from .configurations import Configuration, ConfigurationSpace, is_below, is_unlimited, moved
 from .coverage import MESSAGE_FAULTS, Coverage, TotalCoverage
-from .inference import (
-    REPAIRABLE,
-    SOUND_FAULTS,
-    can_relax,
-    delaying_faults,
-    names_used,
-    restarts_repair,
-    seems_node_invariant,
-)
+from .inference import REPAIRABLE, names_used, restarts_repair
 from .tasks import CheckTemplate, TaskFailure
 
 
@@ -46,7 +38,6 @@ class Evidence:
         template: the properties and options of each check.
         faults: the fault budgets of the first check; by default none.
         axes: what the search may change; by default every parameter and every fault that applies.
-        skips_harmless: whether to leave out the faults that only delay messages; see ``inference.py``.
     """
 
     def __init__(
@@ -55,8 +46,6 @@ class Evidence:
         template: CheckTemplate,
         faults: Faults | None,
         axes: Sequence[Axis] | None,
-        *,
-        skips_harmless: bool = False,
     ) -> None:
         self.model, self.template = model, template
         self.check = template.check(model, faults)
@@ -90,8 +79,6 @@ class Evidence:
         """The configurations of which only a sample was searched."""
         self.difference = ""
         """How a check differed from the reference semantics, if an audit found that. Nothing holds after that."""
-        self.harmless: dict[tuple[str, Configuration], frozenset[str]] = {}
-        """For a promise and a configuration in which it holds: the faults of which any number can be added."""
         self.unreached: dict[str, set[Configuration]] = {}
         """For each ``possible`` promise, the configurations in which no state satisfies it."""
         self.occurred_alone: dict[str, int] = {}
@@ -102,13 +89,6 @@ class Evidence:
         """The promises that have read how many faults are left. No result of theirs follows from another."""
         self.is_timed = self.check.timing is not None
         """Whether the checks have time bounds. Only zones keep to these: no other search, sample or shrinking does."""
-        may_infer = not self.is_timed and all(
-            axis.name in SOUND_FAULTS for axis in self.axes if axis.is_fault
-        )
-        self._delaying = delaying_faults(system) if skips_harmless and may_infer else frozenset()
-        self._can_relax = may_infer and can_relax(system)
-        self._node_invariants: set[str] = set()
-        """The invariants that seem to read only the nodes."""
         self._add_properties(self.check.properties)
 
     def check_at(self, config: Configuration) -> Check:
@@ -134,12 +114,10 @@ class Evidence:
         self._add_reads(result.parts_read)
         added = [self.add_violation(name, config, violation) for name, violation in result.broken.items()]
         for name in result.held:
-            added.append(
-                self.properties[name].kind is PropertyKind.POSSIBLE and self._may_need_less(name, config)
-            )
+            if self.properties[name].kind is PropertyKind.POSSIBLE:
+                added.append(self._may_need_less(name, config))
+                self.violations[name].clear()
             self.held[name].add(config)
-            if not result.is_from_reduced_search:
-                self._infer_from_held(name, config, result.harmless.get(name))
         if not result.is_from_reduced_search:
             self._add_size(config, result)
         elif result.held:
@@ -167,14 +145,6 @@ class Evidence:
         """Return whether a goal that is reached with some faults is not known to be reached with fewer."""
         is_raised = config != self.space.default and self.space.has_default_parameters(config)
         return is_raised and not any(is_below(other, config) for other in self.held[name])
-
-    def _infer_from_held(self, name: str, config: Configuration, harmless: frozenset[str] | None) -> None:
-        if self.properties[name].kind is PropertyKind.POSSIBLE:
-            self.violations[name].clear()
-        elif name in self._node_invariants and harmless is not None:
-            self.harmless[name, config] = harmless & self._delaying
-        elif self.space.has_default_parameters(config):  # the guess is not confirmed
-            self._node_invariants.discard(name)
 
     def _add_occurrences(self, config: Configuration, coverage: Coverage) -> None:
         for axis, level in zip(self.axes, config, strict=True):
@@ -222,7 +192,7 @@ class Evidence:
         """
         if failure.is_undeclared:
             self.undeclared = failure.error
-        elif failure.is_during_search and not self.space.is_relaxed(config):
+        elif failure.is_during_search:
             if not (self.space.is_lowered(config) or is_unlimited(config)):
                 raise failure.error
             self.failures[config] = failure.error
@@ -231,11 +201,9 @@ class Evidence:
         """Register promises. A model may make some of them only with certain parameters."""
         for prop in properties:
             if (name := prop.name) not in self.properties:
-                self.properties[name], used = prop, names_used([prop])
+                self.properties[name] = prop
                 self.violations[name], self.held[name], self.unreached[name] = {}, set(), set()
-                self.restarts_repair[name] = restarts_repair(prop, used)
-                if seems_node_invariant(prop, used):
-                    self._node_invariants.add(name)
+                self.restarts_repair[name] = restarts_repair(prop, names_used([prop]))
 
     # Bugs.
 
@@ -294,16 +262,9 @@ class Evidence:
 
     def open_promises(self, config: Configuration) -> set[str]:
         """Return the names of the promises that a configuration should be checked for."""
-        space, names = self.space, set(self.properties)
+        names = set(self.properties)
         if self.is_timed:
             names = {name for name in names if self.properties[name].kind in DECIDED_BY_ZONES}
-        if space.is_relaxed(config):
-            names &= self._node_invariants if self._can_relax else set()
-        elif any(
-            space.level(kind, config) > space.level(kind, space.default)
-            for kind in self._delaying.intersection(self.occurred_alone)
-        ):
-            names -= self._node_invariants
         return {name for name in names if not self.is_implied(name, config)}
 
     def is_implied(self, name: str, config: Configuration) -> bool:

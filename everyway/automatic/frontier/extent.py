@@ -44,11 +44,7 @@ class Extent:
         if (name, parameters) not in self._survivals:
             held = sorted(evidence.held[name] & self._checked.keys())
             self._survivals[name, parameters] = Survival(
-                tuple(
-                    self._with_any(self._checked[one], evidence.harmless.get((name, one), ()))
-                    for one in held
-                    if evidence.space.parameters_of(one) == parameters
-                ),
+                tuple(self._checked[one] for one in held if evidence.space.parameters_of(one) == parameters),
                 evidence.restarts_repair[name],
                 self._max_down(config)
                 if parameters == evidence.space.parameters_of(evidence.space.default)

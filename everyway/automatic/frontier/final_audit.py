@@ -1,12 +1,10 @@
 """Audits the final claims of an automatic search: the largest configurations in which each promise holds.
 
 Each check has had a small audit of its own. This one is larger, and uses a new system with the configuration's own
-fault budgets, so it shares no cache with the checks. It includes the faults that were inferred to be harmless.
+fault budgets, so it shares no cache with the checks.
 """
 
 from __future__ import annotations
-
-import math
 
 from everyway.explorer.audit import compare
 from everyway.explorer.control.deadline import try_until
@@ -31,15 +29,8 @@ def audit_final_claims(evidence: Evidence, search_work: float, deadline: float) 
     """Record the violations that samples of the final claims contain. Raises ``ModelError`` if the model fails."""
     claims = {} if evidence.is_timed else _final_claims(evidence)
     total = MIN_TOTAL_WORK + WORK_PER_SEARCH_WORK * search_work
-    # A configuration that was not searched itself rests on an inference, and comes first. Those of the reduced
-    # search come last, because their own audits have used a system with the same faults.
-    by_size = sorted(
-        claims,
-        key=lambda config: (
-            -evidence.sizes.get(config, 0 if config in evidence.reduced else math.inf),
-            config,
-        ),
-    )
+    # Those of the reduced search have no size, and come last: their own audits have used a system with the same faults.
+    by_size = sorted(claims, key=lambda config: (-evidence.sizes.get(config, 0), config))
     largest = by_size[: int(total / MIN_CLAIM_WORK)]
 
     def audit_each() -> None:
@@ -61,7 +52,7 @@ def audit_final_claims(evidence: Evidence, search_work: float, deadline: float) 
 def _final_claims(evidence: Evidence) -> dict[Configuration, set[str]]:
     """Return the maximal configurations in which promises hold, each with the names of all that hold there."""
     held = {
-        name: {evidence.space.with_any(evidence.harmless.get((name, one), ()), one) for one in configs}
+        name: configs
         for name, configs in evidence.held.items()
         if evidence.properties[name].kind is not PropertyKind.POSSIBLE
     }

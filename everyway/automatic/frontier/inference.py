@@ -1,7 +1,6 @@
-"""Faults that a promise need not be searched under, because its result follows from a search without them.
+"""When the result of one check carries over to other fault budgets; ``docs/semantics.md`` has the rules.
 
-``docs/semantics.md`` states the rules. What a promise may read is guessed from its source, to plan the checks. A result
-is extended only if the reads that the search has recorded confirm the guess.
+What a promise may read is guessed from its source, to plan the checks, and corrected by the reads that they record.
 """
 
 from __future__ import annotations
@@ -14,36 +13,11 @@ from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property, PropertyKind
 from everyway.invariants.state_constraint import boundary_atom
 from everyway.language import Network, System
-from everyway.language.boundary import boundary_of
 from everyway.language.node import Process
 from everyway.language.purity.model_code import ModelCode
 from everyway.language.transition_system import TransitionSystem
 
-SOUND_FAULTS = frozenset(
-    {
-        "losses",
-        "duplicates",
-        "crashes",
-        "restarts",
-        "partitions",
-        "heals",
-        "suspicions",
-        "premature",
-        "cuts",
-        "wipes",
-    }
-)
-"""The faults in whose presence the rules of this module are known to hold."""
-RELAXED_FAULTS = ("losses", "duplicates", "partitions", "premature", "cuts")
-"""The faults of which a set network with early timeouts allows any number, without a budget."""
-PARTITION_NAMES = frozenset(
-    {"is_partitioned", "can_reach", "sides", "cut_off", "PARTITION", "HEAL", "is_fault", "is_repair"}
-    | {"cut_links", "link", "CUT"}
-)
-"""Attributes through which a predicate or an observer can see a partition or a cut link."""
 _MESSAGE_NAMES = frozenset({"in_flight", "mailboxes"})
-_OTHER_NAMES = frozenset({"observer", "faults_left", "network"})
-_NODE_PARTS = ("node", "up", "variable")
 REPAIRABLE = (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK, PropertyKind.TEMPORAL)
 """The kinds of promises about whole runs, which a restart or another node can repair."""
 
@@ -80,37 +54,10 @@ def restarts_repair(prop: Property, names: Collection[str]) -> bool:
     return prop.kind in REPAIRABLE or not _MESSAGE_NAMES.isdisjoint(names)
 
 
-def seems_node_invariant(prop: Property, names: Collection[str]) -> bool:
-    """Return whether a promise, whose code has these names, seems to be an invariant that reads only the nodes."""
-    return is_node_invariant(prop, ()) and (PARTITION_NAMES | _MESSAGE_NAMES | _OTHER_NAMES).isdisjoint(names)
-
-
-def is_node_invariant(prop: Property, reads: Iterable[Read]) -> bool:
-    """Return whether a promise is an invariant that has read only nodes, whether they are up, and variables."""
-    is_invariant = prop.kind in (PropertyKind.ALWAYS, PropertyKind.NEVER)
-    return is_invariant and all(read.part in _NODE_PARTS for read in reads)
-
-
-def delaying_faults(system: TransitionSystem) -> frozenset[str]:
-    """Return the kinds of faults that only delay messages in a system, and so lead to no new states of its nodes."""
-    if not isinstance(system, System) or system.has_late_timeouts or system.clocked or boundary_of(system):
-        return frozenset()
-    if system.faults.other_than(SOUND_FAULTS):
-        return frozenset()
-    return frozenset({"partitions", "cuts", *(["losses"] if _is_unordered(system) else [])})
-
-
 def free_faults(system: TransitionSystem) -> frozenset[str]:
     """Return the kinds of faults that add no states to the reduced search, in which anything may be late anyway."""
     may_lose = isinstance(system, System) and _is_unordered(system)
     return frozenset({"partitions", "cuts", "premature", *(["losses"] if may_lose else [])})
-
-
-def can_relax(system: TransitionSystem) -> bool:
-    """Return whether a set network with early timeouts reaches all node states that ``RELAXED_FAULTS`` lead to."""
-    if not isinstance(system, System) or system.faults.other_than(SOUND_FAULTS):
-        return False
-    return _is_unordered(system) and not (system.links or boundary_of(system))
 
 
 def _is_unordered(system: System) -> bool:

@@ -156,7 +156,7 @@ class Journal:
                 if isinstance(line, dict):
                     merge_inputs(then.inputs, line["inputs"])
                 else:
-                    self._results[line[0]] = CheckResult(**{**line[1], "held": frozenset(line[1]["held"])})
+                    self._results[line[0]] = _restored(line[1])
             levels = {key: _parse(key)[0] for key in self._results}
         except (LookupError, TypeError, ValueError, SyntaxError):
             raise _damaged(self.folder) from None
@@ -313,6 +313,12 @@ def _facts(result: CheckResult) -> tuple[int, bool, frozenset[str]]:
 def _stored(result: CheckResult) -> dict[str, Any]:
     transient = ("inputs", "stuck_call", "cpu_seconds", "difference")
     return {name: value for name, value in asdict(result).items() if name not in transient}
+
+
+def _restored(stored: Mapping[str, Any]) -> CheckResult:
+    """Return a stored result. The ``harmless`` faults of format 4 are decided by the reduced search instead."""
+    values = {name: stored[name] for name in stored if name != "harmless"}
+    return CheckResult(**{**values, "held": frozenset(values["held"])})
 
 
 def _line(values: Any) -> str:

@@ -19,7 +19,7 @@ from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
 
 from .axes import Axis
-from .inference import delaying_faults
+from .inference import free_faults
 
 Changes = Mapping[str, int]
 """By how many levels some axes differ from their defaults."""
@@ -153,7 +153,9 @@ def _is_independent(system: TransitionSystem, axis: Axis) -> bool:
 def _relevant_faults(system: TransitionSystem, axes: Sequence[Axis]) -> list[str]:
     """Return the kinds of faults that can cause a violation of safety, without those that only delay messages."""
     kinds = [axis.name for axis in axes if axis.is_fault]
-    return [kind for kind in kinds if kind not in delaying_faults(system)]
+    if not isinstance(system, System) or system.has_late_timeouts or system.clocked:
+        return kinds  # a delay lets a timeout fire
+    return [kind for kind in kinds if kind not in free_faults(system)]
 
 
 def _within_assumptions(

@@ -452,17 +452,13 @@ class Plan:
     def _combine_unlimited(self) -> None:
         """Replace the targets in which each promise meets all faults together that it survives in any number."""
         evidence, wanted = self._evidence, dict[Configuration, Target]()
-        everything = evidence.space.with_any(FAULTS)
         parts = [one for one in self._targets.values() if one.tier is Tier.ANY_NUMBER]
         for name, held in evidence.held.items():
             own = [one for one in parts if one.config in held]
-            exact = [one for one in own if not evidence.space.is_relaxed(one.config)]
-            found = [combined(some) for some in (own, exact) if len(some) > 1]
-            # A relaxed search may be so much smaller that it also decides the faults that are undecided alone.
-            found += [Target(everything, Tier.ANY_COMBINATION, one) for one in own if one not in exact]
-            for target in found:
-                known = wanted.setdefault(target.config, target)
-                known.names = frozenset({name, *(known.names or ())})
+            if len(own) > 1:
+                target = combined(own)
+                target = wanted.setdefault(target.config, target)
+                target.names = frozenset({name, *(target.names or ())})
         self._targets = {
             config: one
             for config, one in self._targets.items()

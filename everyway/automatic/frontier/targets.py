@@ -15,7 +15,6 @@ from attrs import define
 from .axes import ANY
 from .cached_checker import CheckResult
 from .configurations import Configuration, ConfigurationSpace
-from .inference import RELAXED_FAULTS
 from .work import work_of
 
 GROWTH = 1.5
@@ -109,10 +108,8 @@ def standard_targets(space: ConfigurationSpace) -> Iterator[Target]:
             yield (below := Target(space.alone(axis, level), tier, below, axis.name))
             firsts.setdefault(axis.name, below)
             tier = Tier.FURTHER
-        if axis.is_fault and axis.name == "duplicates":
-            # Counting them has no end; a set network often has few states.
-            yield Target(space.with_any(RELAXED_FAULTS), Tier.ANY_NUMBER, None, axis.name)
-        elif axis.is_fault:
+        # On the tables, any number of duplicates has infinitely many states. The reduced search decides that.
+        if axis.is_fault and axis.name != "duplicates":
             yield Target(space.alone(axis, ANY), Tier.ANY_NUMBER, firsts.get(axis.name, default), axis.name)
 
 

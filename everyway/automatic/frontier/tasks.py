@@ -24,12 +24,11 @@ from everyway.explorer.provenance.inputs import recording_inputs
 from everyway.explorer.tables.symmetry.symmetry import NotSymmetricError
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.inspection.places import forbid_exit
-from everyway.language import EverywayError, Faults, Network, Timeouts
+from everyway.language import EverywayError, Faults
 from everyway.support.errors import UndeclaredFieldError
 
 from .cached_checker import CachedChecker, CheckResult
 from .diagram_checks import check_with_diagrams
-from .inference import RELAXED_FAULTS
 from .novelty_schedule import Attempt
 from .reduced_checks import REDUCED_WIDTH, check_with_reductions
 from .timed_checks import check_with_zones
@@ -82,8 +81,6 @@ class Task:
     """The work limit of a complete check."""
     known_moves: int = field(default=0, kw_only=True)
     """How many moves count as cached in that."""
-    is_relaxed: bool = field(default=False, kw_only=True)
-    """Whether its runs include impossible ones, so that it can only show that invariants hold; see ``relaxed``."""
     samples_predicates: bool = field(default=True, kw_only=True)
     """Whether the predicates are tested for purity."""
     counts_evaluations: bool = field(default=False, kw_only=True)
@@ -98,16 +95,6 @@ class Task:
     """Whether dead messages are removed."""
     attempt: Attempt | None = None
     """If there is one, the task is this attempt of the novelty search instead of a beam search."""
-
-
-def relaxed(task: Task, timeouts: Timeouts) -> Task:
-    """Return a task in which a set network and early timeouts stand for any number of ``RELAXED_FAULTS``."""
-    assert task.faults is not None
-    early = Timeouts.EARLY if timeouts is Timeouts.LATE else timeouts
-    options = dict(task.template.options) | {"network": Network.SET, "timeouts": early}
-    others: Any = dict.fromkeys(RELAXED_FAULTS, 0)
-    template = evolve(task.template, options=tuple(options.items()))
-    return evolve(task, template=template, faults=evolve(task.faults, **others), is_relaxed=True)
 
 
 @frozen
@@ -165,8 +152,6 @@ def _run(task: Task, on_progress: ProgressCallback) -> CheckResult | TaskFailure
                 result = _run_diagrams(task, on_progress)
             else:
                 result = _run_search(checker, task, on_progress)
-        if task.is_relaxed:
-            result = evolve(result, broken={}, held=result.held.intersection(result.harmless), coverage=None)
         return evolve(result, inputs=inputs, cpu_seconds=time.process_time() - started)
     except EverywayError as error:
         return TaskFailure(error, isinstance(error, UndeclaredFieldError), checker is not None)

@@ -71,7 +71,7 @@ def test_the_search_decides_a_configuration_that_an_explicit_check_has_not(monke
 
     options = {"within": math.inf, "workers": 1, "checkpoints": tmp_path, "on_progress": stop_when_decided}
     model = TwoPhaseCommit(participants=4)
-    options |= {"timeouts": "early", "network": "fifo"}  # on a bag, a relaxed check would decide it
+    options |= {"timeouts": "early", "network": "fifo"}  # on a bag, the reduced search would decide it
     found = climb(model, "agreement", **options)
     if is_resumed:
         found = climb(model, "agreement", resumes=True, **options)

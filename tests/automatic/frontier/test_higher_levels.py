@@ -2,7 +2,6 @@
 
 import math
 
-import pytest
 from attrs import frozen
 
 from everyway import (
@@ -50,13 +49,6 @@ class Receiver(Node):
 class Pings(Protocol):
     def nodes(self):
         return {"S": Sender(), "R": Receiver()}
-
-
-@pytest.fixture(autouse=True)
-def short_relaxed_checks(monkeypatch):
-    """Any number of duplicates has a thousand levels, and these tests are about the numbered budgets."""
-    monkeypatch.setattr(plan, "MIN_LIMIT", 0.05)
-    monkeypatch.setattr(plan, "AFFORDABLE_WORK", 0.15)
 
 
 def search(model, promise, max_work=100):

@@ -8,18 +8,9 @@ from hypothesis import assume
 from hypothesis import strategies as st
 from random_cases import tried
 
-from everyway import Faults, Network, Timeouts
-from everyway.automatic.frontier.inference import can_relax, delaying_faults
+from everyway import Faults
 
 MAX_STATES = 200
-NODE_FAULTS = st.sampled_from(
-    [Faults(), Faults(crashes=1, restarts=1), Faults(crashes=1), Faults(suspicions=1)]
-)
-UNORDERED = {
-    "network": st.sampled_from([Network.BAG, Network.BAG, Network.SET]),
-    "has_calls": st.just(False),
-    "cables": st.just([]),
-}
 
 
 def reachable(case, *, is_complete=False):
@@ -42,28 +33,6 @@ def nodes_of(worlds):
 
 def with_faults(case, **budgets):
     return evolve(case, faults=evolve(case.faults, **budgets))
-
-
-@tried(2, 30, case=cases(faults=NODE_FAULTS), count=st.sampled_from([1, "any"]))
-def test_a_fault_that_only_delays_messages_leads_to_no_new_states_of_the_nodes(case, count):
-    assume(kinds := delaying_faults(case.system()))
-    without = nodes_of(reachable(case, is_complete=True))
-    for kind in sorted(kinds):
-        assert nodes_of(reachable(with_faults(case, **{kind: count}))) <= without, kind
-
-
-@tried(2, 30, case=cases(faults=NODE_FAULTS, **UNORDERED))
-def test_a_set_network_with_early_timeouts_reaches_the_nodes_states_of_all_message_faults(case):
-    assert can_relax(case.system())
-    is_late = case.timeouts is Timeouts.LATE
-    relaxed = evolve(case, network=Network.SET, timeouts=Timeouts.EARLY if is_late else case.timeouts)
-    covered = nodes_of(reachable(relaxed, is_complete=True))
-    for budgets in (
-        {"duplicates": 2},
-        {"losses": 1, "duplicates": 1, "premature": 2 * is_late},
-        {"partitions": 1},
-    ):
-        assert nodes_of(reachable(with_faults(case, **budgets))) <= covered, budgets
 
 
 @tried(

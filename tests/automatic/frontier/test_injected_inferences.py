@@ -1,7 +1,6 @@
-"""Each rule by which the automatic search skips a check is made unsound, and the audit or the oracle must notice."""
+"""Each rule by which the automatic search skips a check is made unsound, and the oracle must notice."""
 
 import math
-from contextlib import ExitStack
 
 import pytest
 from attrs import frozen
@@ -76,31 +75,6 @@ class Once(Ordered):
         return [always(lambda world: len(world["reader"].numbers) < 3, name="once")]
 
 
-@fault("automatic.frontier.inference", "_is_unordered")
-def every_network_reorders(original, system):
-    return True
-
-
-@fault("automatic.frontier.evidence", "delaying_faults")
-def duplicates_only_delay(original, system):
-    return original(system) | {"duplicates"}
-
-
-@fault("automatic.frontier.cached_checker", "delaying_faults")
-def duplicates_are_harmless(original, system):
-    return original(system) | {"duplicates"}
-
-
-@fault("automatic.frontier.evidence", "seems_node_invariant")
-def every_invariant_seems_to_read_nodes(original, prop, names):
-    return original(prop, ())
-
-
-@fault("automatic.frontier.cached_checker", "is_node_invariant")
-def recorded_reads_are_ignored(original, prop, reads):
-    return original(prop, ())
-
-
 @fault("automatic.frontier.evidence", "restarts_repair")
 def restarts_repair_nothing(original, prop, names):
     return False
@@ -121,26 +95,19 @@ def search(model):
 
 
 @pytest.mark.parametrize(
-    ("faults", "model", "is_noticed_by_the_audit"),
+    ("injected", "model"),
     [
-        ([every_network_reorders], Ordered(), True),
-        ([duplicates_only_delay, duplicates_are_harmless], Once(), True),
-        ([every_invariant_seems_to_read_nodes, recorded_reads_are_ignored], Connected(), False),
-        ([restarts_repair_nothing], Locking(), False),
-        ([no_message_fault_strikes], Once(), False),
-        ([a_budget_covers_one_more], Once(), False),
+        (restarts_repair_nothing, Locking()),
+        (no_message_fault_strikes, Once()),
+        (a_budget_covers_one_more, Once()),
     ],
-    ids=lambda value: value[0].wrapper.__name__ if isinstance(value, list) else "",
+    ids=["restarts", "impossible faults", "budgets"],
 )
-def test_an_unsound_inference_is_noticed(faults, model, is_noticed_by_the_audit):
-    with ExitStack() as stack:
-        for injected in faults:
-            stack.enter_context(injected.injected())
+def test_an_unsound_inference_is_noticed(injected, model):
+    with injected.injected():
         frontier = search(model)
-        assert (frontier.ended_by == "audit") == is_noticed_by_the_audit
-        if not is_noticed_by_the_audit:
-            with pytest.raises(AssertionError):
-                verify(model, frontier)
+        with pytest.raises(AssertionError):
+            verify(model, frontier)
 
 
 @pytest.mark.parametrize("model", [Ordered(), Connected(), Once()], ids=lambda model: type(model).__name__)
