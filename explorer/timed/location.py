@@ -6,9 +6,10 @@ arrives at once, or at any time if its delay has no maximum.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import Literal
+from collections.abc import Callable, Iterator
+from typing import Any, Literal
 
+import numpy as np
 from attrs import field, frozen
 
 from everyway.language.action import Action, Kind
@@ -69,8 +70,13 @@ class LocationGraph:
     """The locations and edges of a timed system, computed on demand and cached."""
 
     clocks: Clocks
+    ripens_unbounded: bool = True
+    """Whether messages without a maximal delay become ripe. Without that, only simulation keeps the zones finite."""
+    is_skipped: Callable[[Action], bool] = lambda action: False
+    """Returns whether a step gets no edge."""
     _stays: dict[Location, Invariant] = field(factory=dict, init=False)
     _edges: dict[Location, tuple[Edge, ...]] = field(factory=dict, init=False)
+    _constants: dict[Location, tuple[Any, Any]] = field(factory=dict, init=False)
     _known: dict[Location, Location] = field(factory=dict, init=False)
     """One object per location, for faster dictionary lookups."""
 
@@ -83,6 +89,13 @@ class LocationGraph:
     def clock_count(self, location: Location) -> int:
         """Return the number of clocks running in a location."""
         return sum(self._has_clock(copy) for copy in location.copies) + len(location.timers)
+
+    def constants(self, location: Location) -> tuple[Any, Any]:
+        """Return for each clock the largest lower and upper bound that it can meet before its reset; -1 for none."""
+        if location not in self._constants:
+            lower, upper = zip((0, 0), *self._new_constants(location), strict=True)
+            self._constants[location] = np.array(lower), np.array(upper)
+        return self._constants[location]
 
     def stay(self, location: Location) -> Invariant:
         """Return the invariant of a location."""
@@ -107,12 +120,23 @@ class LocationGraph:
         ]
         return {key: number for number, key in enumerate([*keys, *location.timers], 1)}
 
+    def _new_constants(self, location: Location) -> Iterator[tuple[int, int]]:
+        bounds = self.clocks.bounds
+        for envelope, _ in filter(self._has_clock, location.copies):
+            low, high = bounds.ticks(bounds.delay_rule(envelope))
+            # A blocked message is compared with its maximum from both sides, to see whether it is ripe.
+            yield (low, -1) if high is None else (high, high)
+        for timer in location.timers:
+            rule = bounds.timer_rule(*timer)
+            assert rule is not None
+            low, high = bounds.ticks(rule)
+            yield low, -1 if high is None else high
+
     def _new_stay(self, location: Location) -> Invariant:
         bounds, numbers = self.clocks.bounds, self._numbers(location)
         limits = []
         is_urgent = False
-        situation = self.clocks.situation(location.world)
-        for position in self.clocks.heads(location.envelopes, situation):
+        for position in self._heads(location):
             rule = bounds.delay_rule(location.envelopes[position])
             if rule.takes.high is None:
                 continue
@@ -126,11 +150,21 @@ class LocationGraph:
                 limits.append(Limit(numbers[timer], "at most", rule_of_timer, "high"))
         return Invariant(tuple(limits), is_urgent)
 
+    def _heads(self, location: Location) -> Iterator[int]:
+        """Yield the positions of the messages that can be delivered now, unless no message has a maximal delay."""
+        rules = map(self.clocks.bounds.delay_rule, location.envelopes)
+        if any(rule.takes.high is not None for rule in rules):  # this saves computing the steps
+            yield from self.clocks.heads(location.envelopes, self.clocks.situation(location.world))
+
     def _new_edges(self, location: Location) -> Iterator[Edge]:
         clocks, numbers = self.clocks, self._numbers(location)
         situation = clocks.situation(location.world)
-        hurried = {limit.clock for limit in self.stay(location).limits}
+        unripening = {limit.clock for limit in self.stay(location).limits}
+        if not self.ripens_unbounded:
+            unripening |= {clock for clock, upper in enumerate(self.constants(location)[1]) if upper < 0}
         for action, after in situation.steps:
+            if self.is_skipped(action):
+                continue
             first: list[Limit] = []
             if action.kind is Kind.TIMEOUT and action.node:
                 timer = (action.node, action.handler)
@@ -144,7 +178,7 @@ class LocationGraph:
                     rule = clocks.bounds.delay_rule(location.envelopes[matching.used or 0])
                     limits.append(Limit(numbers[matching.used or 0], "at least", rule, "low"))
                 kept = {source for _, source in matching.copies if source is not None}
-                idle = [p for p in kept if p in numbers and numbers[p] not in hurried]
+                idle = [p for p in kept if p in numbers and numbers[p] not in unripening]
                 for ripe, more in self._ripening(location, idle, numbers):
                     copies, sources = [], []
                     for envelope, source in matching.copies:

@@ -27,6 +27,7 @@ from everyway.support.errors import ModelError
 from ..growth import Growth, fastest_growing
 from ..reads import Parts, Read
 from ..recording import Recorder
+from ..reduction.conditions import SOUND_FAULTS
 from ..searching import BoundedSearch, Recalled
 from ..statistics import judge_unreached
 from ..time_limit import ProgressCallback
@@ -84,6 +85,8 @@ class TimedSearch(BoundedSearch):
         on_progress: progress callback, called several times a second.
         stop_when_decided: whether to stop once every property is decided.
         reasons: collects the assumptions of the search, if given.
+        simulates: whether to skip a zone also if an earlier one only simulates it. The same worlds and steps are
+            reached with fewer zones. It cannot be combined with ``reasons``.
 
     Raises ``UsageError`` if the bounds do not fit the system.
     """
@@ -98,12 +101,16 @@ class TimedSearch(BoundedSearch):
         on_progress: ProgressCallback | None = None,
         stop_when_decided: bool = False,
         reasons: Assumptions | None = None,
+        simulates: bool = False,
     ) -> None:
         super().__init__(properties, limits, on_progress, stop_when_decided=stop_when_decided)
+        assert reasons is None or not simulates
         self.system, self.timing = system, timing
+        # Another kind of fault might turn a message into one with other bounds, and keep its clock.
+        self._simulates = simulates and not system.faults.other_than(SOUND_FAULTS)
         self.clocks = Clocks(system, timing)
         self.bounds = self.clocks.bounds
-        self.graph = LocationGraph(self.clocks)
+        self.graph = LocationGraph(self.clocks, ripens_unbounded=not self._simulates)
         self.passed: dict[Location, list[Zone]] = {}
         """The zones that were visited, by their locations."""
         self._nodes: list[_Node] = []
@@ -145,19 +152,30 @@ class TimedSearch(BoundedSearch):
         is_last = self.limits.max_depth is not None and node.depth >= self.limits.max_depth
         reached: list[int] = []
         is_cut = False
-        for edge, zone in self.followed(node.location, node.zone):
+        for source, edge, zone in self._steps_from(number):
             if is_last:
                 is_cut = is_cut or not self._is_known(edge.target, zone)
                 continue
             with self.time_limit:
-                self._take(number, edge)
-            found = self._visit(edge.target, zone, number, edge, node.depth + 1, is_staying=True)
+                self._take(source, edge)
+            depth = self._nodes[source].depth + 1
+            found = self._visit(edge.target, zone, source, edge, depth, is_staying=True)
             if self.stopped_by:
                 return reached
             if found is not None:
                 reached.append(found)
         self.statistics.cut += is_cut
         return reached
+
+    def _steps_from(self, number: int) -> Iterator[tuple[int, Edge, Zone]]:
+        """Yield the steps that expand a state, each with the state that it leaves and the zone after it."""
+        node = self._nodes[number]
+        for edge, zone in self.followed(node.location, node.zone):
+            yield number, edge, zone
+
+    def _add_node(self, location: Location, zone: Zone, parent: int, edge: Edge | None, depth: int) -> int:
+        self._nodes.append(_Node(location, zone, parent, edge, depth))
+        return len(self._nodes) - 1
 
     def followed(self, location: Location, zone: Zone) -> Iterator[tuple[Edge, Zone]]:
         """Yield the edges that a zone enables, each with the zone after it."""
@@ -190,9 +208,8 @@ class TimedSearch(BoundedSearch):
         if self.limits.max_states is not None and len(self._nodes) >= self.limits.max_states:
             self.stopped_by = StopReason.MAX_STATES
             return None
-        number = len(self._nodes)
-        self._nodes.append(_Node(location, entered, parent, edge, depth))
-        self.passed.setdefault(location, []).append(entered)
+        number = self._add_node(location, entered, parent, edge, depth)
+        self._remember(location, entered)
         statistics = self.statistics
         statistics.states += 1
         statistics.depth = max(statistics.depth, depth)
@@ -204,10 +221,15 @@ class TimedSearch(BoundedSearch):
                 self._judge_world(number, location.world)
         return number
 
+    def _remember(self, location: Location, zone: Zone) -> None:
+        self.passed.setdefault(location, []).append(zone)
+
     def _is_pruned(self, world: Any) -> bool:
         return self._boundary is not None and not self._boundary(world)
 
     def _is_known(self, location: Location, zone: Zone) -> bool:
+        if self._simulates and location in self.passed:
+            zone = zone.simulation_bounds(*self.graph.constants(location))
         including = [other for other in self.passed.get(location, ()) if zone.is_within(other)]
         if not including:
             return False

@@ -72,12 +72,25 @@ class Zone:
     def passed_on(self, sources: Sequence[int]) -> Zone:
         """Return the zone of new clocks, each with the value of the old clock in ``sources``; clock 0 resets it."""
         order = np.array((0, *sources))
-        take = np.ix_(order, order)
-        return Zone(self.bounds[take], None if self.origins is None else self.origins[take])
+        bounds = self.bounds.take(order, 0).take(order, 1)
+        return Zone(bounds, None if self.origins is None else self.origins.take(order, 0).take(order, 1))
 
     def is_within(self, other: Zone) -> bool:
         """Return whether the other zone includes this one."""
         return bool((self.bounds <= other.bounds).all())
+
+    def simulation_bounds(self, lower: Any, upper: Any) -> Zone:
+        """Return the bounds that are within exactly those zones which simulate this one. They are not canonical.
+
+        ``lower`` and ``upper`` have the largest constant that each clock may have to reach and to stay below; 0 for
+        clock 0, and -1 if there is none. A greater value can do all that a smaller one can if there is no upper bound
+        left to miss, and a smaller one can if it has passed all lower bounds. This is the test of Herbreteau,
+        Srivathsan & Walukiewicz, "Better abstractions for timed automata", 2012, for closed integer bounds.
+        """
+        negated_minima = self.bounds[0]
+        needed = np.minimum(self.bounds, negated_minima[None, :] + lower[:, None] + 1)
+        needed[:, -negated_minima > upper] = -NONE
+        return Zone(needed)
 
     def most(self, clock: int) -> int | None:
         """Return the maximum of a clock; None if unbounded."""

@@ -75,6 +75,10 @@ class Clocks:
             self._situations[world] = found
         return found
 
+    def running(self, world: World) -> tuple[Timer, ...]:
+        """Return the timers that run in a world."""
+        return self.situation(world).timers
+
     def first_copies(self, world: World) -> tuple[Envelope, ...]:
         """Return the initial messages that have a clock. They count as sent at time zero."""
         return tuple(envelope for envelope, _ in self._ordered([(one, None) for one in world.in_flight()]))
@@ -113,8 +117,8 @@ class Clocks:
 
     def timers(self, before: World, action: Action, after: World) -> Iterator[tuple[Timer, bool]]:
         """Yield the timers running after a step, each with whether the step reset it."""
-        running = self.situation(before).timers
-        for timer in self.situation(after).timers:
+        running = self.running(before)
+        for timer in self.running(after):
             yield timer, timer not in running or self._resets(timer, before, action, after)
 
     def _resets(self, timer: Timer, before: World, action: Action, after: World) -> bool:

@@ -11,13 +11,15 @@ from fractions import Fraction
 from typing import Any
 
 import pytest
+from attrs import evolve
 from generated_systems import Case, cases
 from hypothesis import assume
 from hypothesis import strategies as st
 from random_cases import tried
 
-from everyway import Faults, Limits, Network, System, Timeouts, at_most
+from everyway import Faults, Limits, Network, System, Timeouts, always, at_most
 from everyway.explorer import Exploration
+from everyway.explorer.timed.covering import CoveringSearch, can_cover
 from everyway.explorer.timed.search import TimedSearch
 from everyway.language.handler import Occasion, handlers_for
 from everyway.language.time.timed_system import TICK, TimedSystem
@@ -100,6 +102,36 @@ def test_zones_reach_what_digital_clocks_reach_in_as_many_steps(case: Case, data
     search = TimedSearch(system.again(), timing, limits=Limits(max_states=3 * MAX_STATES)).run()
     assume(search.is_complete)
     assert search.worlds == expected
+    assert TimedSearch(system.again(), timing, simulates=True).run().worlds == expected
+
+
+def nodes_of(worlds: Any) -> set[Any]:
+    return {(world.states, world.up, world.cells) for world in worlds}
+
+
+@tried(
+    2,
+    12,
+    case=cases(
+        network=st.just(Network.BAG),
+        has_calls=st.just(False),
+        cables=st.just([]),
+        timeouts=st.just(Timeouts.EARLY),
+    ),
+    least_delay=st.sampled_from([0, 1, 1, 2]),
+    data=st.data(),
+)
+def test_covering_reaches_the_node_states_of_digital_clocks(case: Case, least_delay: int, data: Any) -> None:
+    system = evolve(case, protocol=evolve(case.protocol, is_observed=False)).system()
+    timing = Timing(Rule("delay", "", between(least_delay, None)), (), data.draw(timings(system)).timeouts)
+    assert can_cover(system, timing)
+    expected = depths(TimedSystem(system, timing), most=2 * MAX_STATES)
+    assume(expected is not None)
+    anything = always(lambda world: True, name="anything")
+    search = CoveringSearch(system.again(), timing, [anything]).run()
+    assume(search.is_preserved(anything))
+    assert nodes_of(search.worlds) == nodes_of(expected)
+    assert all(search.recall(list(expected), [])[0])
 
 
 MODELS: list[tuple[str, dict[str, Any], Faults, Network, Timing]] = [
@@ -140,5 +172,6 @@ def test_zones_and_digital_clocks_agree_on_three_phase_commit(
     assert expected is not None
     search = TimedSearch(system.again(), timing).run()
     assert search.worlds == expected
+    assert TimedSearch(system.again(), timing, simulates=True).run().worlds == expected
     untimed = Exploration(system.again(), []).run()
     assert len(expected) < untimed.statistics.states  # the time bounds must exclude some states

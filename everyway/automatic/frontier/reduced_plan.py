@@ -18,6 +18,7 @@ from attrs import define, field
 
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.reduction.conditions import obstacle_for_property, obstacle_for_system
+from everyway.explorer.timed.covering import can_cover
 from everyway.invariants.property import PropertyKind
 
 from .axes import ANY, Axis
@@ -118,7 +119,9 @@ class ReducedPlan:
         self._beyond_work = 0.0
         system = evidence.check.system
         self._free = free_faults(system)
-        if is_wanted and not evidence.is_timed and not obstacle_for_system(system):
+        timing = evidence.check.timing
+        applies = not obstacle_for_system(system) if timing is None else can_cover(system, timing)
+        if is_wanted and applies:
             self._add_row(self._space.with_any(self._free), None, None)
 
     # Rows.
@@ -185,12 +188,12 @@ class ReducedPlan:
 
         They should if it can decide all promises there, and has not given up below it.
         """
-        evidence = self._evidence
+        evidence, is_default = self._evidence, config == self._space.default
         if not self._checks:
             return False
         for name, prop in evidence.properties.items():
             if prop.kind is PropertyKind.POSSIBLE:
-                if not evidence.held[name]:
+                if not evidence.held[name] or (is_default and config not in evidence.held[name]):
                     return False
             elif obstacle_for_property(prop):
                 return False

@@ -200,7 +200,13 @@ def _run_reduced(checker: CachedChecker, task: Task, on_progress: ProgressCallba
 def _run_zones(task: Task, on_progress: ProgressCallback) -> CheckResult:
     check, tests_purity = task.template.check(task.model, task.faults), task.template.tests_purity
     return check_with_zones(
-        check, task.skipped, task.max_work, task.limits, on_progress, tests_purity=tests_purity
+        check,
+        task.skipped,
+        task.max_work,
+        task.limits,
+        on_progress,
+        tests_purity=tests_purity,
+        covers=task.width == REDUCED_WIDTH,
     )
 
 
