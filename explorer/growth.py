@@ -2,19 +2,25 @@
 
 from __future__ import annotations
 
+import random
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 import attrs
 from attrs import frozen
 
+from everyway.language.action import is_fault
+from everyway.language.boundary import boundary_of
 from everyway.language.network import Link, Mailbox
 from everyway.language.node import Node
+from everyway.language.transition_system import TransitionSystem
 from everyway.language.world import World
 from everyway.support.naming import shown, truncate
 
 MIN_NEW_VALUES = 3
 """Number of new values in the second half of the search that count as growth."""
+RUN_STEPS, MIN_VALUES_IN_RUN = 300, 20
+"""The length of the run of ``growth_in_one_run``, and the number of values in it that count as growth."""
 
 
 @frozen
@@ -40,6 +46,19 @@ def fastest_growing(states: Sequence[Any]) -> Growth | None:
     return growing_part(
         (name, value, number >= late) for number, state in enumerate(states) for name, value in _parts(state)
     )
+
+
+def growth_in_one_run(system: TransitionSystem) -> Growth | None:
+    """Return a part of the state that kept taking new values in a long random run without faults, if there is one."""
+    chooser, is_within = random.Random(0), boundary_of(system)
+    run = [next(iter(system.initial()))]
+    while len(run) <= RUN_STEPS:
+        successors = [after for action, after in system.steps(run[-1]) if not is_fault(action)]
+        if not successors or (is_within is not None and not is_within(run[-1])):
+            return None
+        run.append(chooser.choice(successors))
+    growth = fastest_growing(run)
+    return growth if growth is not None and growth.values >= MIN_VALUES_IN_RUN else None
 
 
 def growing_part(values: Iterable[tuple[str, Any, bool]]) -> Growth | None:

@@ -28,6 +28,7 @@ from everyway.automatic.frontier.work import DEFAULT_WORK
 from everyway.explorer import Outcome
 from everyway.explorer.audit import AUDIT_FAILED
 from everyway.explorer.control.limits import DEFAULT_MAX_STATES
+from everyway.explorer.growth import RUN_STEPS
 from everyway.explorer.timed.search import DECIDED
 from everyway.explorer.vacuity import cannot_occur
 from everyway.invariants.property import PropertyKind
@@ -428,6 +429,11 @@ def visited_lines(frontier: Frontier) -> Iterator[str]:
         yield f"also searched completely, without faults: {enumerated(sizes, 'and')}"
     if frontier.stuck_call:
         yield f"{frontier.stuck_call} in time: look for an endless loop"
+    if frontier.growth is not None:
+        yield (
+            f"in one run of {RUN_STEPS} steps, {frontier.growth}. If that has no end, no search can finish: "
+            f"bound it with a parameter or within_boundary, or try everyway prove"
+        )
     if frontier.is_out_of_memory:
         yield "the memory limit ended some checks: --memory sets another limit"
     if frontier.is_interrupted:
@@ -457,7 +463,8 @@ def deciding_commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]
     """
     undecided = [one.property for one in frontier.standings if one.outcome is Outcome.UNKNOWN]
     exceeded = _exceeded_assumptions(frontier)
-    if frontier.stuck_call or not (exceeded or (undecided and not frontier.mistakes)):
+    may_be_endless = frontier.stuck_call or frontier.growth
+    if may_be_endless or not (exceeded or (undecided and not frontier.mistakes)):
         return
     system = frontier.check.system
     network, timeouts = _environment_arguments(system)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import builtins
+import time
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from itertools import zip_longest
 from typing import Any
@@ -11,13 +12,15 @@ from attrs import evolve, field, frozen
 
 from everyway.explorer.audit import engine_fault
 from everyway.explorer.check import Check
+from everyway.explorer.control.deadline import try_until
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.dead_messages.applicability import reducible_networks
+from everyway.explorer.growth import Growth, growth_in_one_run
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.vacuity import cannot_occur
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.property import Property, PropertyKind
-from everyway.language import Faults
+from everyway.language import EverywayError, Faults
 from everyway.language.faults import FAULTS, Scope
 from everyway.language.finding import Finding
 from everyway.language.transition_system import fault_budgets
@@ -31,6 +34,9 @@ from .configurations import Configuration, is_below
 from .coverage import UNUSED_BUDGET
 from .extent import Extent
 from .inference import REPAIRABLE
+
+GROWTH_SECONDS = 1.0
+"""The time for the run that looks for a growing part of the state."""
 
 
 def counted_faults(count: int, kind: str) -> str:
@@ -233,6 +239,8 @@ class Frontier:
     """The work that was done, in the units of the work budget."""
     is_reducible: bool = False
     """Whether its checks could remove dead messages."""
+    growth: Growth | None = None
+    """If a promise is not decided even without faults: the part of the state that kept growing in one run."""
 
     @property
     def not_tried(self) -> tuple[str, ...]:
@@ -349,9 +357,10 @@ def frontier_of(climb: Climb, required: Collection[str] = ()) -> Frontier:
     if climb.journal is not None and climb.journal.problem:
         notices.append(climb.journal.problem)
     shown = [prop for name, prop in climb.properties.items() if breaks[name] or not is_implicit(prop)]
+    standings = tuple(_standing(climb, extent, prop, breaks[prop.name]) for prop in shown)
     return Frontier(
         climb.check,
-        tuple(_standing(climb, extent, prop, breaks[prop.name]) for prop in shown),
+        standings,
         climb.checks,
         climb.states,
         climb.seconds,
@@ -371,7 +380,19 @@ def frontier_of(climb: Climb, required: Collection[str] = ()) -> Frontier:
         is_reducible=climb.plan.reduces
         and not climb.is_timed
         and bool(reducible_networks(climb.check.system, climb.check.properties)[0]),
+        growth=_growth(climb) if any(one.outcome is Outcome.UNKNOWN for one in standings) else None,
     )
+
+
+def _growth(climb: Climb) -> Growth | None:
+    """Look for a counter without a bound, if the search has run out of its budget on the default configuration."""
+    is_exhausted = climb.ended_by in (Ending.MAX_WORK, Ending.MAX_SECONDS, Ending.SLOW_MODEL)
+    if not is_exhausted or climb.is_timed or climb.stuck_call or climb.space.default in climb.complete:
+        return None
+    try:
+        return try_until(time.monotonic() + GROWTH_SECONDS, lambda: growth_in_one_run(climb.check.system))
+    except EverywayError:
+        return None  # the model fails beyond the states that were searched; this is only a hint
 
 
 def preview_of(climb: Climb) -> Frontier:

@@ -243,3 +243,33 @@ def test_a_check_that_hits_its_limit_is_continued(monkeypatch, checked, tmp_path
     ]
     assert len(checked) >= 2
     assert search(Dials(), checkpoints=tmp_path, resumes=True).outcome is Outcome.HOLDS
+
+
+@frozen
+class Ticker(Node):
+    most: float
+    ticks: int = durable(0)
+
+    @choice
+    def tick(self):
+        return self.become(ticks=self.ticks + 1) if self.ticks < self.most else None
+
+
+class Ticking(Protocol):
+    def nodes(self):
+        return {"T": Ticker(math.inf)}
+
+
+class Wide(Protocol):
+    def nodes(self):
+        return {f"T{number}": Ticker(9) for number in range(6)}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("model", "component"), [(Ticking(), "node T, field ticks"), (Wide(), None)])
+def test_a_counter_without_a_bound_is_named_and_a_larger_limit_is_not_advised(model, component, monkeypatch):
+    monkeypatch.setattr("everyway.automatic.frontier.frontier.GROWTH_SECONDS", 60)
+    monkeypatch.setattr("everyway.automatic.frontier.climb.MAX_DEPTH", 2)
+    found = search(model, always(lambda world: True, name="anything"), max_work=0.01)
+    assert (found.growth and found.growth.component) == component
+    assert bool(list(deciding_commands(found, ["model"]))) == (component is None)
