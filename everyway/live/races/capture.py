@@ -112,7 +112,7 @@ class ServerReader:
 
         It compares the snapshots that ``find_written_tables`` has left.
         """
-        columns = set()
+        columns: set[str] = set()
         for name in self._databases.keys() & since.postgres.keys():
             old = since.postgres[name].relations
             for oid, relation in self._databases[name].snapshot.relations.items():
