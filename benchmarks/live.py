@@ -65,6 +65,21 @@ def test_memory_over_ten_thousand_schedules(live):
     print(f"\nMB by schedules: {megabytes}, in {time.monotonic() - began:.0f} s")
 
 
+def test_new_interpreters(live):
+    """Print the time of a check with two schedules, by default and with new interpreters, as a multiple of without."""
+    client = redis.from_url(os.environ["REDIS_URL"])
+    actors = dict.fromkeys("ab", lambda: client.incr("n"))
+    options = {"without": {"interpreters": False}, "default": {}, "with": {"interpreters": True}}
+    seconds = {name: [] for name in options}
+    client.ping()
+    for _ in range(5):
+        for name, chosen in options.items():
+            seconds[name].append(live.explore(actors, lambda: client.get("n"), on=1, **chosen).seconds)
+    medians = {name: statistics.median(times) for name, times in seconds.items()}
+    for name, median in medians.items():
+        print(f"\n{name}: {median:.2f} s, {median / medians['without']:.2f} times")
+
+
 def _execute(*statements):
     with psycopg.connect(autocommit=True) as db:
         for statement in statements:
