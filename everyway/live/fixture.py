@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from importlib.util import find_spec
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any, Unpack
 
 from everyway.executors.local import cores
@@ -69,6 +70,12 @@ class Live:
                     tables.restore(session.postgres, session.log.postgres_connections())
             finally:
                 session.page.now = 0
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """Keep only what an actor in a new interpreter needs."""
+        names = ("records_address", "database_url", "redis_port", "redis_socket")
+        addresses = {name: getattr(self._session, name) for name in names}
+        return Live, (SimpleNamespace(is_owner=False, **addresses),)
 
     @property
     def database_url(self) -> str:

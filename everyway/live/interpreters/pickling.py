@@ -12,7 +12,7 @@ import sys
 import threading
 from collections.abc import Iterable
 from functools import partial
-from types import CellType, CodeType, FunctionType, ModuleType, SimpleNamespace
+from types import CellType, CodeType, FunctionType, ModuleType
 from typing import Any
 
 import cloudpickle
@@ -20,11 +20,7 @@ import cloudpickle
 from everyway.inspection.attributes import UNSET
 from everyway.inspection.references import read_cell
 
-from ..fixture import Live
-
 _LOCKS = {type(threading.Lock()): threading.Lock, type(threading.RLock()): threading.RLock}
-_SESSION_ATTRIBUTES = ("records_address", "database_url", "redis_port", "redis_socket")
-"""What ``Live`` reads in an actor."""
 
 
 def dumps(value: Any, namespaces: Iterable[dict[str, Any]] = (), replacements: Iterable[Any] = ()) -> bytes:
@@ -72,9 +68,6 @@ class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]
 def _reduce_client(value: Any) -> Any:
     """Return how to build a client of the servers without its connections, or None for another value."""
     kind = type(value)
-    if kind is Live:
-        addresses = {name: getattr(value._session, name) for name in _SESSION_ATTRIBUTES}
-        return Live, (SimpleNamespace(is_owner=False, **addresses),)
     if kind in _LOCKS:
         return _LOCKS[kind], ()
     if (redis := sys.modules.get("redis.connection")) and issubclass(kind, redis.Connection.__base__):
