@@ -29,6 +29,7 @@ WRITE_THEIR_OWN_FILES = {
     "everyway.executors.cluster",
     "everyway.live.actors",
     "everyway.live.connection_log",
+    "everyway.live.interpreters",
     "everyway.live.races.frameworks",
     "everyway.live.races.isolation",
     "everyway.live.races.ledger",
