@@ -14,6 +14,7 @@ TESTS = """
     from django.db import connection, transaction
     from django.test import TestCase
     from everyway.live import UnsupportedError
+    from everyway.live.interpreters.transfer import Transfer
 
     def names():
         return sorted(Group.objects.values_list("name", flat=True))
@@ -38,6 +39,7 @@ TESTS = """
             report = self.live.verify({"a": join}, lambda: (names(), User.objects.get().groups.get().name), on=1)
             assert list(report.returned) == [(["new", "staff"], "staff")]
             assert (names(), User.objects.count()) == (["old", "staff"], 0)
+            assert __file__ in Transfer.of(report.scenario).test_files  # despite the test case's own patches
 
         def test_a_race_is_found(self):
             assert names() == ["staff"]

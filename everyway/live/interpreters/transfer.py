@@ -86,6 +86,9 @@ def _find_patches() -> Iterator[tuple[Any, str, Any]]:
             replaced.append((patcher.target, patcher.attribute))
     for target, name in replaced:
         kind = target if inspect.isclass(target) else type(target)
-        is_pytest = str(kind.__module__).startswith("_pytest.")  # it patches its own objects
-        if not is_pytest and (value := inspect.getattr_static(target, name, UNSET)) is not UNSET:
+        value = inspect.getattr_static(target, name, UNSET)
+        # pytest patches its own objects, and Django's test cases forbid connections to other databases.
+        is_pytest = str(kind.__module__).startswith("_pytest.")
+        is_django = inspect.isfunction(value) and str(value.__module__).startswith("django.test.")
+        if not (is_pytest or is_django or value is UNSET):
             yield target, name, value
