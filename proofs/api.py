@@ -22,7 +22,7 @@ from everyway.proofs.hints import supplied_hints
 from everyway.proofs.protocols.attempt import Attempt
 from everyway.proofs.protocols.history import with_history
 from everyway.proofs.protocols.prover import Promises, Settings, attempt, read
-from everyway.proofs.protocols.sizes import fields_at_computed_default, resized
+from everyway.proofs.protocols.sizes import changes_nodes, fields_at_computed_default, resized
 from everyway.proofs.protocols.trusted.faults import COVERED, Coverage
 from everyway.proofs.protocols.trusted.paths import Refusal
 from everyway.proofs.protocols.trusted.translation.declarations import ranges_of
@@ -60,6 +60,8 @@ _AFTER_A_SUSPICIOUS_STEP: Checks = (
 )
 _FEW_STATES, _MORE_STATES = 2_000, 20_000
 _MAX_CHECKED_PARAMETER = 64
+_MAX_CHECKED_BOUND = 5_000
+"""A parameter that adds no nodes, such as a number of writes, gets one check without faults up to this value."""
 _QUICK_WORK = 25_000
 """The limit on the work of reading a model for a suggestion: about half a second."""
 
@@ -233,8 +235,8 @@ def _answer(
     found = violation(_AFTER_ANY_FAILURE, _MORE_STATES)
     states = max(int(_MORE_STATES * settings.effort), _FEW_STATES)
     for values in made.sizes_to_check():
-        if not found and max(values.values()) <= _MAX_CHECKED_PARAMETER:
-            found = violation(_AT_A_SUSPECTED_SIZE, states // 4, values)
+        if not found and (checks := _checks_at(protocol, values, made)):
+            found = violation(checks, states // 4, values)
     if not found and made.obstacle in ("reachable", "undecided", "audit", "raises"):
         found = violation(_AFTER_A_SUSPICIOUS_STEP, states)
     if not found and may_check and hints and may_read_history:
@@ -243,6 +245,17 @@ def _answer(
             protocol, hints, result.coverage, settings, checks, states // 4, has_history=True
         )
     return evolve(result, attempt=made, violation=found)
+
+
+def _checks_at(protocol: Protocol, values: Mapping[str, int], made: Attempt) -> Checks:
+    """Return the checks that are affordable with the parameters of a failed proof."""
+    large = [allowed for allowed in made.ranges if values.get(allowed.name, 0) > _MAX_CHECKED_PARAMETER]
+    if not large:
+        return _AT_A_SUSPECTED_SIZE
+    is_affordable = max(values.values()) <= _MAX_CHECKED_BOUND and not any(
+        changes_nodes(protocol, allowed) for allowed in large
+    )
+    return ((0, _NO_FAULTS),) if is_affordable else ()
 
 
 def find_violation(

@@ -25,7 +25,6 @@ from everyway.proofs.api import PromiseProof, ProofOutcome, ProtocolProof, is_re
 from everyway.proofs.protocols.attempt import Attempt
 from everyway.proofs.protocols.prover import TIMEOUT_FACTOR, Settings
 from everyway.proofs.protocols.saved import read_lemmas, write_lemmas
-from everyway.proofs.protocols.search.witness import SHOWN_NODES
 from everyway.proofs.reports.protocol_proof import advice, as_json, headline, reason, theorem, unlisted_reason
 from everyway.reports.exit_codes import exit_code_of
 from everyway.support.naming import enumerated
@@ -239,7 +238,7 @@ class _Printer:
         from rich.text import Text
 
         lines = []
-        if any(value > SHOWN_NODES for _, value in attempt.parameters):
+        if attempt.omits_nodes:
             lines.append("Not every node of a large instance is shown.")
         if attempt.action:
             lines.append(f"{attempt.action} breaks it from this state, which may be unreachable:")

@@ -208,7 +208,7 @@ def _find_theory(name: str, module: ModuleType | None) -> tuple[Any, str]:
         known = ", ".join(found.__name__ for found in plain) or "none"
         raise UsageError(
             f"{place} must have one theory (a subclass of everyway.proofs.language.Theory) if none is named, "
-            f"as in {place}:MyTheory. It has: {known}."
+            f"as in {place}:MyTheory, or else a Protocol. It has: {known}."
         )
     return plain[0], ""
 

@@ -65,6 +65,10 @@ class Attempt:
     action: str = ""
     step: tuple[tuple[str, str, str], ...] = ()
     """The step that was not excluded: each field, with its values before and after."""
+    is_initial: bool = False
+    """Whether ``step`` is an initial state."""
+    omits_nodes: bool = False
+    """Whether the step's instance has more nodes than ``step`` shows."""
     parameters: tuple[tuple[str, int], ...] = ()
     """The parameters in that step, if they deserve a check."""
 

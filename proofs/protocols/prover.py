@@ -27,7 +27,7 @@ from .trusted.induction import Gap, Induction
 from .trusted.interpreter.statements import UNFORESEEN
 from .trusted.paths import Refusal, Unchecked, format_line
 from .trusted.smt import Solver
-from .trusted.terms import FALSE, TRUE, Term, subterms
+from .trusted.terms import FALSE, TRUE, Term, size, subterms
 from .trusted.translation.translation import Translation
 from .wording import Wording
 
@@ -162,7 +162,7 @@ class _Prover:
                 if gap is None:
                     return self._audited(invariant)
                 result = self._undecided(*gap)
-            elif found.is_reached:
+            elif found.is_reached or (found.states and found.action is None):  # no lemma can help
                 return self._stuck(found)
             elif found.states and not was_undecided:
                 result = self._stuck(found)
@@ -264,6 +264,9 @@ class _Prover:
                 f"In the prover's approximation of the model, it is false that {statement}. No small check found a "
                 f"real run for that."
             )
+        elif found.action is None:
+            obstacle = "undecided"
+            reason = f"The prover could not show that {statement} at the start."
         else:
             obstacle = "no lemmas"
             reason = f"No lemma was found that shows that {statement} {_when(found.action)}."
@@ -289,7 +292,18 @@ class _Prover:
         sizes = tuple((values.name, states[0].value(values.term, {})) for values in known)
         step = [(name, str(value), str(value)) for name, value in sizes]
         step += [(name, before.get(name, "-"), after.get(name, "-")) for name in before | after]
-        return evolve(result, step=tuple(step), parameters=() if result.obstacle == "no lemmas" else sizes)
+        return evolve(
+            result,
+            step=tuple(step),
+            is_initial=action is None and result.obstacle != "reachable",
+            omits_nodes=any(_omits_nodes(states[0], sort) for sort in self._translation.nodes.families),
+            parameters=() if result.obstacle == "no lemmas" else sizes,
+        )
+
+
+def _omits_nodes(state: Structure, sort: str) -> bool:
+    count = size(sort)
+    return count.name in state.tables and state.value(count, {}) > len(state.domains[sort])
 
 
 def _when(action: Action | None) -> str:

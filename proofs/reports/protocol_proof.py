@@ -170,6 +170,8 @@ def _approximations(protocol: Protocol, result: PromiseProof) -> list[str]:
     """Return what the translation allows although the model does not."""
     coverage = result.coverage
     unmodelled = [why for why in result.attempt.unmodelled if not why.startswith(_HARMLESS)]
+    if not unmodelled and result.attempt.obstacle == "reachable":
+        unmodelled = list(result.attempt.unmodelled)
     found = [
         f"The prover does not model {why}, and allows any value there."
         for why in unmodelled[:_MAX_SHOWN_UNMODELLED]
@@ -182,7 +184,7 @@ def _approximations(protocol: Protocol, result: PromiseProof) -> list[str]:
         ignored.append("late timeouts")
     if hasattr(protocol, "within_boundary"):
         ignored.append("within_boundary")
-    if ignored:
+    if ignored and not result.attempt.is_initial:
         found.append(f"A proof cannot rely on {enumerated(ignored, 'or')}.")
     return found
 
@@ -203,6 +205,10 @@ def _next_steps(protocol: Protocol, result: PromiseProof) -> list[str]:
     if attempt.obstacle == "reachable":
         return [f"No lemma can help. To look for a real run, try `everyway check --climb` {where}."]
     found = ["The promise is proved only together with its hints."] if attempt.subject is Subject.HINT else []
+    if attempt.is_initial:
+        return [*found, f"No lemma can help. To look for such a start, try `everyway check` {where}."]
+    if not attempt.ranges:
+        found.append("No size varies, so `everyway check` alone may decide this for any number of faults.")
     if attempt.obstacle == "undecided" and attempt.step:
         found.append(f"If that state is reachable, `everyway check --climb` may find it {where}.")
     return [*found, hint]

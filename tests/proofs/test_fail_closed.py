@@ -3,9 +3,9 @@
 import pytest
 import random_protocols
 from attrs import Factory, field, frozen, validators
-from party import Guest, Hello, Host, Party, attempt, party, with_host
+from party import Guest, Hello, Host, Party, attempt, party, whole, with_host
 
-from everyway import Map, Node, Protocol, always, choice, durable, on, parameter
+from everyway import Map, Network, Node, Protocol, always, choice, durable, on, parameter
 from everyway.proofs.api import prove_protocol
 from everyway.proofs.protocols import prover
 from everyway.proofs.protocols.attempt import Subject
@@ -296,6 +296,41 @@ def test_a_failed_lemma_of_the_prover_casts_no_doubt_on_the_promise(monkeypatch)
         "z3 could not show for all sizes that the prover's own lemma `#Guest < 30` holds at the start."
     )
     assert advice(Party(), result)[0].endswith("so this says nothing against the promise.")
+
+
+@frozen
+class Writer(Node):
+    limit: int
+    is_broken: bool = durable(False)
+
+    @choice
+    def write(self):
+        return self.become(is_broken=self.limit == 1400)
+
+
+@frozen
+class Writing(Protocol):
+    network = Network.FIFO
+    limit: int = parameter(2)
+
+    def nodes(self):
+        return {"host": Writer(self.limit)}
+
+    def promises(self):
+        return [whole, always(lambda world: world["host"].limit != 1400, name="usual")]
+
+
+def test_a_large_parameter_that_adds_no_nodes_is_checked():
+    (result,) = prove_protocol(Writing(), ["whole"]).promises
+    assert result.violation.system.protocol == Writing(limit=1400)
+    assert not result.attempt.omits_nodes
+
+
+def test_the_advice_for_a_broken_start_asks_for_no_lemma():
+    (result,) = prove_protocol(Writing(), ["usual"], checks_first=False).promises
+    assert advice(Writing(), result) == [
+        "No lemma can help. To look for such a start, try `everyway check` with --limit 1400, and at larger sizes."
+    ]
 
 
 @always

@@ -176,6 +176,7 @@ def test_a_bug_of_a_large_size_is_shown_at_that_size():
     found = attempt(protocol)
     assert (found.obstacle, found.action, found.parameters) == ("undecided", "Host.count", (("guests", 23),))
     assert ("host.is_broken", "False", "True") in found.step
+    assert found.omits_nodes
     (result,) = prove_protocol(protocol).promises
     assert (result.outcome, result.violation.system.protocol.guests) == (ProofOutcome.VIOLATED, 23)
 

@@ -18,7 +18,7 @@ _BOUNDS = (1, 2, 3, 6, 12, 16, 24, 32, 64, 1000)
 """The bounds that are tried on each integer constant of a query, to get small numbers."""
 _MAX_BOUNDED_CONSTANTS = 8
 _EFFORT_PER_QUERY = 200_000
-SHOWN_NODES = 3
+_SHOWN_NODES = 3
 """The most nodes of a class in a step, unless the query names more."""
 
 
@@ -79,7 +79,7 @@ class _Witness:
         """Return the named nodes, and a few others. z3's universe need not have the size that it counts."""
         universes = {f"|{each.name()}|": list(self._model.get_universe(each)) for each in self._model.sorts()}
         named = self._named(sort)
-        wanted = max(len(named), min(self._model.eval(size, True).as_long(), SHOWN_NODES))
+        wanted = max(len(named), min(self._model.eval(size, True).as_long(), _SHOWN_NODES))
         return _distinct([*named, *universes.get(quote(f"${sort}"), ())])[:wanted]
 
     def table(self, symbol: Symbol) -> Table:

@@ -12,7 +12,6 @@ from everyway.proofs.protocols.trusted.values import (
     MAPS,
     Bag,
     Unbound,
-    Unknown,
     Value,
     expect,
     kind_of,
@@ -311,7 +310,8 @@ class Expressions:
             else:
                 items = [self._stored(item, inner)]
             # A lambda among the items would see the values of a later iteration.
-            inner.names.update(dict.fromkeys(inner.names, Unknown("a variable that a closure outlives")))
+            outlived = self.paths.unknown("a variable that a closure outlives")
+            inner.names.update(dict.fromkeys(inner.names, outlived))
             return items
 
         return self._bags.mapped(self._bags.items(self.value(clause.iter, outer)), items_for, is_lazy=is_lazy)

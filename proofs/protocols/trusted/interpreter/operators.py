@@ -189,7 +189,8 @@ class Operators:
         return Text((string,), ()) if type(string) is str else expect(Text, self._names.as_text(string))
 
     def _concatenated(self, a: Text, b: Text) -> Value:
-        return values.text((*a.parts[:-1], a.parts[-1] + b.parts[0], *b.parts[1:]), [*a.holes, *b.holes])
+        joined = values.text((*a.parts[:-1], a.parts[-1] + b.parts[0], *b.parts[1:]), [*a.holes, *b.holes])
+        return self.paths.unknown(joined.why, of_type=str) if isinstance(joined, Unknown) else joined
 
     def _on_collections(self, name: str, a: Value, b: Value) -> Value:
         kinds = kind_of(a), kind_of(b)
