@@ -19,5 +19,6 @@ The translation over-approximates the model. Everything in this package maintain
 - **What is not modelled is visible.** It is refused, or it becomes ``Unknown`` (any value) or ``maybe`` (either truth
   value). At the end, ``terms.upper`` resolves each ``maybe`` against the proof: a step may happen, a promise may break.
 - **No exception hides an execution.** A path on which the model raises is recorded, and that it is never taken is a
-  goal of the proof. An exception of the interpreter itself is a refusal.
+  goal of the proof. After an operation that only *may* raise, the path goes on with any result, and
+  ``Translation.reachable_unchecked`` lists it. An exception of the interpreter itself is a refusal.
 """
