@@ -92,7 +92,7 @@ def check_opaque_class(cls: Any) -> None:
 @per_class
 def type_checks(cls: Any) -> dict[str, Any]:
     """Return the classes that ``instance_of`` requires of each field of a record."""
-    fields = attrs.fields(cls) if attrs.has(cls) else ()
+    fields: Any = attrs.fields(cls) if attrs.has(cls) else ()
     return {field.name: field.validator.type for field in fields if type(field.validator) is _TYPE_CHECK}
 
 
@@ -145,7 +145,7 @@ def fields_of(cls: Any) -> tuple[str, ...]:
             if not is_record(owner) or len(fields(owner)) < len(fields(cls)):
                 raise refusal_at(cls, f"{cls.__name__}, whose equality does not compare all its fields")
     names = tuple(field.name for field in fields(cls))
-    if dataclasses.is_dataclass(cls) and inspect.signature(cls).parameters.keys() - names:
+    if not attrs.has(cls) and inspect.signature(cls).parameters.keys() - names:
         raise refusal_at(cls, f"{cls.__name__}, which has an InitVar")
     return names
 
