@@ -31,7 +31,7 @@ _HARMLESS = (*_ORDER, *CHECKS, *_FORMATTING, *_COPYING, *_OF_THE_CLASS)
 _TOTAL_ON_UNKNOWNS = ("__eq__", "__ne__", "__bool__", "__len__")
 """The special methods behind the operations that are taken never to raise for an unknown value."""
 _ODD_FIELD = "a field with a converter, a validator, an alias, a property, init=False, or its own equality"
-_TYPE_CHECK = type(attrs.validators.instance_of(object))
+_TYPE_CHECK: Any = type(attrs.validators.instance_of(object))
 
 
 def is_record(cls: type) -> bool:
