@@ -164,6 +164,7 @@ class Check:
             )
         if self.engine != "auto":
             raise UsageError(f"time bounds have their own engine; leave out engine='{self.engine}'.")
+        self.system.is_timed = True
 
     @classmethod
     def of(cls, subject: Any, properties: Properties = None, **options: Unpack[CheckOptions]) -> Check:

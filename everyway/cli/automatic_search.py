@@ -321,16 +321,12 @@ def _save_pictures(
             trace = trace_of(main)
             if trace is not None and explanation is not None:
                 trace = evolve(trace, way_out=explanation.last_way_out)
-            return (
-                None
-                if trace is None
-                else save_trace_pictures(main.check.system, main.verdict, trace, options)
-            )
+            return None if trace is None else save_trace_pictures(main.check, main.verdict, trace, options)
         report = find_witnesses()
         if report is None or (verdict := report.shown()) is None:
             typer.echo(NOTHING_TO_DRAW, err=True)
             return []
-        return save_trace_pictures(report.system, verdict, report.trace(verdict), options)
+        return save_trace_pictures(report.check, verdict, report.trace(verdict), options)
 
     lines = try_until(math.inf, save, must_abort)
     if lines is None:

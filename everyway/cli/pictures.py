@@ -15,9 +15,8 @@ import typer
 from attrs import evolve
 
 from everyway.api.report import Report
-from everyway.explorer import Outcome, Verdict
+from everyway.explorer import Check, Outcome, Verdict
 from everyway.language import UsageError
-from everyway.language.transition_system import TransitionSystem
 from everyway.support.output_files import write_file, write_python
 from everyway.support.printable import printable
 
@@ -106,26 +105,27 @@ def save_pictures(report: Report, options: PictureOptions, *, silent: bool) -> N
     trace = report.trace(verdict)
     if trace.is_violation and options.diagram is not None and report.check.timing is None:
         trace = evolve(trace, way_out=report.explanation(verdict, trace).last_way_out)
-    for line in save_trace_pictures(report.system, verdict, trace, options):
+    for line in save_trace_pictures(report.check, verdict, trace, options):
         if not silent:
             typer.echo(printable(line), file=results())
 
 
-def save_trace_pictures(
-    system: TransitionSystem, verdict: Verdict, trace: Trace, options: PictureOptions
-) -> list[str]:
+def save_trace_pictures(check: Check, verdict: Verdict, trace: Trace, options: PictureOptions) -> list[str]:
     """Save the requested pictures of one run; return the lines that announce them."""
     from everyway.counterexamples.drawing.stategraph import around, parts_with_network, save_graph
     from everyway.counterexamples.render import save
     from everyway.counterexamples.story import told
+    from everyway.explorer.timed.run_neighbours import RunNeighbours
 
+    system = check.system
     if options.diagram is not None:
         save(trace, options.diagram, _theme(options))
     if options.graph is not None:
         path = list(zip([None, *(step.action for step in trace.steps)], trace.states, strict=True))
         title = f"{trace.headline}: {trace.subject}" + (f" · {verdict.why}" if verdict.why else "")
+        allowed: Any = system if check.timing is None else RunNeighbours(system, check.timing, path)
         picture = around(
-            system,
+            allowed,
             path,
             parts_with_network,
             lambda action: told(action, system),

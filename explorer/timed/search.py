@@ -147,6 +147,12 @@ class TimedSearch(BoundedSearch):
         for location in self.graph.starts():
             yield location, Zone.zero(self.graph.clock_count(location), parameters)
 
+    def initial_states(self) -> Iterator[tuple[Location, Zone]]:
+        """Yield the initial locations, each with the clock values until a step must be taken."""
+        for location, zone in self._starts():
+            if (staying := self._staying(location, zone)) is not None:
+                yield location, staying
+
     def _expand(self, number: int) -> list[int]:
         node = self._nodes[number]
         is_last = self.limits.max_depth is not None and node.depth >= self.limits.max_depth
@@ -311,6 +317,11 @@ class TimedSearch(BoundedSearch):
         if step in self._taken:
             return
         self._taken.add(step)
+        if edge.action.is_repeated:
+            self.statistics.engine_note = (
+                "a step that leaves its node unchanged does not resend a message that is still in flight; "
+                "to send every copy, count them in a field"
+            )
         for position, prop in self._by_kind[PropertyKind.EVERY_STEP]:
             if prop.is_premise_met(*step):
                 self.statistics.premises[prop.name] += 1

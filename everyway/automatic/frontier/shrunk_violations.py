@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import Any
 
@@ -24,6 +24,7 @@ from everyway.explorer.shrinking.violations import SAFETY, ViolationTest, explai
 from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.property import PropertyKind
 from everyway.language import EverywayError, System, World
+from everyway.language.action import is_fault
 from everyway.language.faults import FAULTS, Faults
 from everyway.language.time.timed_system import TimedSystem
 
@@ -59,6 +60,8 @@ def add_with_numbers(
 
     Return its configuration, if it was recorded.
     """
+    if evidence.is_timed:
+        violation = _without_needless_faults(evidence.check_at(config), name, violation)
     if violation.path is None or name in evidence.reading_budgets:
         return None
     actions = [visit.action for visit in violation.path[1:]]
@@ -105,31 +108,51 @@ def add_with_default_parameters(
 ) -> None:
     """Record a violation under time bounds and lowered parameters for the default ones, if they allow the same run."""
     restored = evidence.space.restored(config)
-    check = evidence.check_at(restored)
+    if violation.path is not None and violation.times is not None:
+        same = _timed_replay(evidence.check_at(restored), name, violation, range(1, len(violation.path)))
+        if same is not None:
+            evidence.add_violation(name, restored, same)
+
+
+def _without_needless_faults(check: Check, name: str, violation: Violation) -> Violation:
+    """Remove the faults that a run under time bounds can do without. Covering prefers to duplicate every message."""
+    for number in reversed(range(1, len(violation.path or ()))):
+        assert violation.path is not None
+        if is_fault(violation.path[number].action):
+            others = [other for other in range(1, len(violation.path)) if other != number]
+            violation = _timed_replay(check, name, violation, others) or violation
+    return violation
+
+
+def _timed_replay(check: Check, name: str, violation: Violation, kept: Sequence[int]) -> Violation | None:
+    """Take the steps with some numbers at their old times; return the violation, if that is one in a check."""
     prop = next((prop for prop in check.properties if prop.name == name and prop.kind in SAFETY), None)
     if prop is None or check.timing is None or violation.path is None or violation.times is None:
-        return
+        return None
     timed = TimedSystem(check.system, check.timing)
-    ticks = [seconds / timed.bounds.tick for seconds in violation.times]
+    times = tuple(violation.times[number] for number in (0, *kept))
+    ticks = [seconds / timed.bounds.tick for seconds in times]
     if any(tick.denominator != 1 for tick in ticks):
-        return
+        return None
     for start in check.system.initial():
         path = [Visit(None, start)]
-        for wanted in violation.path[1:]:
-            steps = [Visit(*step) for step in check.system.steps(path[-1].state) if step[0] == wanted.action]
+        for number in kept:
+            wanted = violation.path[number].action
+            steps = [Visit(*step) for step in check.system.steps(path[-1].state) if step[0] == wanted]
             if not steps:
                 break
             path.append(steps[0])
         else:
             run: Any = [(visit.action, visit.state) for visit in path]
             if explain_violation(prop, path) is not None and not timed.rejects(run, list(map(int, ticks))):
-                same = evolve(violation, path=tuple(path), is_shortest=False, is_shrunk=True)
-                evidence.add_violation(name, restored, same)
-                return
+                return Violation(tuple(path), is_shortest=False, is_shrunk=True, times=times)
+    return None
 
 
 def shrink_violations(evidence: Evidence, deadline: float) -> None:
     """Shrink the minimal violations that beam searches have found."""
+    if evidence.is_timed:
+        return  # shrinking does not keep to time bounds
     for name, violations in evidence.violations.items():
         for config, violation in list(violations.items()):
             is_minimal = not any(

@@ -1,4 +1,4 @@
-"""Covering under time bounds: what it decides, and that each of its conditions is needed."""
+"""Covering under time bounds: what it decides, that its conditions are needed, and how runs are reported."""
 
 import math
 
@@ -7,6 +7,7 @@ from attrs import frozen
 
 from everyway import (
     Faults,
+    Limits,
     Message,
     Node,
     Outcome,
@@ -14,13 +15,16 @@ from everyway import (
     System,
     Timing,
     always,
+    check,
     choice,
     climb,
     durable,
     on,
     timeout,
 )
+from everyway.api.frontier import trace_of
 from everyway.explorer.timed.covering import CoveringSearch, can_cover
+from everyway.explorer.timed.run_neighbours import RunNeighbours
 from everyway.explorer.timed.search import TimedSearch
 from everyway.reports.frontier_json import as_json
 
@@ -90,6 +94,7 @@ def test_the_automatic_search_decides_any_number_of_message_faults():
     assert [cells["exclusive"][kind]["survives"] for kind in ("losses", "duplicates")] == ["any", "any"]
     assert cells["exclusive"]["crashes"]["broken_by"] == 1
     assert cells["asked once"]["duplicates"]["broken_by"] == 1
+    assert all(len(bug.combination.faults) == 1 for bug in found.mistakes)
 
 
 def test_the_least_delay_counts():
@@ -142,3 +147,47 @@ class Resending(Protocol):
 def test_nothing_holds_by_covering_if_a_resend_has_two_copies(kind, outcome):
     anything = always(lambda world: True, name="anything")
     assert outcomes(kind, Resending(), Timing("1ms.."), [anything]) == [outcome]
+
+
+@frozen
+class Beating(Node):
+    @timeout
+    def beat(self):
+        return self.send("server", Request())
+
+
+class Heartbeats(Protocol):
+    """The period is shorter than the least delay, so a beat is withheld, and only resets the timer."""
+
+    timing = Timing("3ms..", timeouts={"holder": "2ms", "server": "10ms"})
+
+    def nodes(self):
+        return {"holder": Beating(), "server": Server()}
+
+
+def test_a_run_of_the_automatic_search_keeps_its_times_and_withheld_resends():
+    found = climb(Heartbeats(), [asked_once], within=math.inf, max_work=1, workers=1, stop_at_bug=True)
+    assert trace_of(found.mistakes[0]).steps[-1].time > 0
+
+
+def test_a_single_check_says_that_a_resend_was_withheld():
+    assert (
+        "does not resend"
+        in check(Heartbeats(), asked_once, limits=Limits(max_states=20)).statistics.engine_note
+    )
+    assert not check(Lease(), asked_once).statistics.engine_note
+
+
+def test_a_timeout_within_its_bounds_is_not_named_as_a_cause():
+    report = check(Lease(), exclusive, timing=Timing("1ms..", timeouts={"holder": "10ms", "server": "5ms"}))
+    assert report.trace(report.verdicts[0]).root_causes == ()
+
+
+def test_the_state_graph_has_only_the_steps_that_the_bounds_allow():
+    system = System(Lease(), timeouts="early")
+    timing = Timing("3ms..", timeouts={"holder": "2ms"})
+    (start,) = system.initial()
+    (asking,) = system.steps(start)
+    allowed = RunNeighbours(system, timing, [(None, start), asking]).steps(asking[1])
+    assert {action.handler for action, _ in system.steps(asking[1])} == {"grant", "expire"}
+    assert {action.handler for action, _ in allowed} == {"expire"}
