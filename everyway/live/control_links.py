@@ -19,6 +19,7 @@ from .link import Client, Context, Job, Link, LinkStep
 from .search.footprint import Access, Mode
 
 RECORD_LABEL = "records a value"
+LOCK_SUMMARY = "lock"
 _RECORDS = Access("records", "", Mode.EXCLUSIVE)
 
 
@@ -91,7 +92,7 @@ class RecordLink(_MessageLink):
         label = "locks a file" if request.waits else "tries to lock a file"
         yield LinkStep(
             label,
-            "lock",
+            LOCK_SUMMARY,
             lambda: f"flock({os.path.basename(request.path)})",
             enabled_as=lambda: label if not (request.waits and self.is_open) or request.is_free() else "",
         )

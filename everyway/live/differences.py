@@ -15,6 +15,8 @@ class Difference(IntEnum):
     HASH = auto()
     SET_ORDER = auto()
     SHARED_ID = auto()
+    RECEIVED_ID = auto()
+    FORK_ERROR = auto()
     HOST_NAME = auto()
     RANDOM_CHOICE = auto()
     UNFINISHED_WORK = auto()
@@ -48,6 +50,8 @@ MAY_HIDE_BUG = (
 """These are named after a pass."""
 MAY_CAUSE_FAILURE = (
     Difference.SHARED_ID,
+    Difference.RECEIVED_ID,
+    Difference.FORK_ERROR,
     Difference.HOST_NAME,
     Difference.UNFINISHED_WORK,
     Difference.EXIT_HANDLER,

@@ -19,6 +19,7 @@ from .actor import Actor
 from .actors import messages
 from .actors.cache import CachedProcess
 from .actors.messages import CallService, Ending, Exit, RunCheck
+from .actors.private_files import original_path
 from .actors.process import CONTROL, Opened, Stimulus
 from .actors.shared_ids import SharedId, SharedIdWatch
 from .connection_log import Inherited
@@ -45,6 +46,7 @@ OVERSLEEP = MILLISECOND
 SEQUENCE_GAP = 1009
 """How far each variation of a schedule moves the sequences."""
 _ENDS_TRANSACTION = re.compile(r"(?i)(COMMIT|ROLLBACK|END|DISCARD)\b")
+_BLAMES_FORK = re.compile(r"(?i)\b(across|after) (a )?fork\b|\bforked\b|\bfork[- ]safe")
 
 
 class Execution:
@@ -144,6 +146,12 @@ class Execution:
             self.failure = ScheduleFailure(
                 kind, ending.text, actors, ending.source, ending.value.decode(), ending.traceback
             )
+            if _BLAMES_FORK.search(ending.text):
+                self.differences.note(
+                    Difference.FORK_ERROR,
+                    "the error mentions a fork, and everyway runs each actor in a fork of the test. If the object "
+                    "was made on import or before verify(), make it inside the actor",
+                )
         if self.event is not None and self.event.option.actor == actor.name:
             verb = "returns" if ending.exit is Exit.RETURNED else "raises"
             self.event.ending = f"{verb} {ending.text.splitlines()[0]}".removesuffix(" None")
@@ -233,6 +241,8 @@ class Execution:
             process = actor.process
             if process is None or actor.life != life:
                 continue
+            if data and actor is not self._checker:
+                self._shared_ids.note_answer(actor.name, life, data)
             reaction = process.react(Stimulus(self.now, connection, data), self.give_up)
             actor.deadline = reaction.deadline
             for opened in reaction.opened:
@@ -245,6 +255,8 @@ class Execution:
                 if not isinstance(link, (ControlLink, RecordLink)) and actor is not self._checker:
                     self._shared_ids.note_request(actor.name, life, sent)
                 link.receive(sent)
+                if isinstance(link, RecordLink) and link.lock:
+                    self._shared_ids.note_lock(actor.name, life, original_path(link.lock.path))
             for number in reaction.closed:
                 actor.connections[number].close(drop_requests=False)
             if not reaction.is_alive and actor.process is not None:

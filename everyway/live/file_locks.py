@@ -12,7 +12,7 @@ import re
 import socket
 import sys
 import traceback
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from contextlib import suppress
 from fnmatch import fnmatch
 from typing import Any
@@ -102,6 +102,28 @@ class LockAnnouncer:
             return True
         frames = traceback.walk_stack(sys._getframe())
         return any(is_harmless_module(str(frame.f_globals.get("__name__"))) for frame, _ in frames)
+
+
+def watch_inherited_filelocks(refuse: Callable[[str], None]) -> None:
+    """Call ``refuse`` when ``filelock`` rejects a lock from before this fork. The application may catch its error."""
+    base: Any = getattr(sys.modules.get("filelock"), "BaseFileLock", None)
+    if (check := getattr(base, "_raise_if_inherited", None)) is None:  # older versions allow such a lock
+        return
+    pid = os.getpid()
+
+    def check_or_refuse(lock: Any) -> None:
+        try:
+            check(lock)
+        except RuntimeError:
+            if os.getpid() == pid:  # in the actor's own forks, the error is the application's
+                refuse(
+                    f"uses a {type(lock).__name__} on {lock.lock_file} that was made on import or before verify(). "
+                    f"everyway runs it in a fork of the test, and filelock rejects a lock from before a fork. Make "
+                    f"the lock where it is used, or replace it inside the actor."
+                )
+            raise
+
+    base._raise_if_inherited = check_or_refuse
 
 
 def _path_of(descriptor: int) -> str:

@@ -3,9 +3,12 @@
 import asyncio
 import atexit
 import contextlib
+import dataclasses
 import fcntl
 import logging.handlers
 import multiprocessing
+import os
+import queue
 import random
 import secrets
 import signal
@@ -23,6 +26,7 @@ import numpy.random
 import pytest
 from live_support import ACCOUNTS, balance, connect_redis, outcomes, psycopg, redis, sql
 
+from everyway.language import UsageError
 from everyway.live import UnsupportedError
 from everyway.testing import CounterexampleFound
 
@@ -105,6 +109,22 @@ def test_work_that_does_not_end_is_named(live):
     assert_notices(cancelled, "holds", "the task from tests/live/")
     assert "raise run_for= (now 2 s)" in cancelled.notices[0]
     assert_notices(live.explore({"a": program}, counter), "holds", "a child process was still running")
+
+
+@pytest.mark.parametrize(("timeout", "notices"), [(None, []), (60, ["the daemon thread from"])])
+def test_a_thread_that_waits_for_ever_on_an_empty_queue_has_no_work_left(live, timeout, notices):
+    def drain(jobs):
+        while True:
+            jobs.get(timeout=timeout)()
+            jobs.task_done()
+
+    def submit():
+        jobs = queue.Queue()
+        threading.Thread(target=drain, args=(jobs,), daemon=True).start()
+        jobs.put(increment)
+        jobs.join()
+
+    assert_notices(live.explore({"a": submit}, lambda: counter() == 1, on=1), "holds", *notices)
 
 
 def test_an_error_in_an_exit_handler_is_a_failure(live):
@@ -231,6 +251,42 @@ def test_the_package_filelock_takes_steps(live, tmp_path):
         live.explore(both(lambda: locked(filelock.SoftFileLock)), on=1)
 
 
+def test_a_lock_file_that_is_named_after_a_process_is_named(live, tmp_path):
+    def explore(name):
+        def locked():
+            with filelock.FileLock(tmp_path / f"{name}.lock"):
+                connect_redis().incr("n")
+
+        return live.explore(both(locked), on=1)
+
+    beginning = "a and b lock a file whose path contains"
+    assert_notices(explore(INSTANCE), "holds", f"{beginning} INSTANCE of tests/live/")
+    assert_notices(explore(os.getpid()), "holds", beginning)
+    assert_notices(explore(TENANT), "holds")
+
+
+def test_a_filelock_from_before_the_fork_is_refused_even_if_its_error_is_caught(live, tmp_path):
+    lock = filelock.FileLock(tmp_path / "lock")
+    if not hasattr(lock, "_raise_if_inherited"):
+        pytest.skip("this version of filelock allows it")
+
+    def locked():
+        connect_redis().ping()
+        with contextlib.suppress(RuntimeError), lock:
+            increment()
+
+    with pytest.raises(UsageError, match=r"a uses a \w*FileLock on .* in a fork of the test"):
+        live.explore({"a": locked}, on=1)
+
+
+def test_an_error_about_a_fork_says_that_actors_are_forks(live):
+    def use_client():
+        connect_redis().ping()
+        raise RuntimeError("the client cannot be used in a forked process")
+
+    assert_notices(live.explore({"a": use_client}, on=1), "violated", "the error mentions a fork")
+
+
 def test_a_lock_on_a_private_copy_and_on_its_original_is_refused(live, tmp_path):
     def locked(mode):
         with (tmp_path / "lock").open(mode) as file:
@@ -282,6 +338,16 @@ def test_uses_of_the_hash_seed_are_named(live):
     assert_notices(explore(lambda: loop({hash(1), 2})), "holds")
 
 
+def test_the_hash_of_an_object_is_named_if_it_includes_a_string(live):
+    keys, event = connect_redis(), dataclasses.make_dataclass("Event", ["kind"], frozen=True)
+
+    def explore(key):
+        return live.explore(both(lambda: keys.incr(key())), on=1)
+
+    assert_notices(explore(lambda: hash(event("paid"))), "holds", "a uses hash() of a string")
+    assert_notices(explore(lambda: hash(event(1)) + len({event("paid"): 1})), "holds")
+
+
 def test_the_programs_of_each_actor_have_their_own_hash_seed(live):
     def run_python():
         connect_redis().ping()
@@ -301,6 +367,18 @@ def test_an_id_that_was_made_on_import_is_named(live):
     assert_notices(report, "violated", "a and b send the same INSTANCE of tests/live/")
     assert "Note: a and b send the same INSTANCE" in str(report)
     assert_notices(live.explore(both(lambda: lead(TENANT)), lambda: counter() == 1), "violated")
+
+
+def test_a_counterexample_names_an_id_from_the_import_that_only_one_actor_sends(live):
+    keys = connect_redis()
+
+    def lead():
+        if keys.get("leader") is None:
+            keys.set("leader", INSTANCE)
+        return keys.get("leader") == INSTANCE.encode()
+
+    report = live.explore(both(lead), lambda run: sum(run.results.values()) == 1, on=1)
+    assert_notices(report, "violated", "b reads what a has sent, INSTANCE of tests/live/")
 
 
 def test_a_race_behind_a_random_choice_is_found_and_replayed(live, tmp_path):

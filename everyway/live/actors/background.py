@@ -11,6 +11,7 @@ import atexit
 import inspect
 import logging
 import os
+import queue
 import sys
 import threading
 import time
@@ -208,6 +209,8 @@ class BackgroundWork:
         innermost = sys._current_frames()
         for thread in self._threads():
             frame = innermost.get(thread.ident or 0)
+            if frame and _waits_on_empty_queue(frame):
+                continue
             if origin := self._origins.get(thread):
                 self._name(f"the daemon thread from {origin}")
             elif frame and any(_may_matter(caller) for caller, _ in traceback.walk_stack(frame)):
@@ -229,6 +232,15 @@ def _find_starter(frame: FrameType) -> str:
         ):  # the first runs a callback
             return user_line(caller)
     return ""
+
+
+def _waits_on_empty_queue(innermost: FrameType) -> bool:
+    """Return whether a thread has no work left. After a timeout it might have some, such as flushing a batch."""
+    caller = innermost.f_back
+    if caller is None or caller.f_code is not queue.Queue.get.__code__:
+        return False
+    is_waiting = innermost.f_code is threading.Condition.wait.__code__
+    return is_waiting and caller.f_locals["timeout"] is None and caller.f_locals["self"].empty()
 
 
 def _may_matter(frame: FrameType) -> bool:

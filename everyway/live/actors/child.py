@@ -17,7 +17,7 @@ from typing import Any, NoReturn
 
 from .. import routes
 from ..differences import Difference, Differences
-from ..file_locks import LockAnnouncer
+from ..file_locks import LockAnnouncer, watch_inherited_filelocks
 from ..postgres.libraries import find_open_pools, restart_pool
 from ..scenario import CHECK, Scenario
 from ..shim import Callback, Page, Role, attach, load_shim, map_page
@@ -104,6 +104,8 @@ class Child:
             is_actor = self._launch.name != CHECK
             self._isolate()
             self._watch_background_errors()
+            if not self._scenario.is_recorded:
+                watch_inherited_filelocks(self._refuse)
             for pool in self._pools:
                 restart_pool(pool)
             for thread in self._threads:
@@ -219,6 +221,10 @@ class Child:
             f"check cannot see that. Return the value or pass it to live.record(), and read it in check(run)."
             f"{exemption}",
         )
+
+    def _refuse(self, action: str) -> None:
+        subject = self._launch.name if is_actor else "the check or a fake"
+        self._end(Ending(Exit.MISUSED, f"{subject} {action}"))
 
     def _refuse_handover(self, thread: str) -> None:
         self._send(self._describe_handover(thread))  # also after the ending, which may have been faster

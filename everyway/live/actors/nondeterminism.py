@@ -165,18 +165,21 @@ class NondeterminismWatch:
 
     def _watch_hash(self) -> None:
         real_hash = builtins.hash
+        seeded_calls = 0
 
         def reporting_hash(value: Any, /) -> int:
-            caller = sys._getframe(1)
-            if (
-                self.actor
-                and (line := user_line(caller))
-                and _depends_on_seed(value)
-                and not _hashes_key(caller)
-            ):
+            nonlocal seeded_calls
+            if not self.actor:
+                return real_hash(value)
+            # The __hash__ of a dataclass or the like calls this function again, with its fields.
+            caller, calls_before = sys._getframe(1), seeded_calls
+            result = real_hash(value)
+            if _depends_on_seed(value):
+                seeded_calls += 1
+            if seeded_calls > calls_before and (line := user_line(caller)) and not _hashes_key(caller):
                 text = f"{self.actor} uses hash() of a string at {line}. {_ADVICE}. Use zlib.crc32 or hashlib"
                 self._differences.note(Difference.HASH, text)
-            return real_hash(value)
+            return result
 
         builtins.hash = functools.update_wrapper(functools.partial(reporting_hash), real_hash)
 

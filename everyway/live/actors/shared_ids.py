@@ -1,4 +1,4 @@
-"""Finds ids that were generated before the search, and that several actors send as if each had its own.
+"""Finds ids that were generated before the search, and that several actors use as if each had its own.
 
 Real processes would each import the application, and so make their own. Actors are forks of one process.
 """
@@ -32,6 +32,9 @@ _SHA1_CHARACTERS = 40
 """A hexadecimal number of this length is the name of a Lua script."""
 _HEXADECIMAL = re.compile(r"(?<![0-9a-z])(?=\d*[a-f])(?=[a-f]*\d)[0-9a-f]{6,}(?![0-9a-z])")
 _TOKEN = re.compile(r"(?=.*\d)(?=.*[a-z])(?=.*[A-Z])[\w-]{16,}")
+_FORKS_SHARE = (
+    "Actors are forks of the test, so they share it, while real processes would each have their own"
+)
 _NAMES_A_PROCESS = re.compile(
     r"(?i)instance|worker|node|owner|holder|host|process|consumer|leader|replica|pid"
 )
@@ -111,6 +114,13 @@ def _is_given(text: str, path: str) -> bool:
     return bool(re.search(f"[\"']{re.escape(text)}[\"']", source))
 
 
+def _is_fixed_on_host(text: str) -> bool:
+    """Return whether a value is the same in all processes of one host, which is as far as a file lock reaches."""
+    without_host = re.sub(rf"\b{re.escape(socket.gethostname())}\b", "", text)
+    without_project = without_host.removeprefix(os.getcwd())
+    return not _looks_generated(without_project)
+
+
 def _pattern(value: str | int | uuid.UUID) -> re.Pattern[bytes]:
     forms = [str(value).encode(errors="replace")]
     if isinstance(value, uuid.UUID):
@@ -135,11 +145,12 @@ def _contents(start: StartingData) -> Iterator[bytes]:
 
 
 class SharedIdWatch:
-    """Follows the requests of one schedule."""
+    """Follows the requests, answers and file locks of one schedule."""
 
     def __init__(self, ids: Sequence[SharedId], differences: Differences) -> None:
         self._ids, self._differences = ids, differences
         self._senders: defaultdict[SharedId, set[tuple[str, int]]] = defaultdict(set)
+        self._lockers: defaultdict[str, set[tuple[str, int]]] = defaultdict(set)
 
     def note_request(self, actor: str, life: int, data: bytes) -> None:
         """Note bytes that one life of an actor has sent."""
@@ -150,14 +161,52 @@ class SharedIdWatch:
             senders.add((actor, life))
             if len(senders) > 1:
                 text = describe_shared_id([name for name, _ in senders], shared.place)
-                self._differences.note(Difference.SHARED_ID, text)
+                self._note_shared(text)
+
+    def note_answer(self, actor: str, life: int, data: bytes) -> None:
+        """Note bytes that one life of an actor has received. It may take another's id for its own."""
+        for shared, senders in self._senders.items():
+            is_foreign = (actor, life) not in senders
+            if is_foreign and Difference.SHARED_ID not in self._differences and shared.pattern.search(data):
+                sender, _ = min(senders)
+                self._differences.note(
+                    Difference.RECEIVED_ID,
+                    f"{actor}{' after its restart' if actor == sender else ''} reads what {sender} has sent, "
+                    f"{shared.place}. {_FORKS_SHARE}. If it identifies a process, make it inside the actor",
+                )
+
+    def note_lock(self, actor: str, life: int, path: str) -> None:
+        """Note that one life of an actor asks for a lock on a file."""
+        lockers = self._lockers[path]
+        lockers.add((actor, life))
+        if len(lockers) > 1 and (place := self._find_id_in_path(path)):
+            self._note_shared(
+                f"{_name_lives([name for name, _ in lockers])} lock a file whose path contains {place}. "
+                f"{_FORKS_SHARE}, and lock different files. Give the file a fixed name"
+            )
+
+    def _find_id_in_path(self, path: str) -> str:
+        for shared in self._ids:
+            found = shared.pattern.search(os.fsencode(path))
+            if found and not _is_fixed_on_host(os.fsdecode(found[0])):
+                return shared.place
+        if re.search(rf"(?<![0-9]){os.getpid()}(?![0-9])", os.path.basename(path)):
+            return "the id of the test's process"
+        return ""
+
+    def _note_shared(self, text: str) -> None:
+        self._differences.note(Difference.SHARED_ID, text)
+        self._differences.forget([Difference.RECEIVED_ID])  # it would only repeat this
 
 
 def describe_shared_id(senders: Sequence[str], place: str) -> str:
     """Return the text for ``Difference.SHARED_ID``. ``senders`` has the actor of each life that has sent the id."""
-    names = sorted({*senders})
-    who = " and ".join(names) if len(names) > 1 else f"{names[0]} and its restart"
     return (
-        f"{who} send the same {place}. Actors are forks of the test, so they share it, while real processes would "
-        f"each have their own. If it identifies a process, make it inside the actor"
+        f"{_name_lives(senders)} send the same {place}. {_FORKS_SHARE}. If it identifies a process, make it inside "
+        f"the actor. If all processes must agree on it, use a constant, zlib.crc32 or hashlib"
     )
+
+
+def _name_lives(actors: Sequence[str]) -> str:
+    names = sorted({*actors})
+    return " and ".join(names) if len(names) > 1 else f"{names[0]} and its restart"

@@ -54,12 +54,14 @@ def run_in_interpreters(runner: Runner, tally: Tally, give_up: float) -> Iterato
         with runner.watching_sets():
             probe = runner.run(FollowLoosely(tally.longest_steps), give_up, reuses=False, is_recording=True)
         shared = find_shared_values(probe.events, runner.stores.start)
-        may_depend = shared or any(sign in runner.differences for sign in (*_GUESSES, Difference.USES_SET))
+        signs = (*_GUESSES, Difference.USES_SET, Difference.RECEIVED_ID)
+        may_depend = shared or any(sign in runner.differences for sign in signs)
         if not (may_depend or scenario.interpreters or tally.work >= LARGE_WORK):
             return
         runner.start_interpreters(numbers, give_up)
         controls = {number: _run_control(runner, number, tally.longest_steps, give_up) for number in numbers}
-        _note_imported_id(runner, shared, probe, controls[1])
+        if Difference.HASH not in runner.differences:  # that names the line which has made the value
+            _note_imported_id(runner, shared, probe, controls[1])
         if all(len(control.steps) < tally.longest and not control.failure for control in controls.values()):
             raise NoInterpreterError("the actors send fewer requests after a new import")
         depends = any(control.failure is None for control in controls.values()) and _note_dependence(
@@ -124,7 +126,9 @@ def _note_imported_id(
     if [step.choice.label for step in original.steps] != [step.choice.label for step in control.steps]:
         return
     if missing := sorted(shared.keys() - list_sent_values(control.events)):
-        place = f"value {missing[0]}, which differs in a new interpreter, like an id that is made on import"
+        place = (
+            f"value {missing[0]}, which differs in a new interpreter, like a hash() or an id made on import"
+        )
         runner.differences.note(Difference.SHARED_ID, describe_shared_id(shared[missing[0]], place))
 
 

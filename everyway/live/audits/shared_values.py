@@ -10,6 +10,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 
 from ..actors.shared_ids import occurs_in
+from ..control_links import LOCK_SUMMARY
 from ..events import LiveEvent
 from ..search.schedule import Move
 from ..stores import StartingData
@@ -44,6 +45,7 @@ def find_shared_values(events: Sequence[LiveEvent], start: StartingData) -> dict
 
 
 def list_sent_values(events: Iterable[LiveEvent]) -> set[str]:
-    """Return the words in some requests that look generated."""
-    requests = (_SCRIPT_NAME.sub("", event.request) for event in events if event.server)
+    """Return the words in some requests and names of lock files that look generated."""
+    sent = (event for event in events if event.server or event.summary == LOCK_SUMMARY)
+    requests = (_SCRIPT_NAME.sub("", event.request) for event in sent)
     return {word for request in requests for word in _WORD.findall(request) if _GENERATED.fullmatch(word)}
