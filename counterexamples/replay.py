@@ -19,7 +19,7 @@ from everyway.invariants.traps import confirm_trap
 from everyway.language.fairness import fairness_classes
 from everyway.language.system import System
 from everyway.language.time.timed_system import TimedSystem
-from everyway.language.time.timing import Timing
+from everyway.language.time.timing import Bounds, Timing
 from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.language.world import World, is_progress
 from everyway.support.errors import EverywayError
@@ -142,8 +142,9 @@ def replayed(
     )
     if is_violation:
         experiments = Experiments(fresh, prop, run, loop)
+        bounds = Bounds(fresh, timing) if timing is not None and isinstance(fresh, System) else None
         found = diagnose(
-            Run(recording, Dataflow(fresh, states, recording), experiments, blame, evidence.read)
+            Run(recording, Dataflow(fresh, states, recording), experiments, blame, evidence.read, bounds)
         )
         trace = evolve(
             trace,

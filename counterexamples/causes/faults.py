@@ -112,6 +112,7 @@ def early_timeout(run: Run) -> list[RootCause]:
         and not (step.action.is_late or step.is_fault)
         and step.number in run.past
         and not _starts_the_run(run, step)
+        and _could_have_come_later(run, step)
     ]
     for number in sorted(timeouts, key=run.lateness, reverse=True)[:MAX_TIMEOUTS]:
         step, rest = run.step(number), run.actions(run.after(number))
@@ -119,6 +120,17 @@ def early_timeout(run: Run) -> list[RootCause]:
         if run.experiments.avoidance(number - 1, [*awaited, *rest], last=step.action):
             return [RootCause(number, step.description + _describe_awaited(run, step), True)]
     return []
+
+
+def _could_have_come_later(run: Run, timeout: TraceStep) -> bool:
+    """Return whether the time bounds, if there are any, let the messages that a timeout waited for arrive before it."""
+    if run.bounds is None or timeout.time is None:
+        return True
+    arrivals = [
+        (run.step(message.sent_by).time or 0) + run.bounds.delay_rule(run.envelope(message)).takes.low
+        for message in _awaited_messages(run, timeout)
+    ]
+    return bool(arrivals) and max(arrivals) <= timeout.time
 
 
 def _starts_the_run(run: Run, timeout: TraceStep) -> bool:

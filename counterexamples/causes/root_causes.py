@@ -47,9 +47,9 @@ def diagnose(run: Run) -> Diagnosis:
 
 def _causes_and_facts(run: Run) -> Diagnosis:
     causes = needed_faults(run)
-    if run.steps[0].time is not None:
-        # The experiments on orders and timeouts ignore time bounds, which may force both.
-        return Diagnosis(_in_order(causes), origins=tuple(origin(run, [])))
+    if run.bounds is not None:
+        # The experiments on the order of steps ignore time bounds, which may force that order.
+        return Diagnosis(_in_order(causes or early_timeout(run)), origins=tuple(origin(run, [])))
     if not run.experiments.is_stuck:
         causes = causes or early_timeout(run)
         racing = races(run, has_faults=bool(causes))

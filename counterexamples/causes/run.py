@@ -13,6 +13,7 @@ from everyway.counterexamples.parts import Location
 from everyway.counterexamples.recording import Recording
 from everyway.counterexamples.trace import Cause, TraceMessage, TraceStep
 from everyway.language.message import Envelope
+from everyway.language.time.timing import Bounds
 
 from .dataflow import Dataflow
 from .experiments import Experiments
@@ -29,6 +30,8 @@ class Run:
     """The last writes of the wrong values."""
     read: Collection[Location]
     """The locations that the promise read."""
+    bounds: Bounds | None = None
+    """The time bounds, if the steps have times."""
 
     @property
     def steps(self) -> Sequence[TraceStep]:

@@ -306,9 +306,8 @@ def noticed_by(injected, subject, promise, options):
             return AUDIT
         faulty = result_of(report.search)
     correct = result_of(explore(Check.of(subject, promise, **options)))
-    if (
-        report.statistics.engine_note or report.statistics.asymmetry
-    ):  # it has started again without the shortcut
+    has_started_again = report.statistics.engine_note or report.statistics.asymmetry
+    if has_started_again and "timing" not in options:  # zones have no shortcut; their note is about resends
         return CONFIRMATION if faulty[1] == correct[1] else None
     return ORACLE if faulty != correct else None
 
