@@ -24,7 +24,6 @@ Analyses around a search:
 - ``bottleneck.py``: the part of the state that makes a search slow.
 - ``purity.py``: impure predicates. ``distance.py``: each state's distance to a violation.
 - ``slips/``: conditions of a promise that can never be true, or never false.
-- ``recording.py``: the parts of a state that a predicate reads.
 - ``provenance/``: whether a stored search is still valid.
 
 The searches that choose their own checks, such as the novelty search, are in ``everyway/automatic/``.

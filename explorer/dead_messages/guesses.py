@@ -13,7 +13,6 @@ from typing import Any
 import numpy as np
 from attrs import evolve, fields
 
-from everyway.explorer.recording import Recorder
 from everyway.explorer.tables.arrays import GrowingArray, RowSet, distinct
 from everyway.explorer.tables.kernel import Rows
 from everyway.explorer.tables.parts import NodeValue
@@ -26,6 +25,7 @@ from everyway.language.message import Envelope
 from everyway.language.network import Bag, Link, MessageSet, Network
 from everyway.language.node import Server
 from everyway.language.observer import Event, Observer
+from everyway.language.recording import Recorder
 from everyway.support.errors import ModelError
 
 

@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
-from everyway.explorer.reads import Read
 from everyway.explorer.tables.transitions import TableMove
 from everyway.language.message import Envelope
 from everyway.language.network import Network
+from everyway.language.reads import Read
 
 from .guesses import DeadMessages
 

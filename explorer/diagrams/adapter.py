@@ -18,7 +18,6 @@ import numpy as np
 from attrs import evolve, frozen
 from numpy.typing import NDArray
 
-from everyway.explorer.reads import Read
 from everyway.explorer.tables.kernel import load_library
 from everyway.explorer.tables.protocol import ProtocolTables
 from everyway.explorer.tables.shared import SharedTables, _Cells
@@ -28,6 +27,7 @@ from everyway.invariants.consistency import EverSeen
 from everyway.language.behaviour import NeedsCell
 from everyway.language.faults import FAULT_KINDS, UNLIMITED
 from everyway.language.observer import Event
+from everyway.language.reads import Read
 from everyway.language.shared import Act, Shared, acts
 from everyway.language.system import System
 

@@ -14,8 +14,8 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from everyway.explorer.reads import Read
 from everyway.invariants.property import Property, PropertyKind
+from everyway.language.reads import Read
 from everyway.support.errors import ModelError
 
 from .counting import size_of

@@ -14,13 +14,13 @@ from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.memory import release_freed_memory
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.growth import Growth
-from everyway.explorer.reads import Read
 from everyway.explorer.searching import BoundedSearch, Recalled, add_schedule_to_error
 from everyway.explorer.statistics import Statistics
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.boundary import boundary_of
+from everyway.language.reads import Read
 from everyway.language.shared import Shared
 from everyway.language.system import System
 from everyway.language.transition_system import fault_budgets

@@ -7,12 +7,12 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence, Set
 from typing import Any
 
-from everyway.explorer.reads import Read
 from everyway.explorer.recoverability import confirmed_violation
 from everyway.explorer.statistics import Statistics, judge_unreached
 from everyway.explorer.verdict import Outcome, Path, Verdict, Visit
 from everyway.invariants.fair_runs import premises_of
 from everyway.invariants.property import Property, PropertyKind
+from everyway.language.reads import Read
 
 from .adapter import UnsupportedError
 from .counting import count

@@ -14,11 +14,11 @@ from typing import Any, NamedTuple
 
 from attrs import evolve, fields
 
-from everyway.explorer.recording import Recorder
 from everyway.inspection.attributes import per_class
 from everyway.invariants.consistency.observers import EverSeen
 from everyway.language.action import Kind
 from everyway.language.observer import Event, Observer
+from everyway.language.recording import Recorder
 from everyway.language.system import System
 
 from .conditions import NotReducibleError

@@ -9,10 +9,10 @@ from typing import Any, NamedTuple, TypeVar
 
 import attrs
 
-from everyway.explorer.reads import Parts, Read
-from everyway.explorer.recording import Reads, Recorder
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.action import Action, Kind
+from everyway.language.reads import Parts, Read
+from everyway.language.recording import Reads, Recorder
 from everyway.support.errors import ModelError
 
 from .kernel import NONE

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Sequence
 from typing import Generic, TypeVar
 
-from everyway.explorer.reads import Read
+from everyway.language.reads import Read
 
 R = TypeVar("R")
 

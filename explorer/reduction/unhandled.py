@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable
 from operator import attrgetter
 
-from everyway.explorer.recording import Recorder
 from everyway.language.handler import message_handlers
 from everyway.language.message import Envelope
 from everyway.language.node import Node
+from everyway.language.recording import Recorder
 
 _Projection = tuple[Callable[[Node], Hashable], set[Hashable]]
 """A function that returns some fields of a node, and the values for which no handler reacts."""

@@ -8,10 +8,10 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from everyway.explorer.reads import Read
-from everyway.explorer.recording import Recorder
 from everyway.explorer.renaming import IDENTITY
 from everyway.language.observer import Event, Observer
+from everyway.language.reads import Read
+from everyway.language.recording import Recorder
 
 from .arrays import GrowingArray, distinct
 from .kernel import Numbers, Rows

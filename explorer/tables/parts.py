@@ -12,13 +12,13 @@ import numpy as np
 from attrs import frozen
 
 from everyway.explorer.growth import component_parts
-from everyway.explorer.reads import Parts, Read, messages_of
-from everyway.explorer.recording import Recorder
 from everyway.explorer.time_limit import TimeLimit
 from everyway.language.faults import FAULT_KINDS
 from everyway.language.message import Envelope
 from everyway.language.network import Link, Mailbox
 from everyway.language.node import Node
+from everyway.language.reads import Parts, Read, messages_of
+from everyway.language.recording import Recorder
 from everyway.language.system import System
 from everyway.language.world import World
 

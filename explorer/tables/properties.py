@@ -6,9 +6,9 @@ from collections.abc import Callable, Hashable, Sequence
 
 import numpy as np
 
-from everyway.explorer.reads import Read
 from everyway.invariants.property import Property, PropertyKind
 from everyway.invariants.state_constraint import boundary_atom
+from everyway.language.reads import Read
 from everyway.language.system import System
 
 from .arrays import distinct

@@ -11,8 +11,8 @@ from typing import Any
 
 import numpy as np
 
-from everyway.explorer.reads import Read
 from everyway.invariants.property import Property, PropertyKind
+from everyway.language.reads import Read
 from everyway.support.errors import ModelError
 
 from . import kernel

@@ -18,6 +18,8 @@ from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.invariants.property import Broken, Property, PropertyKind
 from everyway.language.boundary import boundary_of
+from everyway.language.reads import Parts, Read
+from everyway.language.recording import Recorder
 from everyway.language.system import System
 from everyway.language.time.clocks import Clocks
 from everyway.language.time.timing import Rule, Timing
@@ -25,8 +27,6 @@ from everyway.language.world import is_progress
 from everyway.support.errors import ModelError
 
 from ..growth import Growth, fastest_growing
-from ..reads import Parts, Read
-from ..recording import Recorder
 from ..reduction.conditions import SOUND_FAULTS
 from ..searching import BoundedSearch, Recalled
 from ..statistics import judge_unreached

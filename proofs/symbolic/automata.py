@@ -14,7 +14,6 @@ from typing import Any
 
 from attrs import define, evolve, field, frozen
 
-from everyway.explorer.reads import Read
 from everyway.language import (
     Action,
     ModelError,
@@ -28,6 +27,7 @@ from everyway.language import (
 )
 from everyway.language.handler import Occasion, handlers_for
 from everyway.language.message import Envelope
+from everyway.language.reads import Read
 from everyway.language.transition_system import TransitionSystem
 
 MAX_HANDLER_CALLS = 300_000

@@ -14,10 +14,10 @@ from typing import Any
 
 from attrs import define, field, frozen
 
-from everyway.explorer.recording import recorded
 from everyway.invariants.property import Property, PropertyKind
 from everyway.invariants.quantified import Part, Quantified
 from everyway.language import ModelError, UsageError, World
+from everyway.language.recording import recorded
 
 from .automata import Automata
 from .frames import Frame

@@ -3,9 +3,9 @@
 from attrs import evolve, frozen
 
 from everyway import Faults, Message, Node, Observer, Protocol, System, World, durable, volatile
-from everyway.explorer.reads import Read
-from everyway.explorer.recording import recorded
 from everyway.language import Envelope
+from everyway.language.reads import Read
+from everyway.language.recording import recorded
 
 
 @frozen

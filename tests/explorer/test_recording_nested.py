@@ -4,7 +4,7 @@ import pytest
 from meeting import AFTER, WORLD, Both, Left, seen, text, world_of
 
 from everyway import UsageError
-from everyway.explorer.recording import recorded
+from everyway.language.recording import recorded
 
 
 def test_exceptions_propagate():

@@ -11,10 +11,10 @@ from hypothesis import strategies as st
 from random_cases import tried
 
 from everyway import Faults, Network, System, World
-from everyway.explorer.reads import value_of
-from everyway.explorer.recording import recorded
 from everyway.invariants import atomic_commit
 from everyway.language import FAULT_KINDS
+from everyway.language.reads import value_of
+from everyway.language.recording import recorded
 from everyway.models.three_phase_commit import ThreePhaseCommit
 
 

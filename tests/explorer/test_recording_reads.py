@@ -26,8 +26,8 @@ from meeting import (
 )
 
 from everyway import World
-from everyway.explorer.reads import Read, value_of
-from everyway.explorer.recording import recorded
+from everyway.language.reads import Read, value_of
+from everyway.language.recording import recorded
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
 
-from everyway.explorer.reads import Read
 from everyway.inspection.references import names_in
 from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property, PropertyKind
@@ -15,6 +14,7 @@ from everyway.invariants.state_constraint import boundary_atom
 from everyway.language import Network, System
 from everyway.language.node import Process
 from everyway.language.purity.model_code import ModelCode
+from everyway.language.reads import Read
 from everyway.language.transition_system import TransitionSystem
 
 _MESSAGE_NAMES = frozenset({"in_flight", "mailboxes"})

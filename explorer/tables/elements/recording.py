@@ -7,7 +7,7 @@ from contextlib import suppress
 from itertools import repeat
 from typing import Any, TypeVar
 
-from everyway.explorer.reads import Read
+from everyway.language.reads import Read
 from everyway.language.shared import State
 from everyway.support.errors import ModelError
 

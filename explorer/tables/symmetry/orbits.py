@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from typing import Any, Generic, NamedTuple, TypeVar
 
-from everyway.explorer.reads import Parts, Read, messages_of
 from everyway.language.faults import FAULT_KINDS
+from everyway.language.reads import Parts, Read, messages_of
 
 T = TypeVar("T")
 Names = Mapping[str, str]

@@ -9,13 +9,13 @@ from typing import Any
 
 from attrs import evolve
 
-from everyway.explorer.reads import Parts, Read
 from everyway.explorer.renaming import RenamingCache, rename_nodes
 from everyway.explorer.tables.parts import NodeValue, ProtocolParts
 from everyway.language.action import Action
 from everyway.language.message import Envelope
 from everyway.language.network import Mailbox
 from everyway.language.observer import Event
+from everyway.language.reads import Parts, Read
 from everyway.language.shared import Act, Shared, State
 from everyway.language.world import World
 from everyway.support.naming import enumerated

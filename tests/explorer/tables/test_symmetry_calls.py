@@ -6,9 +6,9 @@ from itertools import product
 import pytest
 
 from everyway import Shared, System, action, each
-from everyway.explorer.recording import Recorder
 from everyway.explorer.tables.search import TableSearch
 from everyway.invariants.property import PropertyKind
+from everyway.language.recording import Recorder
 from everyway.language.shared import ActionRunner
 from everyway.models.paxos import Paxos
 from everyway.models.raft import Raft

@@ -1,7 +1,7 @@
 """Calls a function on worlds and records which parts of them it reads (``reads.py``).
 
 The function is plain Python. It receives copies, of the same classes, that load each field on first access
-(``language/watchable.py``). So every access to a node's field is recorded, whether by a predicate, a method of the
+(``watchable.py``). So every access to a node's field is recorded, whether by a predicate, a method of the
 node, ``==``, ``hash``, ``repr`` or a pattern. Holding a reference to a node is not a read.
 
 Object identity and set order are not recorded, so the result must not depend on them. The roster and each node's ``id``
@@ -18,13 +18,12 @@ from typing import Any, TypeVar
 
 import attrs
 
-from everyway.language.code_timers import Clock
-from everyway.language.message import Envelope, NodeId
-from everyway.language.network import Mailbox, in_flight
-from everyway.language.node import Node
-from everyway.language.world import World
-
+from .code_timers import Clock
+from .message import Envelope, NodeId
+from .network import Mailbox, in_flight
+from .node import Node
 from .reads import Part, Parts, Read
+from .world import World
 
 T = TypeVar("T")
 Reads = dict[Read, None]

@@ -8,12 +8,12 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Sequence
 from typing import Any, Literal, NamedTuple
 
-from everyway.language.code_timers import Clock
-from everyway.language.message import Envelope, NodeId
-from everyway.language.network import Link, Mailbox
-from everyway.language.node import Node
-from everyway.language.observer import Observer
-from everyway.language.world import Roster, World
+from .code_timers import Clock
+from .message import Envelope, NodeId
+from .network import Link, Mailbox
+from .node import Node
+from .observer import Observer
+from .world import Roster, World
 
 Part = Literal[
     "node",
