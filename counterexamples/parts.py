@@ -8,6 +8,7 @@ from typing import Any
 import attrs
 from attrs import evolve
 
+from everyway.language.copying import with_fields
 from everyway.language.node import Node, is_managed_field
 from everyway.language.shared import State
 from everyway.language.world import World
@@ -48,7 +49,7 @@ def with_value(state: Any, location: Location, value: Any) -> Any:
     if isinstance(state, State):
         return state.after({list(state).index(name): value})
     if not isinstance(state, World):
-        return evolve(state, **{attrs.fields_dict(type(state))[name].alias or name: value})
+        return with_fields(state, {name: value})
     if owner:
         changed = with_value(state[owner], location, value)
         return evolve(state, states=tuple(changed if node.id == owner else node for node in state))

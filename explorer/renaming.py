@@ -16,6 +16,7 @@ from typing import Any
 
 import attrs
 
+from everyway.language.copying import with_fields
 from everyway.language.purity.equality import difference_of
 
 MAX_CACHED_VALUES = 10_000
@@ -69,11 +70,11 @@ def _rename_set(value: Any, _: Mapping[str, str], part: Callable[[Any], Any]) ->
 
 def _rename_fields(value: Any, _: Mapping[str, str], part: Callable[[Any], Any]) -> Any:
     changes = {}
-    for name, alias in _fields_of(value):
+    for name in _fields_of(value):
         before = getattr(value, name)
         if type(before) not in _ATOMS and (after := part(before)) is not before:
-            changes[alias] = after
-    return attrs.evolve(value, **changes) if changes else value
+            changes[name] = after
+    return with_fields(value, changes) if changes else value
 
 
 IDENTITY: Mapping[str, str] = {}
@@ -172,7 +173,7 @@ def serialize(value: Any, names: Mapping[str, str], part: Callable[[Any], bytes]
         return b"{" + b"".join(sorted(map(part, value))) + b"}"
     kind = type(value)
     if attrs.has(kind):
-        parts = b"".join([part(getattr(value, name)) for name, _ in _fields_of(value)])
+        parts = b"".join([part(getattr(value, name)) for name in _fields_of(value)])
         return f"<{kind.__qualname__} ".encode() + parts + b">"
     return f"o{kind.__qualname__} {_ADDRESS.sub('', repr(value))};".encode()
 
@@ -182,16 +183,12 @@ def digest(*parts: bytes) -> int:
     return int.from_bytes(hashlib.blake2b(b"|".join(parts), digest_size=8).digest(), "big") >> 3
 
 
-def _fields_of(value: Any) -> tuple[tuple[str, str], ...]:
+def _fields_of(value: Any) -> tuple[str, ...]:
     kind: Any = type(value)
     return _fields(kind)
 
 
 @cache
-def _fields(kind: Any) -> tuple[tuple[str, str], ...]:
-    """Return the compared fields of an attrs class, each with its constructor argument."""
-    return tuple(
-        (declared.name, declared.alias or declared.name)
-        for declared in attrs.fields(kind)
-        if declared.init and declared.eq
-    )
+def _fields(kind: Any) -> tuple[str, ...]:
+    """Return the compared fields of an attrs class that its constructor takes."""
+    return tuple(declared.name for declared in attrs.fields(kind) if declared.init and declared.eq)

@@ -26,6 +26,7 @@ from everyway.support.naming import enumerated, order_key, shown
 from .action import Action, Kind
 from .calls import after_step, received
 from .code_timers import Wait
+from .copying import with_fields
 from .declaration import check_declared
 from .handler import Handler, Occasion, handlers_for, message_handlers
 from .handler_outcome import HandlerOutcome
@@ -171,7 +172,7 @@ class Behaviour:
         if len(others) < len(handlers) and isinstance(state, Process):
             call_timeouts = tuple(handler for handler in handlers if handler.ends_calls)
             for callee in sorted(state.calls, key=order_key):
-                after = evolve(state, calls=state.calls - {callee})
+                after = with_fields(state, {"calls": state.calls - {callee}})
                 invocation = Invocation(occasion, after, None, callee, handler=alone, seen=seen, before=state)
                 more = self._outcomes(invocation, call_timeouts) or ()
                 if isinstance(found, NeedsCell) or isinstance(more, NeedsCell):
@@ -449,7 +450,8 @@ class Behaviour:
                 f"{place()} becomes a {type(step.state).__name__}; a node must keep the class that it has in nodes(), "
                 f"{type(invocation.state).__name__}."
             )
-        state, sends = step.state if step.state.id == node else evolve(step.state, id=node), step.sends
+        state = step.state if step.state.id == node else with_fields(step.state, {"id": node})
+        sends = step.sends
         if isinstance(invocation.state, Process):
             try:
                 state, sends = after_step(invocation.state, state, step)

@@ -10,6 +10,7 @@ from everyway.support.errors import ModelError
 
 from .action import Action
 from .call_changes import CallEnd, Change
+from .copying import with_fields
 from .handler_outcome import HandlerOutcome
 from .message import Call, Envelope
 from .node import Node, Process, Server
@@ -21,8 +22,8 @@ def received(state: Node, envelope: Envelope) -> Node | None:
     if envelope.call is None or not isinstance(state, Process) or isinstance(state, Server):
         return state
     if envelope.call is Call.ANSWER:
-        return evolve(state, calls=state.calls - {envelope.sender})
-    return None if state.caller or state.calls else evolve(state, caller=envelope.sender)
+        return with_fields(state, {"calls": state.calls - {envelope.sender}})
+    return None if state.caller or state.calls else with_fields(state, {"caller": envelope.sender})
 
 
 def after_step(before: Process, after: Node, step: Step) -> tuple[Node, tuple[Send, ...]]:
@@ -53,7 +54,7 @@ def after_step(before: Process, after: Node, step: Step) -> tuple[Node, tuple[Se
             send = evolve(send, to=(caller,))
             caller = None
         sent.append(send)
-    return evolve(after, caller=caller, calls=calls), tuple(sent)
+    return with_fields(after, {"caller": caller, "calls": calls}), tuple(sent)
 
 
 def changes(outcome: HandlerOutcome, action: Action, after: Node) -> Iterable[Change]:

@@ -6,7 +6,6 @@ import inspect
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from functools import cache
 from typing import Any, Generic
 
 import attrs
@@ -48,14 +47,6 @@ def signature_of(function: Callable[..., Any]) -> inspect.Signature:
 
         return inspect.signature(function, annotation_format=annotationlib.Format.FORWARDREF)
     return inspect.signature(function)
-
-
-@cache
-def constructor_fields(kind: type) -> dict[str, str]:
-    """Return the fields in an attrs class's constructor, each with its argument name."""
-    return {
-        declared.name: declared.alias or declared.name for declared in attrs.fields(kind) if declared.init
-    }
 
 
 def freeze_on_first_use(kind: type[Any]) -> None:

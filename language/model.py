@@ -16,6 +16,7 @@ from everyway.support.naming import singular_of, spaced
 from everyway.support.quantity import parse_count
 from everyway.support.spelling import match_case
 
+from .copying import construct
 from .fairness import Fairness
 
 T = TypeVar("T")
@@ -182,11 +183,17 @@ class Model:
                 raise UsageError(
                     f"{cls.title()} has no parameter '{name}'.{did_you_mean(name, known)} Its parameters: {listing}."
                 )
-        return cls(
-            **{
+        for declared in attrs.fields(cls):
+            if declared.name in values and not declared.init:
+                raise UsageError(
+                    f"{cls.title()} computes '{declared.name}' itself (init=False). Leave it out."
+                )
+        return construct(
+            cls,
+            {
                 name: known[name].parse(value) if isinstance(value, str) else value
                 for name, value in values.items()
-            }
+            },
         )
 
     @classmethod

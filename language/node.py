@@ -12,7 +12,8 @@ from attrs import field, frozen
 from everyway.support.errors import ModelError, UndeclaredFieldError, did_you_mean
 from everyway.support.naming import shown, spaced
 
-from .declaration import constructor_fields, own_annotations
+from .copying import constructor_fields, with_fields
+from .declaration import own_annotations
 from .faults import FAULTS_OF_CRASHING_NODES
 from .finding import Finding
 from .message import NodeId
@@ -95,11 +96,7 @@ class Node(Watchable):
                     f"Its fields are {', '.join(aliases)}.",
                     code="unknown-field",
                 )
-        # Like attrs.evolve, but with cached field names: models spend most of their time here.
-        values = {}
-        for name, alias in aliases.items():
-            values[alias] = changes[name] if name in changes else getattr(self, name)
-        return Step(kind(**values))
+        return Step(with_fields(self, changes))
 
     def send(self, to: NodeId | Iterable[NodeId], message: Any) -> Step:
         """Return the step that sends ``message`` to one or more nodes and keeps the state.
@@ -258,6 +255,8 @@ def after_crash(node: Node, initial: Node) -> Node:
     """
     fresh = {}
     for declared in attrs.fields(type(node)):
+        if not declared.init:
+            continue  # the constructor computes it from the other fields
         is_durable = survives(declared)
         before, now = getattr(initial, declared.name), getattr(node, declared.name)
         if is_durable is None and now != before:
@@ -268,14 +267,14 @@ def after_crash(node: Node, initial: Node) -> Node:
             )
         if is_durable is False and now != before:
             fresh[declared.name] = before
-    return attrs.evolve(node, **fresh) if fresh else node
+    return with_fields(node, fresh) if fresh else node
 
 
 def after_wipe(node: Node, initial: Node) -> Node:
     """Return a node after a wipe: its initial state, except for the fields declared with ``survives_wipes``."""
     kept = {
-        declared.alias: getattr(node, declared.name)
+        declared.name: getattr(node, declared.name)
         for declared in attrs.fields(type(initial))
         if _SURVIVES_WIPES in declared.metadata
     }
-    return attrs.evolve(initial, **kept) if kept else initial
+    return with_fields(initial, kept) if kept else initial

@@ -22,7 +22,7 @@ from everyway.proofs.hints import supplied_hints
 from everyway.proofs.protocols.attempt import Attempt
 from everyway.proofs.protocols.history import with_history
 from everyway.proofs.protocols.prover import Promises, Settings, attempt, read
-from everyway.proofs.protocols.sizes import changes_nodes, fields_at_computed_default, resized
+from everyway.proofs.protocols.sizes import changes_nodes, resized
 from everyway.proofs.protocols.trusted.faults import COVERED, Coverage
 from everyway.proofs.protocols.trusted.paths import Refusal
 from everyway.proofs.protocols.trusted.translation.declarations import ranges_of
@@ -274,9 +274,8 @@ def find_violation(
     With ``has_history`` the promises are hints, which see the messages that were ever sent.
     """
     ranges = ranges_of(protocol, settings.fixed).values()
-    recomputed = fields_at_computed_default(protocol, settings.fixed)
     for extra, wanted in checks:
-        small = resized(protocol, promises, ranges, values or {}, extra, recomputed)
+        small = resized(protocol, promises, ranges, values or {}, extra, settings.fixed)
         if small is None:
             continue
         settings.on_progress(f"checking {small.protocol}")

@@ -209,6 +209,8 @@ def print_parameters(console: Console, kind: type, taken: Collection[str], whose
         needed = (
             "must be given" if parameter.default is attrs.NOTHING else f"default {shown(parameter.default)}"
         )
+        if hasattr(parameter.default, "factory"):
+            needed = "computed by default"
         left = f"--param {parameter.name}=..." if option in taken else option
         rows.append((left, f"{parameter.help} ({text}; {needed})".strip()))
     _print_rows(console, rows or [("none", "")])

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from typing import Any, Self
 
-from attrs import evolve
-
 from everyway.invariants.property import Broken, Property, broken, every_step
 from everyway.language import Action, UsageError, World
+from everyway.language.copying import with_fields
 
 from .messages import Failure
 
@@ -26,7 +25,7 @@ class ReportsErrors:
             if not (isinstance(error, type) and issubclass(error, BaseException)):
                 raise UsageError(f"may_raise takes classes of exceptions, such as TypeError, not {error!r}.")
         node: Any = self
-        changed: Self = evolve(node, expected=(*node._expected, *errors))
+        changed: Self = with_fields(node, {"_expected": (*node._expected, *errors)})
         return changed
 
     def _implicit_promises(self) -> tuple[Property]:

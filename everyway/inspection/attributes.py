@@ -15,8 +15,8 @@ import uuid
 import zoneinfo
 from collections.abc import Callable
 from enum import Enum
-from functools import cache, lru_cache
-from types import CodeType, EllipsisType, MemberDescriptorType, NoneType, NotImplementedType
+from functools import cache, cached_property, lru_cache
+from types import CodeType, EllipsisType, FunctionType, MemberDescriptorType, NoneType, NotImplementedType
 from typing import Any, TypeVar
 
 import attrs
@@ -79,6 +79,16 @@ def slots_of(kind: type) -> tuple[MemberDescriptorType, ...]:
         for member in _own_members(base)
         if member.__name__ not in ("_attrs_cached_hash", "__weakref__")
     )
+
+
+def cached_property_functions(kind: type) -> dict[str, Callable[[Any], Any]]:
+    """Return the function of each ``cached_property`` in the body of a class."""
+    found = {name: value.func for name, value in vars(kind).items() if isinstance(value, cached_property)}
+    # In a class with slots, attrs moves them into the globals of a generated ``__getattr__``.
+    getter = vars(kind).get("__getattr__")
+    if isinstance(getter, FunctionType) and getter.__code__.co_filename.startswith("<attrs generated"):
+        found |= getter.__globals__.get("cached_properties", {})
+    return found
 
 
 def read_slot(slot: MemberDescriptorType, value: Any) -> Any:

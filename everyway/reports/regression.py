@@ -27,6 +27,7 @@ from everyway.api.schedules import spell
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check, Limits, Verdict
 from everyway.language import Model, System, UsageError
+from everyway.language.copying import constructor_fields, independent_parameters
 from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.support.printable import printable
 
@@ -143,12 +144,11 @@ def _constructor_call(model: Any) -> str:
 
     Raises ``UsageError`` if the value of a parameter cannot be written as a literal.
     """
-    kind = type(model)
-    fields = [field for field in attrs.fields(kind) if field.init] if attrs.has(kind) else []
+    kind: Any = type(model)
     given = {
-        field.alias: value
-        for field in fields
-        if (value := getattr(model, field.name)) != _default(field, model)
+        name: value
+        for name, value in independent_parameters(model).items()
+        if value != _default(attrs.fields_dict(kind)[name])
     }
     # Enum members would need imports, so pass their names to ``configured``, which parses them.
     is_parsed = isinstance(model, Model) and any(isinstance(value, Enum) for value in given.values())
@@ -162,15 +162,17 @@ def _constructor_call(model: Any) -> str:
                 f"{kind.__qualname__}: {name}={value!r} cannot be written into a test. Write a subclass with this "
                 f"default, and check that."
             ) from None
-        arguments.append(f"{name}={word!r}")
+        keyword = name if is_parsed else constructor_fields(kind)[name]
+        arguments.append(f"{keyword}={word!r}")
     return f"{kind.__qualname__}{'.configured' if is_parsed else ''}({', '.join(arguments)})"
 
 
-def _default(field: attrs.Attribute[Any], model: Any) -> Any:
+def _default(field: attrs.Attribute[Any]) -> Any:
+    """Return the default of a field; ``NOTHING`` if it has none, or one that depends on other fields."""
     default: Any = field.default
     if not hasattr(default, "factory"):
         return default
-    return default.factory(model) if default.takes_self else default.factory()
+    return attrs.NOTHING if default.takes_self else default.factory()
 
 
 def _system_options(system: TransitionSystem) -> Iterator[str]:

@@ -12,6 +12,7 @@ from everyway.explorer.check import Check
 from everyway.explorer.renaming import rename_nodes
 from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.property import Property
+from everyway.language.copying import independent_parameters, with_parameters
 from everyway.language.faults import Faults
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem, parameters_of
@@ -93,15 +94,15 @@ def lower_bounds(
         lowest: the parameters and fault budgets that may be lowered, with their lowest values; by default all.
         should_stop: if it returns true, the smallest counterexample so far is returned.
     """
+    if lowest is None:
+        lowest = _lowest_values(found.system)
     while True:
         model, _ = model_and_faults(found.system)
-        for parameters, faults in _lower(found, _lowest_values(found.system) if lowest is None else lowest):
+        for parameters, faults in _lower(found, lowest):
             if should_stop():
                 return found
             try:
-                smaller = transfer(
-                    found, make_check(evolve(model, **parameters) if parameters else model, faults)
-                )
+                smaller = transfer(found, make_check(with_parameters(model, parameters, kept=lowest), faults))
             except (EverywayError, ValueError, LookupError, ArithmeticError, AssertionError):
                 continue  # the model is not made for these parameters
             if smaller is not None:
@@ -136,9 +137,11 @@ def _differences(system: TransitionSystem, smaller: Any) -> Iterator[str]:
 
 def _lowest_values(system: TransitionSystem) -> dict[str, Any]:
     model, faults = model_and_faults(system)
-    parameters = parameters_of(system)
+    values = independent_parameters(model)
     numbers = {
-        one.name: int(one.bounds[0] or 0) for one in parameters if type(getattr(model, one.name)) is int
+        parameter.name: int(parameter.bounds[0] or 0)
+        for parameter in parameters_of(system)
+        if type(values.get(parameter.name)) is int
     }
     return {
         kind: 0 for kind, _ in faults or () if kind != "heals"

@@ -30,7 +30,7 @@ import attrs
 
 from everyway.inspection.factories import default_factories, omitted_factories
 from everyway.inspection.source import SourceFile, recompile
-from everyway.language.declaration import constructor_fields
+from everyway.language.copying import constructor_fields, with_fields
 from everyway.support.errors import ModelError
 from everyway.support.naming import element_order_key
 
@@ -165,19 +165,19 @@ def rebuild(value: Any) -> Any:
     if kind in _LEAF_TYPES or (fields := _fields_to_rebuild(kind)) is None:
         return value
     values = {}
-    for name, alias in fields:
+    for name in fields:
         item = getattr(value, name)
-        values[alias] = item if type(item) in _LEAF_TYPES else rebuild(item)
-    return kind(**values)
+        values[name] = item if type(item) in _LEAF_TYPES else rebuild(item)
+    return with_fields(value, values)
 
 
 _LEAF_TYPES = frozenset({int, str, bool, type(None)})
 
 
 @lru_cache(maxsize=1024)
-def _fields_to_rebuild(kind: type) -> tuple[tuple[str, str], ...] | None:
-    """Return the name and constructor argument of each field; None unless it is an attrs class."""
-    return tuple(constructor_fields(kind).items()) if attrs.has(kind) else None
+def _fields_to_rebuild(kind: type) -> tuple[str, ...] | None:
+    """Return the fields that the constructor takes; None unless it is an attrs class."""
+    return tuple(constructor_fields(kind)) if attrs.has(kind) else None
 
 
 # Called by instrumented functions.

@@ -11,10 +11,10 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import combinations, product
 from typing import Any, ClassVar
 
-import attrs
 from attrs import field, frozen
 
 from everyway.language import Envelope, Node, NodeId, Observer, Protocol, World
+from everyway.language.copying import construct, constructor_values
 from everyway.proofs.language.specification import Specification
 from everyway.proofs.language.structure import Structure
 from everyway.proofs.language.syntax import Function, Relation, Sort
@@ -111,10 +111,10 @@ def with_observers(protocol: Protocol, more: Mapping[str, Observer]) -> Protocol
     def observers(self: Protocol) -> Mapping[str, Observer]:
         return {**kind.observers(self), **more}
 
-    watched = type(
+    watched: type[Protocol] = type(
         kind.__name__, (kind,), {"observers": observers, "__module__": kind.__module__, "__slots__": ()}
     )
-    return watched(**{one.name: getattr(protocol, one.name) for one in attrs.fields(kind)})  # type: ignore[no-any-return]
+    return construct(watched, constructor_values(protocol))
 
 
 def majorities(nodes: Iterable[NodeId], size: int) -> tuple[frozenset[NodeId], ...]:

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any
 
-import attrs
 from attrs import evolve, frozen
 
 from everyway.invariants import Property
 from everyway.language import Envelope, Event, Observer, Protocol, World
+from everyway.language.copying import construct, constructor_values
 
 from .trusted.faults import Coverage
 
@@ -74,9 +74,8 @@ def with_history(
         return judge
 
     members = {"__slots__": (), "__module__": cls.__module__, "observers": observers}
-    parameters = {field.alias: getattr(protocol, field.name) for field in attrs.fields(cls) if field.init}
     promises = [
         evolve(hint, predicate=reading_history(hint.predicate), when=hint.when and reading_history(hint.when))
         for hint in hints
     ]
-    return type(cls.__name__, (cls,), members)(**parameters), promises
+    return construct(type(cls.__name__, (cls,), members), constructor_values(protocol)), promises

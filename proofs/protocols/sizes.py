@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
-from attrs import NOTHING, evolve, fields_dict, frozen
+from attrs import frozen
 
 from everyway.invariants import Property
 from everyway.language import Protocol
+from everyway.language.copying import with_parameters
 
-from .trusted.translation.declarations import Range, computed_defaults
+from .trusted.translation.declarations import Range
 
 
 @frozen
@@ -40,11 +41,11 @@ def resized(
     ranges: Collection[Range],
     values: Mapping[str, int],
     extra: int = 0,
-    recomputed: Collection[str] = (),
+    fixed: Collection[str] = (),
 ) -> Resized | None:
     """Return the protocol with some ``values``, and ``extra`` added to all, each within its range.
 
-    The fields in ``recomputed`` get their defaults for the new values.
+    Computed parameters follow the new values, unless they are ``fixed``.
     Returns None if the protocol rejects these parameters, or does not list one of the promises for them.
     """
     sizes = {}
@@ -52,7 +53,7 @@ def resized(
         value = max(values.get(allowed.name, getattr(protocol, allowed.name)) + extra, allowed.least)
         sizes[allowed.name] = value if allowed.most is None else min(value, allowed.most)
     try:
-        other = evolve(protocol, **sizes, **dict.fromkeys(recomputed, NOTHING))
+        other = with_parameters(protocol, sizes, kept=fixed)
         other.nodes()
     except Exception:  # the theorem leaves out the parameters for which the model's code fails
         return None
@@ -66,16 +67,6 @@ def resized(
         else:
             return None
     return Resized(other, own, sizes)
-
-
-def fields_at_computed_default(protocol: Protocol, fixed: Collection[str]) -> list[str]:
-    """Return the arguments of a protocol that follow its other parameters, because no other value was given."""
-    fields = fields_dict(type(protocol))
-    return [
-        fields[name].alias or name
-        for name, factory in computed_defaults(protocol, fixed).items()
-        if fields[name].init and getattr(protocol, name) == factory(protocol)
-    ]
 
 
 def changes_nodes(protocol: Protocol, allowed: Range) -> bool:

@@ -11,7 +11,7 @@ from attrs import evolve, frozen
 
 from everyway.explorer.check import as_system
 from everyway.language import Budget, Faults, Model, Network, Parameter, System, Timeouts, UsageError
-from everyway.language.declaration import constructor_fields
+from everyway.language.copying import independent_parameters, with_parameters
 from everyway.language.faults import FAULTS, UNLIMITED
 from everyway.language.handler import Occasion, handlers_for
 from everyway.language.node import Process
@@ -83,9 +83,9 @@ def _require_numbers(faults: Faults) -> None:
 
 
 def _parameter_axes(model: Model) -> Iterator[Axis]:
-    kind: Any = type(model)
-    for parameter in kind.parameters():
-        if constructor_fields(kind).get(parameter.name) != parameter.name:
+    independent = independent_parameters(model)
+    for parameter in model.parameters():
+        if parameter.name.startswith("_") or parameter.name not in independent:
             continue  # a private or a computed field
         least, most = parameter.bounds
         if least is not None and least == most:
@@ -114,7 +114,7 @@ def _counts_nodes(model: Model, name: str, usual: int) -> bool:
     """Return whether a parameter changes the number of nodes; true if the model rejects both neighbouring values."""
     for other in (usual + 1, usual - 1):
         try:
-            one, another = as_system(model), as_system(evolve(model, **{name: other}))
+            one, another = as_system(model), as_system(with_parameters(model, {name: other}))
         except Exception:  # the model may not support this value
             continue
         return not isinstance(one, System) or len(one.roster.names) != len(another.roster.names)

@@ -21,6 +21,7 @@ from everyway.explorer.control.deadline import AbortedError
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.language import EverywayError, Faults, Model
+from everyway.language.copying import with_parameters
 
 from .axes import Axis
 from .cached_checker import UNLIMITED_WIDTH, CheckResult
@@ -328,7 +329,7 @@ class Climb(Evidence):
         if self.undeclared is not None and faults is not None and faults.crashes:
             return None
         try:
-            model = evolve(self.model, **parameters)
+            model = with_parameters(self.model, parameters)
         except EverywayError:
             return None
         seconds = min(self._safety.check_seconds(work), max(0, self._deadline - time.monotonic()))

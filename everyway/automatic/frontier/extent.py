@@ -11,6 +11,7 @@ from attrs import evolve
 from everyway.explorer.check import as_system
 from everyway.invariants.property import PropertyKind
 from everyway.language import EverywayError, System
+from everyway.language.copying import with_parameters
 
 from .axes import ANY, Axis
 from .budgets import MAX_ANY, CheckedBudget, Counts, Survival, only
@@ -91,8 +92,8 @@ class Extent:
 
     def _model_at(self, config: Configuration) -> Any:
         at = zip(self._evidence.axes, config, strict=True)
-        return evolve(
-            self._evidence.model, **{axis.name: axis.value(level) for axis, level in at if not axis.is_fault}
+        return with_parameters(
+            self._evidence.model, {axis.name: axis.value(level) for axis, level in at if not axis.is_fault}
         )
 
     def _counts(self, config: Configuration) -> Counts:

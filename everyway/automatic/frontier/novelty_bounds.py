@@ -14,6 +14,7 @@ from itertools import product
 from attrs import evolve, frozen
 
 from everyway.explorer.check import as_system
+from everyway.language.copying import with_parameters
 from everyway.language.faults import FAULTS, Faults
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
@@ -144,7 +145,7 @@ def _is_independent(system: TransitionSystem, axis: Axis) -> bool:
     if not isinstance(system, System):
         return False
     try:
-        larger = as_system(evolve(system.protocol, **{axis.name: axis.value(axis.usual + 1)}))
+        larger = as_system(with_parameters(system.protocol, {axis.name: axis.value(axis.usual + 1)}))
     except Exception:  # the model may not be made for it
         return False
     return all(larger.start.get(name) == node for name, node in system.start.items())

@@ -20,6 +20,7 @@ import attrs
 from attrs import frozen
 
 from everyway.explorer.check import as_system
+from everyway.inspection.attributes import cached_property_functions
 from everyway.inspection.source import SourceFile, source_of
 from everyway.language import Model, Node, System
 from everyway.language.declaration import own_annotations
@@ -102,8 +103,9 @@ def _methods(kind: type) -> Iterator[FunctionType]:
     for base in reversed(kind.__mro__):
         if base in (object, Node, Shared, Model) or base.__module__.startswith(_FRAMEWORK_MODULES):
             continue
+        cached = cached_property_functions(base)
         for name, value in vars(base).items():
-            function = value.fget if isinstance(value, property) else value
+            function = value.fget if isinstance(value, property) else cached.get(name, value)
             is_valid = inspect.getattr_static(kind, name) is value and not name.startswith("__")
             if is_valid and isinstance(function, FunctionType):
                 yield function

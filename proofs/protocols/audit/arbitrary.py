@@ -10,6 +10,7 @@ import attrs
 from attrs import evolve, frozen
 
 from everyway.language import Envelope, Map, NodeId, System, World
+from everyway.language.copying import with_fields
 from everyway.proofs.protocols.trusted.cells import NETWORK, UP, Cell, observer_name
 from everyway.proofs.protocols.trusted.interpreter.bags import LARGEST_NUMBER_IN_A_HOLE
 from everyway.proofs.protocols.trusted.terms import INT
@@ -149,7 +150,7 @@ class ArbitraryWorlds:
     def _with_observer(self, world: World, owner: str) -> World:
         memory = dict(zip(world.roster.observers, world.memory, strict=True))
         fields = {cell.name: self._field(cell) for cell in self._fields[owner]}
-        memory[observer_name(owner)] = evolve(memory[observer_name(owner)], **fields)
+        memory[observer_name(owner)] = with_fields(memory[observer_name(owner)], fields)
         return evolve(world, memory=tuple(memory.values()))
 
     def _with_message(self, sample: Sample) -> Sample:
@@ -220,12 +221,12 @@ class ArbitraryWorlds:
             return frozenset(map(self._varied, sorted(value, key=repr)))
         if attrs.has(type(value)) and not isinstance(value, Map):
             fields = attrs.asdict(value, recurse=False)
-            return evolve(value, **{name: self._varied(part) for name, part in fields.items()})
+            return with_fields(value, {name: self._varied(part) for name, part in fields.items()})
         return value
 
 
 def _with_value(world: World, name: NodeId, field: str, value: Any) -> World:
-    nodes = [evolve(node, **{field: value}) if node.id == name else node for node in world]
+    nodes = [with_fields(node, {field: value}) if node.id == name else node for node in world]
     return evolve(world, states=tuple(nodes))
 
 
