@@ -135,7 +135,9 @@ class Check:
     reduce: bool = False
 
     def __attrs_post_init__(self) -> None:
-        """Reject unknown values and incompatible options."""
+        """Reject unknown values and incompatible options, and choose the timed or untimed form of the system."""
+        if isinstance(self.system, System):
+            object.__setattr__(self, "system", self.system.replace(is_timed=self.timing is not None))
         for what, value, known in [("search", self.search, Search), ("engine", self.engine, Engine)]:
             if value not in get_args(known):
                 names = [name for name in get_args(known) if name != "walks"]
@@ -164,7 +166,6 @@ class Check:
             )
         if self.engine != "auto":
             raise UsageError(f"time bounds have their own engine; leave out engine='{self.engine}'.")
-        self.system.is_timed = True
 
     @classmethod
     def of(cls, subject: Any, properties: Properties = None, **options: Unpack[CheckOptions]) -> Check:

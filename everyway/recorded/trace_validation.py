@@ -20,6 +20,7 @@ from everyway.explorer import Check, Outcome, Statistics, Verdict, Visit
 from everyway.explorer.control.memory import reduced_gc
 from everyway.invariants.property import possible
 from everyway.language import Action, Message, Network, NodeId, Protocol, System, UsageError, World
+from everyway.language.copying import with_parameters
 from everyway.language.handler import handlers_of, message_types
 from everyway.recorded.matching.log_search import Line, LogSearch, Obstacle
 from everyway.recorded.plain_values import plain
@@ -51,8 +52,7 @@ class _ResumedSystem(System):
     """A copy of a system that starts in a given state, so that the end of a long run can be replayed alone."""
 
     def __init__(self, system: System, start: World) -> None:
-        super().__init__(system.protocol, system.faults, timeouts=system.timeouts, network=system.network)
-        self.allows_resending = system.allows_resending
+        super().__init__(**system._settings())
         self._resumed_at = start
 
     def again(self) -> System:
@@ -332,7 +332,7 @@ def _with_nodes(protocol: Protocol, names: set[NodeId]) -> Protocol:
             if not missing:
                 return protocol
             try:
-                larger = evolve(protocol, **{name: count})
+                larger = with_parameters(protocol, {name: count})
                 if len(names - set(System(larger).roster.names)) < len(missing):
                     protocol = larger
             except UsageError:  # the parameter's maximum is exceeded
@@ -349,5 +349,5 @@ def _with_raised_bounds(protocol: Protocol, lines: int) -> Protocol:
         current, maximum = getattr(protocol, axis.name), parameters[axis.name].bounds[1]
         if type(current) is int and current == parameters[axis.name].default:
             more = current + lines if maximum is None else min(current + lines, int(maximum))
-            protocol = evolve(protocol, **{axis.name: more})
+            protocol = with_parameters(protocol, {axis.name: more})
     return protocol

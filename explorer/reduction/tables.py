@@ -17,7 +17,8 @@ from everyway.language.message import Envelope
 from everyway.language.network import Network
 from everyway.language.node import Node, after_crash, after_wipe
 from everyway.language.observer import Event
-from everyway.language.system import System, as_wipes
+from everyway.language.semantics.fault_steps import as_wipes
+from everyway.language.system import System
 from everyway.language.world import World
 from everyway.support.errors import ModelError
 

@@ -77,7 +77,7 @@ def _check_factory(check: Check, verdict: Verdict) -> Callable[[Any, Faults | No
     def make_check(model: Any, faults: Faults | None) -> Check:
         deadlock = prop.kind is PropertyKind.NO_DEADLOCK
         if faults is not None and model is system.protocol:
-            return Check(System(model, faults, **settings), [prop])
+            return Check(system.replace(faults=faults), [prop])
         asked = Check.of(model, None if is_own else prop, faults=faults, deadlock=deadlock, **settings)
         return asked.with_implicit_promises()
 

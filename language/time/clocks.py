@@ -51,8 +51,7 @@ class Clocks:
     """The clocks of a system under time bounds."""
 
     def __init__(self, system: System, timing: Timing) -> None:
-        self.system = system
-        system.is_timed = True
+        self.system = system.replace(is_timed=True)
         self.bounds = Bounds(system, timing)
         self._situations: dict[World, Situation] = {}
 
@@ -123,7 +122,11 @@ class Clocks:
 
     def _resets(self, timer: Timer, before: World, action: Action, after: World) -> bool:
         node, name = timer
-        if action.node != node or not action.handler:
+        if action.node != node:
+            return False
+        if action.kind.effects.starts_node:  # a wipe stops and starts the node in one step
+            return True
+        if not action.handler:
             return False
         if action.kind is Kind.TIMEOUT and action.handler == name:
             return True

@@ -53,8 +53,8 @@ class TimedSystem:
     """
 
     def __init__(self, system: System, timing: Timing) -> None:
-        self.system = system
         self.clocks = Clocks(system, timing)
+        self.system = self.clocks.system
         self.bounds = self.clocks.bounds
 
     def initial(self) -> Iterator[TimedWorld]:

@@ -82,7 +82,7 @@ def symbolic(
         out.print()
         for verdict in verdicts:
             print_symbolic(verdict, out, verbose=verbose)
-        _print_traces(system, verdicts, out)
+        _print_traces(system.replace(allows_resending=True), verdicts, out)  # as the encoding does
     return max((exit_code_of(verdict.outcome) for verdict in verdicts), key=(0, 3, 2, 1).index)
 
 

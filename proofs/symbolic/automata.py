@@ -76,8 +76,7 @@ class Automata:
 
     def __init__(self, system: System) -> None:
         require_supported(system)
-        self.system = system
-        system.allows_resending = True
+        self.system = system.replace(allows_resending=True)
         self.names = system.roster.names
         self.is_set = system.network is Network.SET
         self.starts: list[tuple[int, ...]] = []

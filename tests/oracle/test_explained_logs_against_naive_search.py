@@ -26,7 +26,7 @@ def walk(case: Any, rng: random.Random) -> list[tuple[Any, Any]]:
     timeouts = "never" if case.timeouts.value == "never" else "early"
     faults = Faults(crashes=1, restarts=1, losses=1)
     system = System(case.protocol, faults, timeouts=timeouts, network=case.network)
-    system.allows_resending = True
+    system = system.replace(allows_resending=True)
     world = rng.choice(list(system.initial()))
     run = []
     for _ in range(MAX_STEPS):

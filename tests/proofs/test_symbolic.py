@@ -138,7 +138,7 @@ def test_verdicts_and_shortest_lengths_are_those_of_the_reference(network: str) 
 def test_what_is_proved_holds_in_every_state() -> None:
     rng = random.Random(5)
     found = []
-    system = System(game(rng), network="bag")
+    system = System(game(rng), network="bag", allows_resending=True)
     for prop in (promises(rng)[0], promises(rng)[3]):
         verdict = decide(system, prop, depth=2, max_k=1)
         report = check(system.again(), prop, engine="reference", limits=Limits(max_states=3_000))
@@ -170,7 +170,7 @@ def test_a_saturated_message_counter_does_not_prove_a_property() -> None:
     def thrice_in_flight(world: World) -> bool:
         return len(world.in_flight(Ball)) >= 3
 
-    system = System(Game(rules))
+    system = System(Game(rules), allows_resending=True)
     verdict = decide(system, thrice_in_flight, depth=4, max_k=1)
     assert (verdict.outcome, verdict.depth) == (Outcome.UNKNOWN, 4)
 

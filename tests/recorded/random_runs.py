@@ -20,7 +20,7 @@ Run = list[tuple[Any, Any]]
 def random_run(protocol: Protocol, steps: int, seed: int, *, crashes: int = 0) -> Run:
     """Return a run as (action, next world) pairs, with few faults and with reordered messages."""
     system = System(protocol, Faults(crashes=crashes, restarts=crashes), timeouts="early")
-    system.allows_resending = True
+    system = system.replace(allows_resending=True)
     chance, run = random.Random(seed), Run()
     world = chance.choice(list(system.initial()))
     for _ in range(steps):

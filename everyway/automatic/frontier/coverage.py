@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import copy
 from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
 from typing import Any
@@ -277,12 +276,5 @@ class _MessageClasses(dict[str, type]):
 
 
 def with_budgets(system: TransitionSystem, faults: Faults) -> Any:
-    """Return a view of a system with other fault budgets. It shares the nodes and the cached answers of handlers.
-
-    Its steps are right only if the system itself allows every kind of fault that the view does.
-    """
-    if not isinstance(system, System):
-        return system
-    other = copy.copy(system)
-    other.faults = faults
-    return other
+    """Return ``System.with_budgets``, or the system itself if it is of a kind that has no faults."""
+    return system.with_budgets(faults) if isinstance(system, System) else system

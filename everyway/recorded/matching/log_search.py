@@ -244,9 +244,12 @@ class LogSearch:
         budgets: Any = {"losses": unlimited, "crashes": crashes, "restarts": crashes, "suspicions": unlimited}
         never = protocol.timeouts in (Timeouts.NEVER, Timeouts.NEVER.value)
         self.system = System(
-            protocol, Faults(**budgets), timeouts="never" if never else "early", network=network
+            protocol,
+            Faults(**budgets),
+            timeouts="never" if never else "early",
+            network=network,
+            allows_resending=True,  # a message that is sent twice can be received twice
         )
-        self.system.allows_resending = True  # a message that is sent twice can be received twice
         self.names = self.system.roster.names
         self.logs = [tuple(logs.get(name, ())) for name in self.names]
         self.total = sum(map(len, self.logs))
@@ -502,9 +505,7 @@ class LogSearch:
             adjusted = evolve(with_exact_budget(world), memory=run[-1][1].memory)
             run.append(system.with_observation(run[-1][1], action, adjusted, action.node))
         budgets: Any = dict(zip(FAULT_KINDS, run[0][1].left, strict=True)) | {"heals": None}
-        exact = System(system.protocol, Faults(**budgets), timeouts=system.timeouts, network=system.network)
-        exact.allows_resending = True
-        return exact, run
+        return system.replace(faults=Faults(**budgets)), run
 
     def unlogged(self) -> list[Action]:
         """Return the handler steps in the best run that have no log line."""

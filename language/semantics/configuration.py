@@ -1,0 +1,356 @@
+"""The part of a system that is the same in all its states: the nodes, the networks and the targets of faults."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterator, Mapping
+from functools import partial
+from typing import Final
+
+from attrs import fields_dict
+
+from everyway.inspection.places import place_in_model
+from everyway.language.behaviour import Behaviour
+from everyway.language.declaration import check_arguments, check_declared
+from everyway.language.fairness import Fairness
+from everyway.language.faults import FAULT_KINDS, Budget, Faults, Scope, Timeouts
+from everyway.language.handler import Occasion, handlers_for
+from everyway.language.message import Envelope, NodeId, message_names
+from everyway.language.network import Link, Network
+from everyway.language.node import Node, Process, Server, is_exempt, role_of
+from everyway.language.observer import Event, Observer
+from everyway.language.protocol import Protocol
+from everyway.language.purity.equality import SeenValues
+from everyway.language.purity.model_code import ModelCode
+from everyway.language.variables import lay_out_variables
+from everyway.language.world import Roster, World
+from everyway.support.errors import EverywayError, ModelError, UsageError
+
+from .declarations import (
+    check_tones,
+    names_for,
+    parse_member,
+    read_interchangeable,
+    read_links,
+    read_messages,
+    read_observers,
+    read_setting,
+    read_starts,
+)
+
+MAX_PARTITIONED_NODES = 16
+"""With n nodes that a partition may cut off, each state has about 2**n more steps."""
+
+
+class Configuration:
+    """A protocol with its settings; see ``System`` for the arguments. No attribute is assigned after construction."""
+
+    def __init__(
+        self,
+        protocol: Protocol,
+        faults: Faults,
+        *,
+        timeouts: Timeouts | str | None,
+        network: Network | str | None,
+        fairness: Fairness | str | None,
+        is_timed: bool,
+        allows_resending: bool,
+    ) -> None:
+        self.protocol: Final = protocol
+        self.faults: Final = faults
+        self.is_timed: Final = is_timed
+        """Whether time bounds apply. A timeout then fires and resets its timer even if it sends nothing new."""
+        self.allows_resending: Final = allows_resending
+        """Whether nodes may resend messages that are still in flight, as proofs assume. Searches omit such steps."""
+        mode: Timeouts = read_setting(protocol, "timeouts", timeouts, partial(parse_member, Timeouts))
+        self.declared_timing: Final = None if timeouts else protocol.declared_timing()
+        """The time bounds under which a check runs unless it is given others. ``steps`` does not apply them."""
+        if self.declared_timing is not None and mode is Timeouts.LATE:
+            mode = Timeouts.EARLY  # late timeouts ignore the clock
+        self.timeouts: Final = mode
+        self.network: Final[Network] = read_setting(
+            protocol, "network", network, partial(parse_member, Network)
+        )
+        self.fairness: Final[Fairness] = read_setting(protocol, "fairness", fairness, Fairness.parsed)
+        check_declared(protocol)
+        check_arguments(protocol, "is_final", "world")
+        check_tones(protocol)
+
+        self.starts: Final = read_starts(protocol)
+        """The nodes of each initial state."""
+        first = self.starts[0]
+        names = tuple(first)
+        observers = read_observers(protocol)
+        position = {name: i for i, name in enumerate(names)}
+        layout, self._initial_cells = lay_out_variables(protocol, World)
+        for name in layout.places:
+            if name in names:
+                raise ModelError(
+                    f"{type(protocol).__name__}.variables: '{name}' is already the name of a node."
+                )
+        self.roster: Final = Roster(names, tuple(observers), position, self.network, layout)
+        self.initial_observers: Final = tuple(observers.values())
+        self._initial_messages = read_messages(protocol, names)
+        self.interchangeable: Final = read_interchangeable(protocol, names)
+        """Groups of interchangeable nodes."""
+        servers = frozenset(name for name, node in first.items() if isinstance(node, Server))
+        self.clocked: Final = servers if self.timeouts is Timeouts.LATE else frozenset()
+        """The nodes whose timers have durations and are ordered by a common clock (``code_timers.py``)."""
+        self._kinds = tuple({type(node): None for start in self.starts for node in start.values()})
+
+        self._seen_values = self._initial_values()
+        nodes = [node for start in self.starts for node in start.values()]
+        others = [code for node in nodes for code in node._runs()]
+        classes = [*self._kinds, *map(type, self.initial_observers), type(protocol)]
+        self.code: Final = ModelCode([*classes, *others, protocol, *nodes, *self.initial_observers])
+        self.behaviour: Final = Behaviour(
+            names,
+            self.code,
+            self._seen_values,
+            timeouts_are_late=self.timeouts is Timeouts.LATE,
+            is_kept=self.is_kept,
+            processes=frozenset(name for name, node in first.items() if isinstance(node, Process)),
+            crashes=bool(faults.crashes),
+            layout=layout,
+        )
+        """Calls the handlers, and caches their results."""
+        self._roles = {name: role_of(type(node)) for name, node in first.items()}
+        self.links: Final = read_links(protocol, first)
+        """The networks of the links that have their own, by sender and receiver."""
+        self._exempt = {
+            kind: frozenset(name for name, node in first.items() if is_exempt(type(node), kind))
+            for kind in FAULT_KINDS
+        }
+        """For each kind of fault, the nodes that it never strikes."""
+        self.splits: Final = self._partitions() if faults.partitions else ()
+        """The partitions that may occur, each as the side without the first node."""
+        self.cuttable: Final = tuple(
+            link
+            for link in (itertools.permutations(names, 2) if faults.cuts else ())
+            if any(self.may_strike("cuts", end) for end in link)
+        )
+        """The sender and the receiver of each link that may be cut."""
+        self.wipeable: Final = tuple(
+            name for name in names if faults.wipes and self.may_strike("wipes", name) and name not in servers
+        )
+        """The nodes that may be wiped. One that runs code has no disk: its durable fields record what it has done."""
+
+    def _initial_values(self) -> SeenValues:
+        """Return a record of the values in the initial states, with which all later values are compared."""
+        seen = SeenValues()
+        for value in (node for start in self.starts for node in start.values()):
+            seen.add(value)
+        for name, observer in zip(self.roster.observers, self.initial_observers, strict=True):
+            seen.add(observer, name)
+        for envelope in self._initial_messages:
+            seen.add(envelope.message)
+        for place, values in enumerate(self._initial_cells):
+            for value in values:
+                entry = self.roster.layout.entry(place, value)
+                seen.add(entry, entry.variable)
+        return seen
+
+    # Nodes and observers.
+
+    @property
+    def start(self) -> Mapping[NodeId, Node]:
+        """The nodes in the first initial state."""
+        return self.starts[0]
+
+    @property
+    def roles(self) -> Mapping[NodeId, str]:
+        """Each node's role."""
+        return self._roles
+
+    @property
+    def node_classes(self) -> tuple[type[Node], ...]:
+        """The classes of the nodes."""
+        return self._kinds
+
+    def has_handlers(self, occasion: Occasion) -> bool:
+        """Return whether any node has a handler for an occasion."""
+        return any(handlers_for(kind, occasion) for kind in self._kinds)
+
+    @property
+    def has_late_timeouts(self) -> bool:
+        """Whether any timeout waits until nothing else can happen."""
+        return self.timeouts is Timeouts.LATE and self.has_handlers(Occasion.TIMEOUT)
+
+    @property
+    def has_optional_steps_and_late_timeouts(self) -> bool:
+        """Whether the fairness affects the reachable states, because it exempts steps from delaying late timeouts."""
+        return bool(self.fairness.exempt) and self.has_late_timeouts
+
+    def observed(self, name: str, observer: Observer, event: Event, *, is_kept: bool = True) -> Observer:
+        """Return an observer's state after a step.
+
+        Args:
+            name: the observer's name in the protocol.
+            observer: its state before the step.
+            event: the step.
+            is_kept: whether the result is stored in a state, and so must be checked for equal but distinguishable
+                values.
+
+        Raises ``ModelError`` if ``observe`` fails or does not return an observer.
+        """
+        try:
+            after = observer.observe(event)
+            if after is observer:
+                return after
+            hash(after)
+            if is_kept:
+                self._seen_values.add(after, name)
+        except EverywayError as error:
+            raise ModelError(f"observer {name}: {error}") from error
+        except Exception as error:
+            place = place_in_model(error)
+            raise ModelError(
+                f"observer {name}: {type(observer).__name__}.observe raised {type(error).__name__}: {error} "
+                f"on '{event.action}'{f' ({place})' if place else ''}."
+            ) from error
+        if not isinstance(after, Observer):
+            raise ModelError(
+                f"observer {name}: {type(observer).__name__}.observe returned {type(after).__name__}; it must return "
+                f"the observer's next state, or self."
+            )
+        return after
+
+    # Networks.
+
+    def network_between(self, sender: NodeId, to: NodeId) -> Network:
+        """Return the network that carries the messages of one node to another."""
+        return self.links.get((sender, to), self.network)
+
+    @property
+    def networks(self) -> frozenset[Network]:
+        """All networks that carry messages."""
+        return frozenset(
+            itertools.starmap(self.network_between, itertools.product(self.roster.names, repeat=2))
+        )
+
+    def is_kept(self, envelope: Envelope) -> bool:
+        """Return whether a message stays in flight after delivery, as on a set network."""
+        return envelope.call is None and self.network_between(*envelope.ends) is Network.SET
+
+    def may_lose(self, sender: NodeId, to: NodeId) -> bool:
+        """Return whether anything can be lost or dropped between two nodes; on a set network only calls can."""
+        return self.network_between(sender, to) is not Network.SET or isinstance(self.start[to], Process)
+
+    def link(self, world: World, sender: NodeId, to: NodeId) -> Link:
+        """Return the link that holds the messages in flight from one node to another."""
+        return world.mailboxes[self.roster.position[to]].link(sender, self.network_between(sender, to))
+
+    # Faults.
+
+    def budgets(self) -> Iterator[Budget | None]:
+        """Yield the budget of each kind of fault, in the order of ``World.left``; None if it has no limit."""
+        for kind in FAULT_KINDS:
+            yield getattr(self.faults, kind)
+
+    def spent(self, world: World) -> tuple[str, ...]:
+        """Return the kinds of faults whose budget is used up in a world; those without a budget are left out."""
+        return tuple(
+            kind
+            for kind, budget, left in zip(FAULT_KINDS, self.budgets(), world.left, strict=True)
+            if budget and not left
+        )
+
+    def may_strike(self, kind: str, target: NodeId | Envelope) -> bool:
+        """Return whether a kind of fault may strike a node or a message, provided that budget is left.
+
+        It may unless the node, or an end of the message, is exempt from it, or the budget names only others.
+        """
+        ends = (target.sender, target.to) if isinstance(target, Envelope) else (target,)
+        if not self._exempt[kind].isdisjoint(ends):
+            return False
+        budget: Budget = getattr(self.faults, kind)
+        if not budget.only:
+            return True
+        words = message_names(type(target.message)) if isinstance(target, Envelope) else set()
+        for end in ends:
+            words |= names_for(self.start[end])
+        return any(word in words for word in budget.only)
+
+    def _partitions(self) -> tuple[frozenset[NodeId], ...]:
+        """Return each partition in which the fault may strike all of one side, as the side without the first node."""
+        names = self.roster.names
+        targets = [name for name in names if self.may_strike("partitions", name)]
+        if len(targets) > MAX_PARTITIONED_NODES:
+            raise UsageError(
+                f"partitions: {len(targets)} nodes of {self.protocol.title()} may be cut off, but the limit is "
+                f"{MAX_PARTITIONED_NODES}. Choose a smaller size, or name the nodes, as in '1:{targets[0]}'."
+            )
+        sides: set[frozenset[NodeId]] = set()
+        for size in range(1, len(names)):
+            for struck in itertools.combinations(targets, size):
+                side = frozenset(struck)
+                sides.add(frozenset(names) - side if names[0] in side else side)
+
+        def size_and_positions(side: frozenset[NodeId]) -> tuple[int, list[int]]:
+            return len(side), sorted(self.roster.position[name] for name in side)
+
+        return tuple(sorted(sides, key=size_and_positions))
+
+    # The settings as text.
+
+    def __str__(self) -> str:
+        return str(self.protocol)
+
+    @property
+    def conditions(self) -> str:
+        """The fault budget, the timeout mode and the network in plain words, for reports.
+
+        For example: "crashes ≤ 1; timeouts may fire at any time; messages may be reordered".
+        """
+        return f"{self.fault_bounds}; {self.timeouts.description}; {self.network_conditions}"
+
+    @property
+    def fault_bounds(self) -> str:
+        """The fault budget and the exempt nodes as text, e.g. "crashes ≤ 1, restarts ≤ 1" or "no faults"."""
+        return self.scope.fault_bounds
+
+    @property
+    def scope(self) -> Scope:
+        """The parameters, the fault budgets and the exempt nodes."""
+        sizes = {name: getattr(self.protocol, name) for name in fields_dict(type(self.protocol))}
+        never_fail = [name for name, node in self.start.items() if type(node).can_fail is False]
+        never_crash = [
+            name for name in self.start if name in self._exempt["crashes"] and name not in never_fail
+        ]
+        return Scope(sizes, self.faults, tuple(never_fail), tuple(never_crash))
+
+    @property
+    def network_conditions(self) -> str:
+        """The networks in plain words, e.g. "messages may be reordered (api-db: messages arrive in order)"."""
+        others = [
+            f"{'-'.join(ends)}: {parse_member(Network, kind).description}"
+            for ends, kind in self.protocol.links.items()
+        ]
+        others += [
+            f"requests of {name} are delivered at least once"
+            for name, node in self.start.items()
+            if node._calls_at_least_once()
+        ]
+        return self.network.description + (f" ({'; '.join(others)})" if others else "")
+
+    @property
+    def bounds(self) -> str:
+        """``conditions`` in terms of the options, e.g. "crashes ≤ 1, late timeouts, bag network".
+
+        Checkpoints and JSON reports contain this text, so its wording is stable.
+        """
+        return f"{self.fault_bounds}, {self.timeouts.value} timeouts, {self.network_description}"
+
+    @property
+    def network_description(self) -> str:
+        """``network_conditions`` in terms of the options, e.g. "bag network (api-db: connection)"."""
+        others = [
+            f"{'-'.join(ends)}: {parse_member(Network, kind).value}"
+            for ends, kind in self.protocol.links.items()
+        ]
+        others += [
+            f"calls of {name}: at-least-once"
+            for name, node in self.start.items()
+            if node._calls_at_least_once()
+        ]
+        return f"{self.network.value} network" + (f" ({'; '.join(others)})" if others else "")

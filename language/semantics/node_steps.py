@@ -1,0 +1,104 @@
+"""The ordinary steps: choices, deliveries, true suspicions, and drops of messages to crashed nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import Any
+
+from everyway.language.action import Action, Kind
+from everyway.language.behaviour import NOTHING, Answer, NeedsCell
+from everyway.language.faults import Timeouts
+from everyway.language.handler import Occasion, handler_groups
+from everyway.language.handler_outcome import HandlerOutcome
+from everyway.language.message import NodeId
+from everyway.language.node import Node
+from everyway.language.world import World
+
+from .configuration import Configuration
+from .updates import (
+    apply_outcome,
+    has_left,
+    nodes_with_status,
+    with_link,
+    with_observation,
+)
+
+
+def ordinary_steps(system: Configuration, world: World) -> Iterator[tuple[Action, World]]:
+    """Yield the steps other than timeouts, faults and repairs."""
+    for outcome in node_outcomes(system, world):
+        yield from apply_outcome(system, world, outcome)
+    yield from _drops(system, world)
+
+
+def node_outcomes(system: Configuration, world: World) -> Iterator[HandlerOutcome]:
+    """Yield the outcomes of choices, deliveries and true suspicions."""
+    for name, state, is_up in nodes_with_status(world):
+        if is_up and name in system.clocked:
+            yield from query(world, system.behaviour.on_untriggered_choice, state)
+        elif is_up:
+            yield from outcomes_on(system, world, Occasion.CHOICE, state)
+    for mailbox in world.mailboxes:
+        for envelope in mailbox.deliverable():
+            if world.is_up(envelope.to) and world.can_reach(envelope.sender, envelope.to):
+                yield from query(world, system.behaviour.on_delivery, world[envelope.to], envelope)
+    if not all(world.up):
+        for _, state, is_up in nodes_with_status(world):
+            for other in system.roster.names:
+                if is_up and not world.is_up(other):
+                    suspect = partial(system.behaviour.on_suspicion, is_false=False)
+                    yield from query(world, suspect, state, other)
+
+
+def _drops(system: Configuration, world: World) -> Iterator[tuple[Action, World]]:
+    """Yield the drops of messages to crashed nodes that can still restart.
+
+    If a node stays down, it makes no difference whether a message to it is dropped.
+    """
+    if not has_left(world, "restarts"):
+        return
+    for name, _, is_up in nodes_with_status(world):
+        if is_up or not system.may_strike("restarts", name):
+            continue
+        for envelope in world.mailboxes[system.roster.position[name]].deliverable():
+            is_here = envelope.to == name and world.can_reach(envelope.sender, name)
+            if is_here and not system.is_kept(envelope):
+                rest = system.link(world, *envelope.ends).lost(envelope)[0]
+                action = Action(Kind.DROP, envelope=envelope)
+                yield with_observation(system, world, action, with_link(system, world, *envelope.ends, rest))
+
+
+def outcomes_of(system: Configuration, world: World, name: NodeId) -> Iterator[HandlerOutcome]:
+    """Yield the possible next steps of one node, allowing timeouts and suspicions at any time."""
+    state = world[name]
+    if not world.is_up(name):
+        return
+    yield from outcomes_on(system, world, Occasion.CHOICE, state)
+    for mailbox in world.mailboxes:
+        for envelope in mailbox.deliverable():
+            if envelope.to == name and world.can_reach(envelope.sender, name):
+                yield from query(world, system.behaviour.on_delivery, state, envelope)
+    if system.timeouts is not Timeouts.NEVER:
+        yield from outcomes_on(system, world, Occasion.TIMEOUT, state)
+    for other in system.roster.names:
+        if other != name and (not world.is_up(other) or system.may_strike("suspicions", other)):
+            suspect = partial(system.behaviour.on_suspicion, is_false=world.is_up(other))
+            yield from query(world, suspect, state, other)
+
+
+def outcomes_on(
+    system: Configuration, world: World, occasion: Occasion, state: Node
+) -> Iterator[HandlerOutcome]:
+    """Yield the outcomes of a choice or a timeout."""
+    for handlers in handler_groups(type(state), occasion):
+        ask = partial(system.behaviour.on_occasion, occasion, handlers=handlers)
+        yield from query(world, ask, state)
+
+
+def query(world: World, ask: Callable[..., Answer], *question: Any) -> tuple[HandlerOutcome, ...]:
+    """Query a node's behaviour, supplying the variables that it reads on demand."""
+    seen = NOTHING
+    while isinstance(answer := ask(*question, seen), NeedsCell):
+        seen |= {world.roster.layout.entry(answer.place, world.cells[answer.place])}
+    return answer

@@ -1,0 +1,214 @@
+"""When timeouts fire: at any time, never, or late, which means that nothing else can make progress."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from functools import partial
+
+from attrs import evolve
+
+from everyway.language.action import Action, Kind
+from everyway.language.boundary import boundary_of
+from everyway.language.code_timers import Wait
+from everyway.language.faults import Timeouts
+from everyway.language.handler import Occasion, handler_groups
+from everyway.language.handler_outcome import HandlerOutcome
+from everyway.language.livelocks import BottomComponent, BottomComponents
+from everyway.language.message import Envelope, NodeId
+from everyway.language.network import Network
+from everyway.language.world import World
+
+from .configuration import Configuration
+from .node_steps import node_outcomes, ordinary_steps, outcomes_on, query
+from .updates import (
+    apply_outcome,
+    has_left,
+    nodes_with_status,
+    spend_fault,
+    with_link,
+)
+
+
+class TimeoutRule:
+    """Decides which timeouts may fire. It caches the look-ahead that late timeouts need."""
+
+    def __init__(self, system: Configuration) -> None:
+        self._system = system
+        self._boundary = boundary_of(system.protocol)
+        self.bottom_components = BottomComponents(partial(_changing_steps, system), self._is_within_boundary)
+        self._expiring: dict[BottomComponent, tuple[set[NodeId], bool]] = {}
+        """Caches ``_expiring_nodes`` for the most recent bottom SCC."""
+
+    def enabled(self, world: World, is_quiet: bool) -> Iterator[HandlerOutcome]:
+        """Yield the timeouts that may fire.
+
+        A late timeout fires only in a bottom SCC (``livelocks.py``) in which its node hears nothing from the nodes that
+        it awaits. It also waits for an awaited node that is about to time out; in a cycle of waiting nodes any may go
+        first. Timeouts that are optional, change nothing, or only send messages that will be dropped, delay no others.
+        """
+        system = self._system
+        ready = [] if system.timeouts is Timeouts.NEVER else list(_running_timeouts(system, world))
+        if not ready:
+            return
+        if system.timeouts is Timeouts.EARLY:
+            yield from ready
+            return
+        found = BottomComponent((world,)) if is_quiet else self.bottom_components.of(world)
+        if found is None:
+            return
+        if found not in self._expiring:
+            self._expiring = {found: _expiring_nodes(system, found)}
+        acting, is_anybody_first = self._expiring[found]
+        for outcome in ready:
+            waits = is_anybody_first and _waits(system, outcome, acting, world)
+            if not waits and not _is_reset(system, found, outcome):
+                yield outcome
+
+    def unheeded(self, world: World, action: Action) -> Envelope | None:
+        """Return a message that a node keeps handling while its late timeout fires, although it awaits the sender.
+
+        The message gets a mere reply, or is on a set network, where another delivery changes nothing.
+        """
+        system = self._system
+        if action.kind is not Kind.TIMEOUT or not action.is_late or action.node in system.clocked:
+            return None
+        found = self.bottom_components.of(world)
+        handled = [] if found is None else list(found.answered)
+        if Network.SET in system.networks:
+            steps = [outcome.action for outcome in node_outcomes(system, world)]
+            choices = [
+                step for step in steps if step.kind is Kind.CHOICE and not system.fairness.is_optional(step)
+            ]
+            repeated = {envelope for step in choices for envelope in step.sent}
+            handled += [step.envelope for step in steps if step.handler and step.envelope in repeated]
+        for outcome in _running_timeouts(system, world) if handled else ():
+            own = outcome.action
+            if (own.node, own.handler, own.about) == (action.node, action.handler, action.about):
+                senders = outcome.awaited or system.roster.names
+                return next((one for one in handled if one.to == own.node and one.sender in senders), None)
+        return None
+
+    def _is_within_boundary(self, world: World) -> bool:
+        """Return whether the look-ahead for bottom SCCs expands a world, with observers in their initial states."""
+        return self._boundary is None or self._boundary(evolve(world, memory=self._system.initial_observers))
+
+
+def delays_timeouts(system: Configuration, before: World, action: Action, after: World) -> bool:
+    """Return whether an ordinary step makes progress: it changes a node or a message, or writes a variable.
+
+    A step that need never happen does not count, or a run without it would have to stand still for ever. Neither
+    does a step that a crash interrupts.
+    """
+    if action.crashed or system.fairness.is_optional(action):
+        return False
+    return bool(action.writes) or _changes_state(before, after)
+
+
+def due_now(system: Configuration, world: World) -> Iterator[HandlerOutcome]:
+    """Yield the timed steps of code that need no time to pass: expired timers and starts of clients."""
+    for name, state, is_up in nodes_with_status(world):
+        if is_up and name in system.clocked:
+            yield from query(world, partial(system.behaviour.on_trigger, wait=Wait.NONE), state)
+
+
+def premature_timeouts(
+    system: Configuration, world: World, *, are_clocked: bool
+) -> Iterator[tuple[Action, World]]:
+    """Yield the premature timeouts.
+
+    They are also enabled in a bottom SCC, beside the timeouts that are due. So a search that has not yet found the
+    SCC misses steps but takes no wrong ones. Timers of code may fire prematurely even when only other timers run.
+    """
+    if has_left(world, "premature"):
+        for name, state, is_up in nodes_with_status(world):
+            if is_up and (name in system.clocked) == are_clocked and system.may_strike("premature", name):
+                for handlers in handler_groups(type(state), Occasion.TIMEOUT):
+                    ask = partial(system.behaviour.on_premature_timeout, handlers=handlers)
+                    for outcome in query(world, ask, state):
+                        spent = spend_fault(world, "premature")
+                        yield from apply_outcome(system, spent, outcome, before=world)
+
+
+def awaited(system: Configuration, outcome: HandlerOutcome) -> tuple[NodeId, ...]:
+    """Return the nodes whose timeouts precede this one. Between nodes that run code, the clock decides."""
+    if outcome.state.id not in system.clocked:
+        return outcome.awaited
+    return tuple(name for name in outcome.awaited if name not in system.clocked)
+
+
+def _running_timeouts(system: Configuration, world: World) -> Iterator[HandlerOutcome]:
+    """Yield the outcomes of all running timeouts, whether or not they may fire now."""
+    for name, state, is_up in nodes_with_status(world):
+        if is_up and name in system.clocked:
+            yield from query(world, partial(system.behaviour.on_trigger, wait=Wait.UNTIL_DUE), state)
+        elif is_up:
+            yield from outcomes_on(system, world, Occasion.TIMEOUT, state)
+
+
+def _changing_steps(system: Configuration, world: World) -> Iterator[tuple[Action, World]]:
+    """Yield the ordinary steps that delay late timeouts."""
+    for action, after in ordinary_steps(system, world):
+        if delays_timeouts(system, world, action, after):
+            yield action, after
+
+
+def _expiring_nodes(system: Configuration, found: BottomComponent) -> tuple[set[NodeId], bool]:
+    """Return the nodes whose timeouts delay others in a bottom SCC, and whether one of them waits for no other.
+
+    A timeout that only sends to crashed nodes changes the state once if they stay down, but after every drop while
+    a restart is left. It must not delay others then, or a larger budget would remove runs. It may still close a
+    cycle of waiting nodes, as it does without restarts.
+    """
+    lasting: list[tuple[World, HandlerOutcome]] = []
+    dropped: list[tuple[World, HandlerOutcome]] = []
+    for member in found.worlds:
+        for outcome in _running_timeouts(system, member):
+            if system.fairness.is_optional(outcome.action):
+                continue
+            _, after = next(apply_outcome(system, member, outcome), (None, member))
+            if not _is_reset(system, found, outcome) and _changes_state(member, after):
+                is_lasting = _changes_state(
+                    _without_droppable(system, member), _without_droppable(system, after)
+                )
+                (lasting if is_lasting else dropped).append((member, outcome))
+    acting = {outcome.state.id for _, outcome in lasting}
+    while True:
+        waiting = acting | {outcome.state.id for _, outcome in dropped}
+        blocked = [
+            (member, outcome) for member, outcome in dropped if _waits(system, outcome, waiting, member)
+        ]
+        if len(blocked) == len(dropped):
+            return acting, any(not _waits(system, outcome, waiting, member) for member, outcome in lasting)
+        dropped = blocked
+
+
+def _without_droppable(system: Configuration, world: World) -> World:
+    """Return a world without the messages that can be dropped because their receiver is down."""
+    if not has_left(world, "restarts"):
+        return world
+    for name, _, is_up in nodes_with_status(world):
+        if not is_up and system.may_strike("restarts", name):
+            for sender in system.roster.names:
+                if system.may_lose(sender, name):
+                    world = with_link(
+                        system, world, sender, name, system.network_between(sender, name).empty_link
+                    )
+    return world
+
+
+def _is_reset(system: Configuration, found: BottomComponent, outcome: HandlerOutcome) -> bool:
+    """Return whether the steps of a bottom SCC keep resetting a timeout. They never reset timers of code."""
+    name = outcome.state.id
+    return name not in system.clocked and found.is_heard(name, outcome.awaited, outcome.touched)
+
+
+def _waits(system: Configuration, outcome: HandlerOutcome, acting: Collection[NodeId], world: World) -> bool:
+    """Return whether a timeout awaits a node that is about to time out itsystem."""
+    return any(
+        name in acting and world.can_reach(name, outcome.state.id) for name in awaited(system, outcome)
+    )
+
+
+def _changes_state(before: World, after: World) -> bool:
+    """Return whether a step changes a node, a mailbox or a variable."""
+    return before.states != after.states or before.mailboxes != after.mailboxes or before.cells != after.cells

@@ -1,0 +1,80 @@
+"""Checks that the handlers, fault budgets and fairness of a system fit its protocol."""
+
+from __future__ import annotations
+
+from everyway.inspection.classes import with_subclasses
+from everyway.language.faults import FAULTS, Timeouts
+from everyway.language.handler import Occasion, handlers_for, handlers_of, message_types
+from everyway.language.node import Node, Server
+from everyway.support.errors import ModelError, UsageError, did_you_mean
+from everyway.support.naming import hyphenated, order_key
+
+from .configuration import Configuration
+from .declarations import names_for
+
+
+def check_handlers(system: Configuration) -> None:
+    """Raise ``ModelError`` for a handler with a wrong signature, before a search would call it."""
+    for kind in system.node_classes:
+        for handler in handlers_of(kind):
+            if handler.uses_variables and not system.roster.layout.names:
+                raise ModelError(
+                    f"{handler.full_name} takes 'now', the variables that nodes share, but "
+                    f"{type(system.protocol).__name__} has none. Define them in a method variables(self), or "
+                    f"rename the parameter."
+                )
+
+
+def check_budgets(system: Configuration) -> None:
+    """Raise ``UsageError`` for a budget that names an unknown target, or does not fit the timeout mode."""
+    if system.faults.premature and system.declared_timing is not None:
+        raise UsageError(
+            f"no timeout is premature under the time bounds that {type(system.protocol).__name__}.timing declares. "
+            f"Change the bounds, or check without them: timeouts='late'."
+        )
+    if system.faults.premature and system.timeouts is not Timeouts.LATE:
+        raise UsageError(
+            f"premature timeouts need timeouts='late'; {system.timeouts.value} timeouts "
+            f"{'may fire at any time' if system.timeouts is Timeouts.EARLY else 'never fire'}."
+        )
+    nodes = {*system.roster.names, *system.roles.values()}
+    nodes |= {
+        base.__name__ for kind in system.node_classes for base in kind.__mro__ if issubclass(base, Node)
+    }
+    handled = message_types(system.node_classes)
+    messages = {base.__name__ for kind in handled for base in kind.__mro__}
+    for kind in with_subclasses(*handled):
+        messages |= {kind.__name__, hyphenated(kind.__name__)}
+    for fault, budget in system.faults:
+        known = nodes | messages if FAULTS[fault].target == "message" else nodes
+        for word in budget.only:
+            if word not in known and word in messages:
+                raise UsageError(f"{fault}: '{word}' is a message, but {fault} take only nodes and roles.")
+            if word not in known:
+                listed = sorted(known - {"Node", "object", "Message"}, key=order_key)
+                raise UsageError(
+                    f"{fault}: {system.protocol.title()} has nothing called '{word}'.{did_you_mean(word, listed)} "
+                    f"Known: {', '.join(listed)}."
+                )
+    for word in system.faults.wipes.only:
+        named = [node for node in system.start.values() if word in names_for(node)]
+        if named and all(isinstance(node, Server) for node in named):
+            raise UsageError(
+                f"wipes: '{word}' runs code and has no disk, so crashes and restarts cover all that it can lose. "
+                f"Name a database or a service."
+            )
+
+
+def check_fairness(system: Configuration) -> None:
+    """Raise ``UsageError`` if the fairness names an unknown handler."""
+    known = {
+        handler.name
+        for kind in system.node_classes
+        for occasion in (Occasion.CHOICE, Occasion.TIMEOUT)
+        for handler in handlers_for(kind, occasion)
+    }
+    for name in sorted(system.fairness.exempt - known):
+        raise UsageError(
+            f"fairness: {system.protocol.title()} has no choice or timeout called '{name}'."
+            f"{did_you_mean(name, known)} Known: {', '.join(sorted(known)) or 'none'}."
+        )
