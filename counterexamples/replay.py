@@ -7,6 +7,7 @@ violates its property.
 from __future__ import annotations
 
 import itertools
+import operator
 from collections.abc import Sequence
 from fractions import Fraction
 from typing import Any
@@ -17,6 +18,9 @@ from everyway.invariants.fair_runs import lasso_satisfies, unfairness
 from everyway.invariants.property import Broken, Property, PropertyKind
 from everyway.invariants.traps import confirm_trap
 from everyway.language.fairness import fairness_classes
+from everyway.language.runs import (
+    follow,
+)
 from everyway.language.system import System
 from everyway.language.time.timed_system import TimedSystem
 from everyway.language.time.timing import Bounds, Timing
@@ -171,13 +175,8 @@ def _reordered(
     system: TransitionSystem, prop: Property, run: Schedule, order: Sequence[int], loop: int | None
 ) -> list[tuple[Any, Any]] | None:
     """Take the steps of a run in another order; return None unless its end and its first violation stay the same."""
-    reordered = [run[0]]
-    for number in order:
-        steps = (step for step in system.steps(reordered[-1][1]) if step[0] == run[number][0])
-        if (step := next(steps, None)) is None:
-            return None
-        reordered.append(step)
-    if reordered[-1] != run[-1]:
+    reordered = follow(system, run[0][1], [run[number][0] for number in order])
+    if len(reordered) < len(run) or reordered[-1] != run[-1]:
         return None
     if prop.kind is PropertyKind.TEMPORAL:
         start = len(run) - 1 if loop is None else loop
@@ -221,15 +220,14 @@ def _execute(system: TransitionSystem, schedule: Schedule) -> list[tuple[Any, An
                 "Define the class at the top level of its module, and pass what varies as fields."
             )
         raise ReplayError(f"the schedule starts at {start}, which is not an initial state")
-    run: list[tuple[Any, Any]] = [(None, start)]
-    for number, (action, expected) in enumerate(schedule[1:], 1):
-        if not any(taken == action and after == expected for taken, after in system.steps(run[-1][1])):
-            raise ReplayError(
-                f"step {number} of the schedule, '{action}', cannot be taken, or leads elsewhere.\n"
-                f"Either the model is not a function of its state, or this is a bug in everyway: please report it."
-            )
-        run.append((action, expected))
-    return run
+    steps = [(action, state) for action, state in schedule[1:]]
+    number = len(follow(system, start, steps, operator.eq))
+    if number < len(schedule):
+        raise ReplayError(
+            f"step {number} of the schedule, '{schedule[number][0]}', cannot be taken, or leads elsewhere.\n"
+            f"Either the model is not a function of its state, or this is a bug in everyway: please report it."
+        )
+    return [(None, start), *steps]
 
 
 def _recreated_class(first: Any, second: Any) -> str:

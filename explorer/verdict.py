@@ -43,6 +43,11 @@ class Visit:
 Path = tuple[Visit, ...]
 
 
+def as_path(run: Iterable[tuple[Any, Hashable]]) -> Path:
+    """Return pairs of an action and a state as a path."""
+    return tuple(Visit(action, state) for action, state in run)
+
+
 @frozen
 class Verdict:
     """The result for one property."""

@@ -11,7 +11,8 @@ Nodes may also share variables, such as a database table (``variables.py``). A m
 
 ``behaviour.py`` calls handlers and caches their results, so handlers must be pure. ``purity/`` enforces that. It
 also finds steps that are never returned, and rejects values that are equal but distinguishable. ``time/`` adds time
-bounds to a system. ``recording.py`` records the parts of a world that a predicate reads (``reads.py``).
+bounds to a system. ``recording.py`` records the parts of a world that a predicate reads (``reads.py``), and
+``runs.py`` follows the steps of a given run.
 """
 
 from everyway.support.errors import EverywayError, ModelError, UsageError, did_you_mean

@@ -23,6 +23,8 @@ from .message import Envelope, NodeId
 from .network import Mailbox, in_flight
 from .node import Node
 from .reads import Part, Parts, Read
+from .shared import State
+from .variables import VariableLayout
 from .world import World
 
 T = TypeVar("T")
@@ -81,6 +83,15 @@ class Recorder:
             self._nodes.clear()
         copies = map(self._world, range(len(worlds)), worlds)
         return question(*copies) if action is None else question(*copies, self.copy(0, "action", 0, action))
+
+    def watch(self, number: int, argument: Any) -> Any:
+        """Return a recording copy of a world or a ``Shared`` state. Any other argument is returned as it is."""
+        if isinstance(argument, World):
+            return self._world(number, Parts.of(argument))
+        if isinstance(argument, State):
+            cells_read = CellsRead(self.reads, number)
+            return watched_state(argument._layout, lambda place: argument._read(cells_read[place]))
+        return argument
 
     def copy(self, number: int, part: Part, position: int, original: Any) -> Any:
         """Return a copy of a part of a world that records reads of its fields."""
@@ -277,3 +288,52 @@ class _WatchedWorld(World):
         if name not in self.roster.observers:
             World.observer(self._seen[2].world(), name)  # raises
         return self._observer(self.roster.observers.index(name))
+
+
+class CellsRead(dict[int, int]):
+    """Maps the index of each cell to itself, and records its first lookup as a read of the state with this number.
+
+    Later lookups run no Python code.
+    """
+
+    def __init__(self, reads: Reads, number: int) -> None:
+        super().__init__()
+        self._reads, self._number = reads, number
+
+    def __missing__(self, place: int) -> int:
+        self._reads[Read(self._number, "variable", place)] = None
+        return self.setdefault(place, place)
+
+
+def watched_state(layout: VariableLayout, read: Callable[[int], Any]) -> State:
+    """Return a state of a ``Shared`` model that calls ``read`` with the index of each cell that is accessed."""
+    state = object.__new__(_WatchedState)
+    _put(state, "_layout", layout)
+    _put(state, "_read", read)
+    return state
+
+
+class _WatchedState(State):
+    """A state that reads through a function, also when it is compared or hashed.
+
+    Each evaluation gets a new one, because ``functools.cache`` may keep it as a key. It stores its cells when it is
+    hashed, so it stays valid after the tables' encoding has changed.
+    """
+
+    __slots__ = ("_read", "_whole")
+
+    @property
+    def _cells(self) -> tuple[Any, ...]:
+        return getattr(self, "_whole", None) or tuple(map(self._read, range(len(self._layout.cells))))
+
+    def __hash__(self) -> int:
+        cells = self._cells
+        found = hash(State(self._layout, cells))  # a view of a split variable refuses this
+        _put(self, "_whole", cells)
+        return found
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, State) and self._cells == other._cells
+
+    def __ne__(self, other: object) -> bool:
+        return not self == other

@@ -9,7 +9,6 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import suppress
 from typing import Any
 
 import attrs
@@ -22,6 +21,8 @@ from everyway.invariants.property import Broken, Property, PropertyKind
 from everyway.language.shared import State
 from everyway.language.world import World
 from everyway.support.errors import EverywayError
+
+from .dataflow import reads_of
 
 STATE_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER)
 MAX_VALUE_CHARS = 24
@@ -141,42 +142,5 @@ def _last_change(states: Sequence[World], steps: Sequence[TraceStep], node: str)
 
 
 def _nodes_read(prop: Property, end: World) -> list[str]:
-    watched = _RecordingWorld(end)
-    with suppress(AssertionError):
-        prop.predicate(watched)
-    return [name for name in end.roster.names if name in watched.read]
-
-
-class _RecordingWorld:
-    """A proxy for a world that records which nodes a predicate reads."""
-
-    def __init__(self, world: World) -> None:
-        self._world = world
-        self.read: set[str] = set()
-
-    def __getitem__(self, node: str) -> Any:
-        self.read.add(node)
-        return self._world[node]
-
-    def __iter__(self) -> Iterator[Any]:
-        for node in self._world:
-            self.read.add(node.id)
-            yield node
-
-    def __len__(self) -> int:
-        return len(self._world)
-
-    def nodes(self, *kind: type) -> Any:
-        """Return the nodes of a class, and record them as read."""
-        return self._record(self._world.nodes(*kind))
-
-    def live(self, *kind: type) -> Any:
-        """Return the nodes of a class that are up, and record them as read."""
-        return self._record(self._world.live(*kind))
-
-    def _record(self, nodes: Any) -> Any:
-        self.read |= {node.id for node in nodes}
-        return nodes
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self._world, name)
+    positions = {read.position for read in reads_of(prop.predicate, [end]) if read.part in ("node", "up")}
+    return [end.roster.names[position] for position in sorted(positions)]

@@ -19,7 +19,9 @@ from everyway.language.action import Action
 from everyway.language.calls import received
 from everyway.language.handler import handlers_of
 from everyway.language.node import Server
-from everyway.language.shared import Act, Shared, State, outcomes
+from everyway.language.reads import Read
+from everyway.language.recording import Recorder
+from everyway.language.shared import Act, Shared, outcomes
 from everyway.language.step import LATER, Step
 from everyway.language.transition_system import TransitionSystem
 from everyway.language.variables import Now, run_with_each_pick
@@ -167,50 +169,25 @@ def _without(found: Sequence[Outcome], location: Location) -> list[Outcome]:
     return [(sent, {one: new for one, new in values.items() if one != location}) for sent, values in found]
 
 
+def reads_of(predicate: Callable[..., Any], arguments: Sequence[Any]) -> list[Read]:
+    """Return what a predicate reads from the states among its arguments, until it returns or raises."""
+    recorder = Recorder()
+    copies = [recorder.watch(number, argument) for number, argument in enumerate(arguments)]
+    with suppress(Exception):  # a failed ``assert``, or a predicate that notices the copies
+        predicate(*copies)
+    return list(recorder.reads)
+
+
 def locations_read(predicate: Callable[..., Any], arguments: Sequence[Any]) -> set[Location]:
     """Return the fields and variables that a predicate reads from the states among its arguments."""
-    read: set[Location] = set()
-    with suppress(Exception):  # a failed ``assert``, or a predicate that notices the copies
-        predicate(*(_tracked(one, read) for one in arguments))
-    return read
-
-
-def _tracked(state: Any, read: set[Location]) -> Any:
-    """Return a copy of a state that adds each location that is read from it to ``read``."""
-    if isinstance(state, State):
-        return State(state._layout, _TrackedCells.of(state._cells, list(state), read))
-    if not isinstance(state, World):
-        return state
-    nodes = tuple(node if node._runs() else _FieldTracker(node, read).copy() for node in state)
-    return evolve(state, states=nodes, cells=_TrackedCells.of(state.cells, state.roster.layout.names, read))
-
-
-class _TrackedCells(tuple[Any, ...]):
-    names: Sequence[str]
-    read: set[Location]
-
-    @classmethod
-    def of(cls, cells: Sequence[Any], names: Sequence[str], read: set[Location]) -> _TrackedCells:
-        made = cls(cells)
-        made.names, made.read = names, read
-        return made
-
-    def __getitem__(self, place: Any) -> Any:
-        self.read.add(("", self.names[place]))
-        return super().__getitem__(place)
-
-
-class _FieldTracker:
-    """Supplies the fields of an empty copy of a node; see ``Watchable``."""
-
-    def __init__(self, node: Any, read: set[Location]) -> None:
-        self._node, self._read = node, read
-
-    def copy(self) -> Any:
-        made = object.__new__(type(self._node))
-        object.__setattr__(made, "_watch", self)
-        return made
-
-    def look(self, _: Any, name: str) -> Any:
-        self._read.add((self._node.id, name))
-        return getattr(self._node, name)
+    locations: set[Location] = set()
+    for read in reads_of(predicate, arguments):
+        state = arguments[read.world]
+        if read.part == "variable":
+            layout = state.roster.layout if isinstance(state, World) else state._layout
+            locations.add(("", layout.names[read.position]))
+        elif read.part == "node":
+            node = state.states[read.position]
+            if not node._runs():  # the fields of a node that runs production code are not the user's
+                locations.update([(node.id, read.field)] if read.field else values_of(node))
+    return locations

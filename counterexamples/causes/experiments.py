@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
 from typing import Any
 
-from attrs import evolve, frozen
+from attrs import frozen
 
 from everyway.counterexamples.parts import Location, with_value
 from everyway.invariants.property import Property, PropertyKind
@@ -21,14 +21,17 @@ from everyway.language.action import Action, Kind, is_repair
 from everyway.language.fairness import fairness_classes
 from everyway.language.message import Envelope
 from everyway.language.node import Server
-from everyway.language.shared import Act, Shared, outcomes
+from everyway.language.runs import (
+    Transition,
+    is_local,
+    similarity,
+    steps_like,
+)
+from everyway.language.shared import Shared, outcomes
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
 from everyway.language.world import is_progress
 from everyway.support.errors import EverywayError
-
-Step = tuple[Any, Any]
-"""An action and the state that it leads to."""
 
 PROGRESS_KINDS = (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK, PropertyKind.TEMPORAL)
 """The kinds of promise whose violation is that something never happens."""
@@ -67,7 +70,7 @@ class Experiments:
     """
 
     def __init__(
-        self, system: TransitionSystem, prop: Property, run: Sequence[Step], loop: int | None
+        self, system: TransitionSystem, prop: Property, run: Sequence[Transition], loop: int | None
     ) -> None:
         self.system, self.prop = system, prop
         self.actions, self.states = [action for action, _ in run], [state for _, state in run]
@@ -175,39 +178,33 @@ class Experiments:
             return True
         return step is None or not is_handled(step[0])
 
-    def similar_step(self, state: Any, wanted: Any, *, is_patient: bool = False) -> Step | None:
+    def similar_step(self, state: Any, wanted: Any, *, is_patient: bool = False) -> Transition | None:
         """Return the enabled step that is most like an action; None if its event cannot occur."""
         similar = [
             step for step in self._steps_for(state, wanted, is_patient) if self._is_like(step[0], wanted)
         ]
-        return max(similar, key=lambda step: _similarity(step[0], wanted), default=None)
+        return max(similar, key=lambda step: similarity(step[0], wanted), default=None)
 
     def _is_like(self, action: Any, wanted: Any) -> bool:
-        if event_of(action) != event_of(wanted):
+        if not isinstance(action, Action):
+            return True
+        if action.crashed != wanted.crashed:
             return False
         # A message stands for another one only if it is new, such as the same reply with other contents.
-        is_other = isinstance(action, Action) and action.envelope != wanted.envelope
-        return not (is_other and action.envelope in self._original_messages)
+        return action.envelope == wanted.envelope or action.envelope not in self._original_messages
 
-    def _steps_for(self, state: Any, wanted: Any, is_patient: bool) -> Iterable[Step]:
-        """Return at least those steps of a state that have the event of an action."""
+    def _steps_for(self, state: Any, wanted: Any, is_patient: bool) -> Iterable[Transition]:
+        """Return the steps of a state that have the trigger of an action, and count the work."""
         system = self.system
         self._spend(1)
         if isinstance(system, Shared):
             return [(act, state.after(writes)) for act, writes in outcomes(system, wanted, state._read)]
-        if isinstance(system, System) and wanted.node is not None and wanted.node not in system.clocked:
-            is_free_timeout = wanted.kind is Kind.TIMEOUT and not is_patient
-            if wanted.kind.effects.is_local or is_free_timeout:
-                event = event_of(evolve(wanted, crashed=False))
-                found = (
-                    one for one in system.outcomes_of(state, wanted.node) if event_of(one.action) == event
-                )
-                return [step for outcome in found for step in system.taken(state, outcome)]
-        self._spend(EXPANSION_WORK)
-        steps = system.steps(state)
+        if not is_local(system, wanted, early_timeouts=not is_patient):
+            self._spend(EXPANSION_WORK)
+        steps = steps_like(system, state, wanted, early_timeouts=not is_patient)
         if is_patient and isinstance(wanted, Action):  # a budget that has become free is not spent elsewhere
             return [(action, after) for action, after in steps if wanted.is_false or not action.is_false]
-        return list(steps)
+        return steps
 
     def _spend(self, work: int) -> None:
         self._work_left -= work
@@ -234,7 +231,7 @@ class Experiments:
             state = after
         return not self.is_stuck or self.prop.judge(state) is None
 
-    def _final_steps(self, state: Any, postponed: list[Any], is_patient: bool) -> Iterator[Step]:
+    def _final_steps(self, state: Any, postponed: list[Any], is_patient: bool) -> Iterator[Transition]:
         """Yield the postponed steps as soon as they are enabled, and the deliveries; timeouts come last."""
         timeouts = [action for action in postponed if getattr(action, "kind", None) is Kind.TIMEOUT]
         others = [action for action in postponed if action not in timeouts]
@@ -272,13 +269,13 @@ class Experiments:
         except Exception:  # too many states, or the model fails beyond its boundary
             return False
 
-    def path_to_goal(self, starts: Sequence[Any]) -> tuple[Step, ...] | None:
+    def path_to_goal(self, starts: Sequence[Any]) -> tuple[Transition, ...] | None:
         """Return a path from one of some states to the goal, on which the promise may rely; None if there is none.
 
         The path begins with None and its first state. For a deadlock, a cycle is as good as a final state. Raises
         ``InconclusiveError`` if there are too many states.
         """
-        paths: deque[tuple[Step, ...]] = deque(((None, state),) for state in starts)
+        paths: deque[tuple[Transition, ...]] = deque(((None, state),) for state in starts)
         seen, expanded = set(starts), 0
         while paths:
             path = paths.popleft() if expanded < BREADTH_FIRST_STATES else paths.pop()
@@ -295,7 +292,7 @@ class Experiments:
                     paths.append((*path, (action, after)))
         return None
 
-    def _reliable_steps(self, state: Any) -> list[Step]:
+    def _reliable_steps(self, state: Any) -> list[Transition]:
         """Return the steps that make progress and are no faults, sorted by their text and so not by node."""
         self._spend(EXPANSION_WORK)
         steps = [step for step in self.system.steps(state) if is_progress(state, *step)]
@@ -317,41 +314,8 @@ def is_handled(action: Any) -> bool:
     return not (isinstance(action, Action) and action.kind.effects.delivers and not action.handler)
 
 
-def event_of(action: Any) -> object:
-    """Return what identifies an action, apart from the data that it handles."""
-    if isinstance(action, Act):
-        return action.name, action.arguments
-    if not isinstance(action, Action):
-        return str(action)
-    if action.envelope is None:
-        return (
-            action.kind,
-            action.node,
-            action.handler,
-            action.about,
-            action.sides,
-            action.link,
-            action.crashed,
-        )
-    envelope = action.envelope
-    return action.kind, envelope.sender, envelope.to, type(envelope.message), action.crashed
-
-
 def reaction_of(action: Any) -> object:
     """Return what a node does in a step, apart from the data: its label, and the classes of the messages sent."""
     if not isinstance(action, Action):
         return None
     return action.label, {type(envelope.message) for envelope in action.sent}
-
-
-def _similarity(action: Any, wanted: Any) -> tuple[bool, ...]:
-    if not isinstance(action, Action):
-        return (action == wanted,)
-    return (
-        action == wanted,
-        action.envelope == wanted.envelope,
-        [envelope.to for envelope in action.unsent] == [envelope.to for envelope in wanted.unsent],
-        action.wrote == wanted.wrote,
-        action.label == wanted.label,
-        action.outcome == wanted.outcome,
-    )

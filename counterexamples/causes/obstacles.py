@@ -18,11 +18,15 @@ from everyway.counterexamples.story import told
 from everyway.counterexamples.trace import RootCause
 from everyway.inspection.source import definition_of
 from everyway.language.action import Action
+from everyway.language.runs import (
+    Transition,
+    trigger_of,
+)
 from everyway.language.shared import Act
 from everyway.language.world import World
 from everyway.support.naming import counted, truncate
 
-from .experiments import Step, delivery_of, event_of, is_handled, reaction_of
+from .experiments import delivery_of, is_handled, reaction_of
 from .run import Run
 
 MAX_BLOCKERS = 3
@@ -97,8 +101,8 @@ def _blocker(run: Run, location: Location) -> Iterator[tuple[RootCause, bool]]:
         except Exception:  # the altered state may be unreachable, so the model need not cope with it
             continue
         if helpful is not None:
-            events = [event_of(run.step(number).action) for number in writers if number >= writer]
-            is_repetition = event_of(helpful) in events
+            events = [trigger_of(run.step(number).action) for number in writers if number >= writer]
+            is_repetition = trigger_of(helpful) in events
             yield _describe_blocker(run, location, earlier, helpful, is_repetition), is_repetition
             return
 
@@ -143,14 +147,14 @@ def _describe_blocker(
     return RootCause(writer, text + _describe_guard(run, action, name), fields=(name,))
 
 
-def _disabled_step(run: Run, path: Sequence[Step], location: Location, earlier: Any) -> Any:
+def _disabled_step(run: Run, path: Sequence[Transition], location: Location, earlier: Any) -> Any:
     """Return the first action of a path that the real run cannot take, if the value in a location is what disables it.
 
     The path starts in an altered state, so it may have messages that no real run sends. The action is therefore looked
     up again in the state that the real run reaches, with only that value changed.
     """
 
-    def same_step(state: Any, action: Any) -> Step | None:
+    def same_step(state: Any, action: Any) -> Transition | None:
         step = run.experiments.similar_step(state, action, is_patient=True)
         is_different = step and is_handled(action) and reaction_of(step[0]) != reaction_of(action)
         return None if is_different else step

@@ -12,11 +12,16 @@ from typing import TYPE_CHECKING, Any, Unpack
 
 from attrs import evolve, fields, frozen, has
 
-from everyway.explorer import Limits, Outcome, Path
+from everyway.explorer import Limits, Outcome, Path, Visit
 from everyway.explorer.check import Check, Properties
 from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
 from everyway.invariants.property import PropertyKind
 from everyway.language import Action, EverywayError, Model, System, Timing, UsageError
+from everyway.language.runs import (
+    Transition,
+    follow,
+    similarity,
+)
 from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.support.quantity import parse_duration
 from everyway.support.spelling import normalize_name
@@ -222,17 +227,39 @@ def _find_divergence(path: Path | None, other: Any) -> Divergence | None:
 
     if path is None or not isinstance(other, System):
         return None
-    here = next(iter(other.initial()))
-    for number, visit in enumerate(path[1:], 1):
-        asked = _event(visit.action)
-        steps = [(action, after) for action, after in other.steps(here) if _event(action) == asked]
-        same = [
-            after for action, after in steps if _effect(action, after) == _effect(visit.action, visit.state)
-        ]
-        if not same:
-            return Divergence(number, told(steps[0][0], other) if steps else "")
-        here = same[0]
-    return None
+    # Variants may list their initial states in another order, or add fields that leave several equally close.
+    closeness = {start: _count_equal_values(start, path[0].state) for start in other.initial()}
+    closest = max(closeness.values())
+    starts = [start for start in closeness if closeness[start] == closest]
+    run = max((follow(other, start, path[1:], _is_same_step, _resemblance) for start in starts), key=len)
+    if len(run) == len(path):
+        return None
+    wanted = path[len(run)]
+    reactions = [step for step in other.steps(run[-1][1]) if _event(step[0]) == _event(wanted.action)]
+    instead = max(reactions, key=lambda step: _resemblance(step, wanted), default=None)
+    return Divergence(len(run), told(instead[0], other) if instead else "")
+
+
+def _count_equal_values(first: Any, second: Any) -> int:
+    """Return the number of fields and variables on which two states agree. Their nodes may have other classes."""
+    from everyway.counterexamples.parts import values_of
+
+    others = values_of(second).items()
+    return sum(item in others for item in values_of(first).items())
+
+
+def _is_same_step(step: Transition, wanted: Visit) -> bool:
+    return _event(step[0]) == _event(wanted.action) and _effect(*step) == _effect(wanted.action, wanted.state)
+
+
+def _resemblance(step: Transition, wanted: Visit) -> tuple[bool, int, tuple[bool, ...]]:
+    """Return a sort key for the reactions to one event. A node's text may omit the fields in which they differ."""
+    action, after = step
+    return (
+        action.handler == wanted.action.handler,
+        _count_equal_values(after, wanted.state),
+        similarity(action, wanted.action),
+    )
 
 
 def _event(action: Action) -> tuple[Any, ...]:
@@ -243,6 +270,7 @@ def _event(action: Action) -> tuple[Any, ...]:
 
 
 def _effect(action: Action, after: Any) -> tuple[Any, ...]:
-    """Return the node's reaction: its new state as text, and the messages that it sent."""
+    """Return the node's reaction: its new state, its messages and its writes to shared variables, as text."""
     state = str(after[action.node]) if action.node is not None else ""
-    return state, sorted((envelope.to, str(envelope.message)) for envelope in action.sent)
+    sent = sorted((envelope.to, str(envelope.message)) for envelope in action.sent)
+    return state, sent, sorted(map(str, action.writes))

@@ -10,11 +10,14 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 from contextlib import suppress
-from itertools import pairwise
 
 import numpy as np
 
-from everyway.explorer.verdict import Path, Visit
+from everyway.explorer.verdict import Path, as_path
+from everyway.language.runs import (
+    ends_in,
+    follow,
+)
 
 from .adapter import UnsupportedError
 from .mdd import StateSet, Vector, WorkLimitError
@@ -84,11 +87,8 @@ class PathFinder:
     def _replay(self, vectors: Sequence[Vector]) -> Path:
         """Return the path through some states, with the actions of the reference semantics."""
         model, worlds = self._space.model, [self._space.world(vector) for vector in vectors]
-        path = [Visit(None, worlds[0])]
-        for before, after in pairwise(worlds):
-            with model.time_limit:
-                step = next((step for step in model.system.steps(before) if step[1] == after), None)
-            if step is None:
-                raise UnsupportedError("the reference semantics lacks a step that saturation has taken")
-            path.append(Visit(*step))
-        return tuple(path)
+        with model.time_limit:
+            run = follow(model.system, worlds[0], worlds[1:], ends_in)
+        if len(run) < len(worlds):
+            raise UnsupportedError("the reference semantics lacks a step that saturation has taken")
+        return as_path(run)

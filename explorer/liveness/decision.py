@@ -5,11 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from everyway.explorer.verdict import Outcome, Verdict, Visit
+from everyway.explorer.verdict import Outcome, Verdict, Visit, as_path
 from everyway.invariants.automaton import automaton_of
 from everyway.invariants.fair_runs import ClassOf, lasso_satisfies, unfairness
 from everyway.invariants.property import Broken, Property
 from everyway.invariants.temporal import Formula, negated
+from everyway.language.runs import (
+    Transition,
+    ends_in,
+    follow,
+)
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import EverywayError
@@ -67,26 +72,24 @@ def _run(
     class_of: ClassOf,
 ) -> tuple[list[Visit], int]:
     """Return the path of a lasso, and the position where its loop begins."""
-    path = [Visit(None, state_of(lasso.stem[0]))]
-    for number in lasso.stem[1:]:
-        path.append(_step(path[-1].state, state_of(number), None, system, class_of))
-    loop = len(path) - 1
-    for cls, number in lasso.loop:
-        key = graph.kinds[cls].key if cls >= 0 else None
-        path.append(_step(path[-1].state, state_of(number), key, system, class_of))
-    return path, loop
 
+    def matches(step: Transition, wanted: tuple[Any, Any]) -> bool:
+        state, fairness_key = wanted
+        if not ends_in(step, state):
+            return False
+        kind = class_of(step[0])
+        return fairness_key is None or (kind is not None and kind.key == fairness_key)
 
-def _step(before: Any, after: Any, key: Any, system: TransitionSystem, class_of: ClassOf) -> Visit:
-    """Return a step between two states, optionally of the fairness class with this key."""
-    for action, reached in system.steps(before):
-        if reached == after:
-            kind = class_of(action)
-            if key is None or (kind is not None and kind.key == key):
-                return Visit(action, reached)
-    raise EverywayError(
-        f"internal error: the explored graph has a step from {before} to {after}, but the model does not."
-    )
+    plan: list[tuple[Any, Any]] = [(state_of(number), None) for number in lasso.stem[1:]]
+    loop = len(plan)
+    plan += [(state_of(number), graph.kinds[cls].key if cls >= 0 else None) for cls, number in lasso.loop]
+    run = follow(system, state_of(lasso.stem[0]), plan, matches)
+    if len(run) <= len(plan):
+        before, after = run[-1][1], plan[len(run) - 1][0]
+        raise EverywayError(
+            f"internal error: the explored graph has a step from {before} to {after}, but the model does not."
+        )
+    return list(as_path(run)), loop
 
 
 def _shortened(path: list[Visit], loop: int) -> tuple[list[Visit], int]:

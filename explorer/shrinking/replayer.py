@@ -10,42 +10,17 @@ from typing import Any
 
 from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.property import Property
-from everyway.language.action import Action, Kind
-from everyway.language.faults import Timeouts
+from everyway.language.action import Action
 from everyway.language.message import Envelope
-from everyway.language.shared import Act
-from everyway.language.system import System
+from everyway.language.runs import (
+    route_of,
+    similarity,
+    steps_like,
+)
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import ModelError
 
 from .violations import SAFETY, ViolationTest
-
-
-def _route(envelope: Envelope | None) -> Any:
-    return envelope and (envelope.sender, envelope.to, type(envelope.message))
-
-
-def _shape(action: Any) -> Any:
-    """Return what a step has in common with those that may replace it: not the contents of messages."""
-    if isinstance(action, Action):
-        where = action.about, action.sides, action.link, _route(action.envelope)
-        return action.kind, action.node, action.handler, where
-    return (action.name, action.arguments) if isinstance(action, Act) else action
-
-
-def _similarity(step: Visit, wanted: Visit, envelope: Envelope | None) -> tuple[bool, ...]:
-    """Return a sort key for the steps of one shape, given the message that takes the place of the wanted one."""
-    action, other = step.action, wanted.action
-    if not isinstance(action, Action):
-        return action == other, step.state == wanted.state
-    return (
-        action == other,
-        action.envelope == envelope,
-        (action.crashed, action.is_false) == (other.crashed, other.is_false),
-        [*map(_route, action.unsent)] == [*map(_route, other.unsent)],
-        action.label == other.label,
-        action.outcome == other.outcome,
-    )
 
 
 class Replayer:
@@ -90,8 +65,8 @@ class Replayer:
             if step is None:
                 continue
             if isinstance(step.action, Action) and step.action.sent != visit.action.sent:
-                sent = {_route(one): one for one in step.action.sent}
-                replaced |= {one: sent.get(_route(one), one) for one in visit.action.sent}
+                sent = {route_of(one): one for one in step.action.sent}
+                replaced |= {one: sent.get(route_of(one), one) for one in visit.action.sent}
             path.append(step)
             yield path
 
@@ -107,30 +82,18 @@ class Replayer:
         key = state, id(wanted), envelope
         if key not in self._taken:
             self.work += 1
-            steps = (
-                self._steps_like(state, wanted.action, envelope)
-                if self.test.is_within_boundary(state)
-                else ()
-            )
-            self._taken[key] = (
-                max(steps, key=lambda one: _similarity(one, wanted, envelope), default=None),
-                wanted,
-            )
+            self._taken[key] = self._most_similar(state, wanted, envelope), wanted
         return self._taken[key][0]
 
-    def _steps_like(self, state: Any, action: Any, envelope: Envelope | None) -> list[Visit]:
-        system, shape = self._system, _shape(action)
-        if not isinstance(system, System) or not _is_local(system, action):
-            return [Visit(*step) for step in system.steps(state) if _shape(step[0]) == shape]
-        # Computing the successors of all other steps would take most of the time.
-        outcomes = [one for one in system.outcomes_of(state, action.node) if _shape(one.action) == shape]
-        likely = [one for one in outcomes if one.action.envelope in (envelope, action.envelope)]
-        return [Visit(*step) for outcome in likely or outcomes for step in system.taken(state, outcome)]
-
-
-def _is_local(system: System, action: Any) -> bool:
-    """Return whether it depends only on the acting node and its messages whether an action is enabled."""
-    if action.node not in system.start or action.node in system.clocked:
-        return False
-    is_early = action.kind is Kind.TIMEOUT and system.timeouts is Timeouts.EARLY
-    return is_early or action.kind.effects.is_local
+    def _most_similar(self, state: Any, wanted: Visit, envelope: Envelope | None) -> Visit | None:
+        if not self.test.is_within_boundary(state):
+            return None
+        steps = [Visit(*step) for step in steps_like(self._system, state, wanted.action)]
+        if isinstance(wanted.action, Action):
+            # A delivery that is ignored now would only make the run longer.
+            steps = [step for step in steps if step.action.handler == wanted.action.handler]
+        return max(
+            steps,
+            key=lambda step: (similarity(step.action, wanted.action, envelope), step.state == wanted.state),
+            default=None,
+        )

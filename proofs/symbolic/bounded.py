@@ -12,7 +12,12 @@ from collections.abc import Callable
 from attrs import frozen
 
 from everyway.explorer import Visit
+from everyway.explorer.verdict import as_path
 from everyway.language import EverywayError, World
+from everyway.language.runs import (
+    Transition,
+    follow,
+)
 
 from .automata import Automata
 from .claims import Claim, FrameClaim
@@ -100,39 +105,26 @@ class BoundedChecker:
             raise EverywayError(
                 "internal error: the run that the solver found does not begin in an initial state."
             )
-        path = [Visit(None, start)]
-        here: World = start
-        for number, world in enumerate(worlds[1:]):
-            actions = self._actions(solution, number)
-            step = next(
-                (
-                    Visit(action, after)
-                    for action, after in system.steps(here)
-                    if action in actions and _alike(after, world)
-                ),
-                None,
+        actions = [self._actions(solution, number) for number in range(depth)]
+
+        def matches(step: Transition, number: int) -> bool:
+            return step[0] in actions[number] and _alike(step[1], worlds[number + 1])
+
+        run = follow(system, start, range(depth), matches)
+        if len(run) <= depth:
+            raise EverywayError(
+                f"internal error: step {len(run)} of the run that the solver found does not exist."
             )
-            if step is None:
-                raise EverywayError(
-                    f"internal error: step {number + 1} of the run that the solver found does not exist."
-                )
-            path.append(step)
-            here = world_of(step)
+        here = run[-1][1]
         if not self.claim.is_broken(here):
             list(system.steps(here))  # raises the model error, if a handler fails here
             raise EverywayError("internal error: the run that the solver found is not a violation.")
-        return tuple(path)
+        return as_path(run)
 
     def _actions(self, solution: Solution, number: int) -> list[object]:
         label = next(label for label, taken in self._taken[number].labels.items() if taken in solution)
         value = self.frames.values_in(self._frames[number], solution)[self.automata.labels[label].node]
         return [move.action for move in self.automata.labels[label].moves if move.source == value]
-
-
-def world_of(visit: Visit) -> World:
-    """Return the world of a visit."""
-    assert isinstance(visit.state, World)
-    return visit.state
 
 
 def _is_true(literal: int, solution: Solution) -> bool:

@@ -33,3 +33,16 @@ def test_nodes_named_by_the_predicate_take_precedence():
 def test_without_a_decisive_value_the_nodes_read_are_blamed():
     trace = trace_to(lambda world: world["B"].pings + world["C"].pings < 0, kind=always)
     assert trace.guilty == ("B", "C")
+
+
+@pytest.mark.parametrize(
+    "select",
+    [
+        lambda world: world.live(kind=type(world["B"])),
+        lambda world: world.nodes(kind=type(world["B"])),
+        lambda world: world.states[1:],
+    ],
+)
+def test_reads_are_recorded_through_any_method_of_the_world(select):
+    trace = trace_to(lambda world: sum(node.pings for node in select(world)) < 0, kind=always)
+    assert (trace.guilty, trace.read) == (("B", "C"), {"pings"})

@@ -32,6 +32,7 @@ from everyway.explorer.tables.expansion import Expander
 from everyway.explorer.tables.properties import FOUND, PropertyTables
 from everyway.explorer.tables.protocol import ProtocolTables
 from everyway.explorer.timed.search import TimedSearch
+from everyway.language.recording import _WatchedState
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.testing import CounterexampleFound, assert_holds
 
@@ -44,7 +45,7 @@ REQUEST = (
 @pytest.fixture
 def one_state_for_all(monkeypatch):
     """Promises of shared variables get the same mutable object for every state."""
-    fresh, reused = recording.Recorder._recording, object.__new__(recording._RecordingState)
+    fresh, reused = recording.PropertyEvaluator._recording, object.__new__(_WatchedState)
 
     def mutated(*arguments):
         state = fresh(*arguments)
@@ -53,7 +54,7 @@ def one_state_for_all(monkeypatch):
         object.__setattr__(reused, "_whole", None)
         return reused
 
-    monkeypatch.setattr(recording.Recorder, "_recording", mutated)
+    monkeypatch.setattr(recording.PropertyEvaluator, "_recording", mutated)
     is_above_floor.cache_clear()
     yield
     is_above_floor.cache_clear()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
 
@@ -21,11 +21,15 @@ from everyway.explorer.shrinking.bounds import (
 )
 from everyway.explorer.shrinking.steps import shrink_path
 from everyway.explorer.shrinking.violations import SAFETY, ViolationTest, explain_violation
-from everyway.explorer.verdict import Path, Visit
+from everyway.explorer.verdict import Path, Visit, as_path
 from everyway.invariants.property import PropertyKind
-from everyway.language import EverywayError, System, World
+from everyway.language import EverywayError, System
 from everyway.language.action import is_fault
 from everyway.language.faults import FAULTS, Faults
+from everyway.language.runs import (
+    Transition,
+    follow,
+)
 from everyway.language.time.timed_system import TimedSystem
 
 from .axes import ANY
@@ -88,19 +92,18 @@ def _replay_under_numbers(system: System, path: Path) -> Path:
     Raises ``EverywayError`` if the system has no such run.
     """
 
-    def matching(wanted: Visit, candidates: Iterable[tuple[Any, World]]) -> Visit:
+    def matches(step: Transition, wanted: Visit) -> bool:
+        action, world = step
         original: Any = wanted.state
-        for action, world in candidates:
-            if action == wanted.action and evolve(original, left=world.left) == world:
-                return Visit(action, world)
-        raise EverywayError(
-            f"internal error: '{wanted.action}' cannot be replayed under {system.fault_bounds}."
-        )
+        return bool(action == wanted.action and evolve(original, left=world.left) == world)
 
-    replayed: list[Any] = [matching(path[0], ((None, world) for world in system.initial()))]
-    for visit in path[1:]:
-        replayed.append(matching(visit, system.steps(replayed[-1].state)))
-    return tuple(replayed)
+    start = next((world for world in system.initial() if matches((None, world), path[0])), None)
+    run = [] if start is None else follow(system, start, path[1:], matches)
+    if len(run) < len(path):
+        raise EverywayError(
+            f"internal error: '{path[len(run)].action}' cannot be replayed under {system.fault_bounds}."
+        )
+    return as_path(run)
 
 
 def add_with_default_parameters(
@@ -134,18 +137,13 @@ def _timed_replay(check: Check, name: str, violation: Violation, kept: Sequence[
     ticks = [seconds / timed.bounds.tick for seconds in times]
     if any(tick.denominator != 1 for tick in ticks):
         return None
+    actions = [violation.path[number].action for number in kept]
     for start in check.system.initial():
-        path = [Visit(None, start)]
-        for number in kept:
-            wanted = violation.path[number].action
-            steps = [Visit(*step) for step in check.system.steps(path[-1].state) if step[0] == wanted]
-            if not steps:
-                break
-            path.append(steps[0])
-        else:
-            run: Any = [(visit.action, visit.state) for visit in path]
-            if explain_violation(prop, path) is not None and not timed.rejects(run, list(map(int, ticks))):
-                return Violation(tuple(path), is_shortest=False, is_shrunk=True, times=times)
+        run = follow(check.system, start, actions)
+        path = as_path(run)
+        is_violation = len(run) > len(actions) and explain_violation(prop, path) is not None
+        if is_violation and not timed.rejects(run, list(map(int, ticks))):
+            return Violation(path, is_shortest=False, is_shrunk=True, times=times)
     return None
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import heapq
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from contextlib import nullcontext
 from typing import Any, Self
 
@@ -27,8 +27,11 @@ from everyway.explorer.tables.properties import FOUND, PropertyTables
 from everyway.explorer.tables.steps import Steps
 from everyway.explorer.tables.worker import Worker
 from everyway.explorer.time_limit import ProgressCallback
-from everyway.explorer.verdict import Path, Visit
+from everyway.explorer.verdict import Path, Visit, as_path
 from everyway.invariants.property import Property, PropertyKind
+from everyway.language.runs import (
+    follow,
+)
 from everyway.language.shared import Shared
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
@@ -73,7 +76,7 @@ class Sample:
 
         Raises ``ModelError`` unless it violates the property there, or if a handler that it calls is impure.
         """
-        path = _follow(system, list(system.initial())[self.start], self.actions)
+        path = as_path(follow(system, list(system.initial())[self.start], self.actions))
         if isinstance(system, System):
             system.confirm()
         if len(path) <= len(self.actions) or explain_violation(prop, path) is None:
@@ -82,17 +85,6 @@ class Sample:
                 f"Either the model is not a function of its state, or this is a bug in everyway: please report it."
             )
         return path
-
-
-def _follow(system: TransitionSystem, start: Any, actions: Iterable[Any]) -> Path:
-    """Return the run with these actions, up to the first one that is not enabled."""
-    path = [Visit(None, start)]
-    for action in actions:
-        step = next((step for step in system.steps(path[-1].state) if step[0] == action), None)
-        if step is None:
-            break
-        path.append(Visit(*step))
-    return tuple(path)
 
 
 class _BucketQueue:
@@ -233,7 +225,7 @@ class NoveltySearch(BoundedSearch):
     def _is_real(self, sample: Sample) -> bool:
         """Return whether a violation also occurs with the dropped messages in flight."""
         prop = next(one for one in self.properties if one.name == sample.property_name)
-        path = _follow(self._tables.system, self._starts[sample.start], sample.actions)
+        path = as_path(follow(self._tables.system, self._starts[sample.start], sample.actions))
         return len(path) > len(sample.actions) and explain_violation(prop, path) is not None
 
     def _expand(self, batch: Numbers) -> Sample | None:
@@ -262,7 +254,7 @@ class NoveltySearch(BoundedSearch):
                 error, system, (Visit(None, self._tables.world(self._seen.rows[number])),)
             ):
                 start, actions = self._trace_back(number)
-                add_schedule_to_error(error, system, _follow(system, self._starts[start], actions))
+                add_schedule_to_error(error, system, as_path(follow(system, self._starts[start], actions)))
                 return True
         return False
 

@@ -1,4 +1,4 @@
-"""Evaluates properties on shared variables, and records the cells and elements that they read."""
+"""Evaluates properties on split variables, so that ``language/recording.py`` records each element as a cell."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from itertools import repeat
 from typing import Any, TypeVar
 
 from everyway.language.reads import Read
+from everyway.language.recording import CellsRead, watched_state
 from everyway.language.shared import State
 from everyway.support.errors import ModelError
 
@@ -17,19 +18,6 @@ from .views import NeedsWholeValues, Reader
 
 T = TypeVar("T")
 _ACTION = Read(0, "action")
-_put = object.__setattr__
-
-
-class _PartsRead(dict[int, int]):
-    """Maps each part to itself, and records the first lookup as a read of a property's state with this number."""
-
-    def __init__(self, reads: dict[Read, None], number: int) -> None:
-        super().__init__()
-        self._reads, self._number = reads, number
-
-    def __missing__(self, part: int) -> int:
-        self._reads[Read(self._number, "variable", part)] = None
-        return self.setdefault(part, part)
 
 
 class _StateReader(Reader):
@@ -45,7 +33,7 @@ class _StateReader(Reader):
     __slots__ = ("_is_lazy", "_record", "_values", "_variables")
 
     def __init__(
-        self, variables: SplitVariables, values: Sequence[Any], is_lazy: bool, record: _PartsRead
+        self, variables: SplitVariables, values: Sequence[Any], is_lazy: bool, record: CellsRead
     ) -> None:
         self._variables, self._values, self._is_lazy, self._record = variables, values, is_lazy, record
 
@@ -61,33 +49,7 @@ class _StateReader(Reader):
         return value if parts is None else view_of(self, cell, value, parts, is_lazy=self._is_lazy)
 
 
-class _RecordingState(State):
-    """A state that reads through a ``_StateReader``, also when it is compared or hashed.
-
-    Each evaluation gets a new one, because ``functools.cache`` may keep it as a key. It stores its cells when it is
-    hashed, so it stays valid after the encoding has changed.
-    """
-
-    __slots__ = ("_read", "_whole")
-
-    @property
-    def _cells(self) -> tuple[Any, ...]:
-        return getattr(self, "_whole", None) or tuple(map(self._read, range(len(self._layout.cells))))
-
-    def __hash__(self) -> int:
-        cells = self._cells
-        found = hash(State(self._layout, cells))  # a view refuses this
-        _put(self, "_whole", cells)
-        return found
-
-    def __eq__(self, other: object) -> bool:
-        return isinstance(other, State) and self._cells == other._cells
-
-    def __ne__(self, other: object) -> bool:
-        return not self == other
-
-
-class Recorder:
+class PropertyEvaluator:
     """Evaluates one property many times, and records everything that it has ever read.
 
     Args:
@@ -98,7 +60,7 @@ class Recorder:
     def __init__(self, variables: SplitVariables, instrumentation: Callable[[], Instrumentation]) -> None:
         self.reads: dict[Read, None] = {}
         self._variables, self._instrumentation = variables, instrumentation
-        self._parts_read = [_PartsRead(self.reads, number) for number in range(2)]
+        self._parts_read = [CellsRead(self.reads, number) for number in range(2)]
 
     def ask(self, question: Callable[..., T], states: Sequence[State], action: Any = None) -> T:
         """Call a function with some states in the extended layout, and the action between them if there is one."""
@@ -112,8 +74,6 @@ class Recorder:
                 return question(*map(self._recording, states, self._parts_read, repeat(True)), *actions)
         return question(*map(self._recording, states, self._parts_read), *actions)
 
-    def _recording(self, state: State, parts_read: _PartsRead, is_lazy: bool = False) -> State:
-        copy = object.__new__(_RecordingState)
-        _put(copy, "_layout", self._variables.declared)
-        _put(copy, "_read", _StateReader(self._variables, state._cells, is_lazy, parts_read).read)
-        return copy
+    def _recording(self, state: State, parts_read: CellsRead, is_lazy: bool = False) -> State:
+        reader = _StateReader(self._variables, state._cells, is_lazy, parts_read)
+        return watched_state(self._variables.declared, reader.read)

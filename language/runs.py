@@ -1,0 +1,119 @@
+"""Following a run: takes given steps under the reference semantics, in the system that they came from or in another.
+
+``follow`` stops at the first step that has no match. A run that was altered on purpose, to shrink it or to test a
+cause, goes on with other data: ``steps_like`` finds the steps that may replace one, and ``similarity`` ranks them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import Any, TypeVar
+
+from .action import Action, Kind
+from .faults import Timeouts
+from .message import Envelope
+from .shared import Act
+from .system import System
+from .transition_system import TransitionSystem
+
+Transition = tuple[Any, Any]
+"""An action and the state that it leads to. A run begins with None and its first state."""
+Wanted = TypeVar("Wanted")
+
+
+def has_action(step: Transition, action: object) -> bool:
+    """Return whether a step has an action. This identifies it, because the actions of a state are distinct."""
+    return bool(step[0] == action)
+
+
+def ends_in(step: Transition, state: object) -> bool:
+    """Return whether a step ends in a state."""
+    return bool(step[1] == state)
+
+
+def follow(
+    system: TransitionSystem,
+    start: Any,
+    plan: Iterable[Wanted],
+    matches: Callable[[Transition, Wanted], bool] = has_action,
+    rank: Callable[[Transition, Wanted], Any] | None = None,
+) -> list[Transition]:
+    """Return the run that follows a plan as far as possible. It is complete if it is longer than the plan.
+
+    Args:
+        system: the system whose steps are taken.
+        start: the first state.
+        plan: a description of each step; by default its action.
+        matches: whether an enabled step fits a description.
+        rank: of several steps that fit, the one with the highest rank is taken; by default the first one.
+    """
+    run: list[Transition] = [(None, start)]
+    for wanted in plan:
+        candidates = (step for step in system.steps(run[-1][1]) if matches(step, wanted))
+        if rank is None:
+            taken = next(candidates, None)
+        else:
+            taken = max(candidates, key=lambda step: rank(step, wanted), default=None)
+        if taken is None:
+            break
+        run.append(taken)
+    return run
+
+
+def route_of(envelope: Envelope) -> tuple[str, str, type]:
+    """Return the sender, the receiver and the class of a message."""
+    return envelope.sender, envelope.to, type(envelope.message)
+
+
+def trigger_of(action: object) -> object:
+    """Return what starts a step, without the contents of its message, its outcome, or a crash that interrupts it."""
+    if isinstance(action, Act):
+        return action.name, action.arguments
+    if not isinstance(action, Action):
+        return action
+    if action.envelope is not None:  # the receiver's state decides which handler runs, if any
+        return action.kind, route_of(action.envelope)
+    return action.kind, action.node, action.handler, action.about, action.sides, action.link
+
+
+def is_local(system: TransitionSystem, action: Any, *, early_timeouts: bool = False) -> bool:
+    """Return whether only the acting node and its messages decide if an action is enabled; see ``steps_like``."""
+    if not isinstance(system, System) or action.node not in system.start or action.node in system.clocked:
+        return False
+    if action.kind is Kind.TIMEOUT:
+        return early_timeouts or system.timeouts is Timeouts.EARLY
+    return bool(action.kind.effects.is_local)
+
+
+def steps_like(
+    system: TransitionSystem, state: Any, wanted: Any, *, early_timeouts: bool = False
+) -> list[Transition]:
+    """Return the enabled steps that have the same trigger as an action.
+
+    With ``early_timeouts``, a late timeout need not wait until nothing else can happen.
+    """
+    trigger = trigger_of(wanted)
+    if isinstance(system, System) and is_local(system, wanted, early_timeouts=early_timeouts):
+        # Computing the successors of all other steps would take most of the time.
+        return [
+            step
+            for outcome in system.outcomes_of(state, wanted.node)
+            if trigger_of(outcome.action) == trigger
+            for step in system.taken(state, outcome)
+        ]
+    return [step for step in system.steps(state) if trigger_of(step[0]) == trigger]
+
+
+def similarity(action: Any, wanted: Any, envelope: Envelope | None = None) -> tuple[bool, ...]:
+    """Return a sort key for the actions that may replace one. ``envelope`` takes the place of the wanted message."""
+    if not isinstance(action, Action):
+        return (action == wanted,)
+    return (
+        action == wanted,
+        action.envelope == (envelope or wanted.envelope),
+        (action.crashed, action.is_false) == (wanted.crashed, wanted.is_false),
+        list(map(route_of, action.unsent)) == list(map(route_of, wanted.unsent)),
+        action.wrote == wanted.wrote,
+        action.label == wanted.label,
+        action.outcome == wanted.outcome,
+    )
