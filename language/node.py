@@ -45,7 +45,8 @@ def durable(default: T = _REQUIRED, *, survives_wipes: bool = False) -> T:
 def volatile(default: T = _REQUIRED) -> T:
     """Declare a node field that a crash resets to its value in the initial state.
 
-    ``default`` is the field's initial value; without it, the field is a required argument of the node class.
+    That is the value that ``nodes()`` gives it, or else ``default``. Without a default, the field is a required
+    argument of the node class.
     """
     return _declare(default, {SURVIVES: False})
 
@@ -268,6 +269,19 @@ def after_crash(node: Node, initial: Node) -> Node:
         if is_durable is False and now != before:
             fresh[declared.name] = before
     return with_fields(node, fresh) if fresh else node
+
+
+def resets_to_given_values(initial: Node, *, is_wipe: bool) -> dict[str, Any]:
+    """Return the fields that a crash or a wipe resets to a value from ``nodes()`` that is not their default."""
+    found = {}
+    for declared in attrs.fields(type(initial)):
+        is_erased = is_wipe and survives(declared) and _SURVIVES_WIPES not in declared.metadata
+        is_reset = is_erased or survives(declared) is False
+        default, value = declared.default, getattr(initial, declared.name)
+        is_constant = default is not attrs.NOTHING and not hasattr(default, "factory")
+        if is_reset and is_constant and value != default:
+            found[declared.name] = value
+    return found
 
 
 def after_wipe(node: Node, initial: Node) -> Node:
