@@ -58,6 +58,7 @@ SEARCHES = {
         "2pc-climb": "2pc --property agreement --max-work 1 --on 1",
     },
 }
+SEARCHES["e6212a4"] = SEARCHES["4098ef5"]
 REPORTS = {
     "29bda4e": {
         "claims": "claims 2pc.blocking --on 1 --json",
@@ -68,13 +69,22 @@ REPORTS = {
     },
 }
 REPORTS["4098ef5"] = REPORTS["29bda4e"] | {"prove-protocol": "prove --model gray-lamport --json"}
+REPORTS["e6212a4"] = REPORTS["4098ef5"]
 LEMMAS = {"4098ef5": {"gray-lamport": "--model gray-lamport", "2pc": "--model 2pc --property agreement"}}
+LEMMAS["e6212a4"] = LEMMAS["4098ef5"]
 REGRESSION_TESTS = {
     "4098ef5": {
         "blocking": "2pc --crashes 1",
         "cut": "3pc --cuts 2 --property agreement",
         "wipe": "paxos --wipes 1 --property agreement",
         "any_losses": "2pc --variant as-noted --losses any",
+        "duel": "duel --crashes 0",
+    },
+    "e6212a4": {
+        "blocking": "2pc --crashes 1",
+        "partition": "3pc --partitions 1 --property agreement",
+        "reduced": "paxos --wipes 1 --property agreement --reduce",
+        "duplicate": "alternating-bit --variant no-bit --duplicates 1",
         "duel": "duel --crashes 0",
     },
 }
@@ -134,7 +144,9 @@ def make_portable(folder):
 def save_live_files(commit, scratch):
     folder = shutil.copytree(HERE / "application", scratch / "application")
     pytest = [sys.executable, "-B", "-m", "pytest", "-q"]
-    subprocess.run([*pytest, "live_cases.py"], cwd=folder, check=True)
+    # Only later releases lose a request before it is executed, which they save as everyway-schedule/2.
+    selection = ["-k", "not dropped_write"] if commit in ("29bda4e", "4098ef5") else []
+    subprocess.run([*pytest, "live_cases.py", *selection], cwd=folder, check=True)
     if commit != "29bda4e":
         options = ["--races", "--races-accept=Likes are approximate.", "--races-json=races.json"]
         subprocess.run([*pytest, "race_cases.py", *options], cwd=folder, check=True)

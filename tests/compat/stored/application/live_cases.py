@@ -6,7 +6,10 @@ import pytest
 import scenarios
 
 
-@pytest.mark.parametrize(("name", "faults"), [("lost_update", {}), ("retried_increment", {"losses": 1})])
+@pytest.mark.parametrize(
+    ("name", "faults"),
+    [("lost_update", {}), ("retried_increment", {"losses": 1}), ("dropped_write", {"losses": 1})],
+)
 def test_save(live, name, faults):
     report = live.explore(*getattr(scenarios, name)(), on=1, **faults)
     report.save(Path(f"{name}.schedule"))

@@ -43,3 +43,14 @@ def retried_increment():
         assert cache().get("count") == b"1"
 
     return {"a": increment}, check
+
+
+def dropped_write():
+    def write():
+        with contextlib.suppress(redis.ConnectionError):
+            cache().set("count", 1)
+
+    def check():
+        assert cache().get("count") == b"1"
+
+    return {"a": write}, check
