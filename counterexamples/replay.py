@@ -33,6 +33,7 @@ from .causes.dataflow import Dataflow
 from .causes.experiments import PROGRESS_KINDS, Experiments
 from .causes.root_causes import diagnose
 from .causes.run import Run
+from .continuation import continue_run
 from .evidence import Evidence, find_evidence
 from .folding import unrelated_steps
 from .labels import is_built_in, with_edits
@@ -160,6 +161,8 @@ def replayed(
         is_short = is_built_in(type(model_of(fresh))) and len(states) <= MAX_UNFOLDED_STEPS
         if trace.lifelines and not (is_short or shadow or timing):
             trace = evolve(trace, unrelated=unrelated_steps(trace, evidence.read, is_stuck=trace.is_stuck))
+    if prop.kind is PropertyKind.RECOVERABLE and timing is None:
+        trace = evolve(trace, continuation=continue_run(fresh, trace, repairs=prop.repairs))
     return evolve(trace, steps=with_edits(trace))
 
 

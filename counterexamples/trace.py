@@ -238,6 +238,20 @@ class RootCause:
 
 
 @frozen
+class Continuation:
+    """Steps that can follow a counterexample that ends in a trap; see ``continuation.py``."""
+
+    steps: tuple[TraceStep, ...]
+    states: tuple[Any, ...]
+    """The state after each step."""
+    messages: tuple[TraceMessage, ...]
+    """All messages, including those of the counterexample."""
+    tones: Mapping[str, Tone]
+    loop: int | None
+    """As ``Trace.loop``, counted from the start of the counterexample; None if further steps follow."""
+
+
+@frozen
 class Trace:
     """A counterexample or witness, with everything needed to draw and describe it."""
 
@@ -284,6 +298,8 @@ class Trace:
     """The numbers of the steps to inspect first, at most three; see ``causes/ranking.py``. They need not be causes."""
     way_out: tuple[int, str] | None = field(default=None, kw_only=True)
     """For pictures, if a search has found it: the last step with a safe alternative, and that alternative."""
+    continuation: Continuation | None = field(default=None, kw_only=True, repr=False)
+    """For pictures of a trap: what happens after the last step."""
     is_stuck: bool = field(default=False, kw_only=True)
     """Whether the violation is that something never happens."""
     unrelated: frozenset[int] = field(default=frozenset(), kw_only=True)

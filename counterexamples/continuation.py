@@ -1,0 +1,88 @@
+"""Continues a counterexample into its trap, so that a picture can show how the nodes wait in vain.
+
+A counterexample to ``recoverable`` ends in the first state from which the goal is unreachable, which may be the initial
+state. Every run from there fails, so any one will do. This module picks a natural one, without further faults.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from attrs import evolve
+
+from everyway.language.action import Action, is_fault, is_repair
+from everyway.language.transition_system import SearchedSystem, TransitionSystem
+
+from .labels import with_edits
+from .recording import record
+from .trace import Continuation, Trace
+
+MAX_STEPS = 14
+
+_Step = tuple[Any, Any]
+"""An action and the state that it leads to."""
+
+
+def continue_run(system: TransitionSystem, trace: Trace, *, repairs: bool) -> Continuation:
+    """Return what can happen after the last step of a trace. ``repairs`` allows restarts and heals."""
+    searched = SearchedSystem(system)
+    run: list[_Step] = list(zip([None, *(step.action for step in trace.steps)], trace.states, strict=True))
+    visited = {trace.states[-1]: len(trace.steps)}
+    queue: list[Any] = []
+    loop, last_pause = None, None
+    for count in range(MAX_STEPS + 1):
+        state = run[-1][1]
+        enabled = [
+            (action, after)
+            for action, after in searched.steps(state)
+            if not is_fault(action) and (repairs or not is_repair(action))
+        ]
+        if not enabled:
+            loop = None if searched.is_pruned(state) else len(run) - 1
+            break
+        actions = [action for action, _ in enabled]
+        if count >= MAX_STEPS // 2 and not any(map(_handles_message, actions)):
+            last_pause = len(run)
+        if count == MAX_STEPS:
+            run = run[:last_pause]  # do not break off in the middle of an exchange
+            break
+        # New states come first, then messages, and then the action that has been enabled for the longest time.
+        queue = [action for action in queue if action in actions]
+        queue += [action for action in actions if action not in queue]
+        action, after = min(
+            enabled,
+            key=lambda step: (step[1] in visited, not _handles_message(step[0]), queue.index(step[0])),
+        )
+        queue.remove(action)
+        run.append((action, after))
+        if after in visited:
+            loop = visited[after]
+            break
+        visited[after] = len(run) - 1
+
+    recording = record(system, run)
+    states = tuple(state for _, state in run)
+    steps = with_edits(evolve(trace, steps=recording.steps, states=states))
+    return Continuation(
+        steps[len(trace.steps) :], states[len(trace.states) :], recording.messages, recording.tones, loop
+    )
+
+
+def _handles_message(action: Any) -> bool:
+    return isinstance(action, Action) and action.envelope is not None
+
+
+def continued(trace: Trace) -> Trace:
+    """Return a trace with the steps of its continuation appended."""
+    more = trace.continuation
+    if more is None:
+        return trace
+    return evolve(
+        trace,
+        steps=trace.steps + more.steps,
+        states=trace.states + more.states,
+        messages=more.messages,
+        tones={**more.tones, **trace.tones},
+        loop=more.loop,
+        continuation=None,
+    )
