@@ -32,6 +32,8 @@ def truth_slip(node: ast.expr, function: Function, operands: Operands, stored: S
             return ""  # an optional function, as in "extra and extra(world)"
         case ast.Call(ast.Attribute(owner, "values" | "keys" | "items")) if operands.are_all(owner, Cells):
             return "is always true: every key has a value. Apply any(...) or all(...) to it"
+    if _is_item_of_existence_test(node, function) and not _hides_condition(operand):
+        return ""
     if operand.values and (
         _is_literal(node)
         or _is_true_by_class(operand, stored)
@@ -69,6 +71,25 @@ def truth_slip_in_items(node: ast.expr, operands: Operands) -> str:
     if items.values and (are_nodes or items.kinds <= {FunctionType, Iterator, property}):
         return f"tests {describe(items)}, which is always true. {advice_on_truth(items)}"
     return ""
+
+
+def _is_item_of_existence_test(node: ast.expr, function: Function) -> bool:
+    """Return whether an expression is the item of ``any(item for ... if condition)``, where the filter decides."""
+    for part in ast.walk(function):
+        match part:
+            case ast.Call(ast.Name("any"), [ast.GeneratorExp(item, loops) | ast.ListComp(item, loops)]) if (
+                item is node
+            ):
+                return any(loop.ifs for loop in loops)
+    return False
+
+
+def _hides_condition(operand: Operand) -> bool:
+    """Return whether an always true value was probably meant as a test: it holds truth values, or is not evaluated."""
+    if operand.kinds & {FunctionType, Iterator, Property, property} or bool in operand.classes:
+        return True
+    collections = (value for value in operand.values if type(value) in (tuple, list, set))
+    return any(isinstance(item, bool) for collection in collections for item in collection)
 
 
 def _is_call_of(function: ast.expr, node: ast.AST) -> bool:

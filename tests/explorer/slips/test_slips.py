@@ -309,6 +309,8 @@ OF_NODES = [
     (lambda w: bool(filter(Client.is_calm, clients(w))), "it is an iterator"),
     (lambda w: all((x is y or x.is_calm() for x in clients(w)) for y in w), "it is a generator"),
     (lambda w: all([x.is_calm() for x in clients(w)] for _ in w), "it is a list"),
+    (lambda w: any((c.is_calm(), c.id) for c in clients(w) if c.entries < 1), "Look for a stray comma"),
+    (lambda w: any(c.is_calm for c in clients(w) if c.entries < 1), "is always true"),
     (lambda w: all((one.is_calm(), one.entries < 1) for one in clients(w)), "Look for a stray comma"),
     (lambda w: all(with_reason(one) for one in clients(w)), "it is a tuple"),
     (lambda w: all(true_or_reason(one) for one in clients(w)), "Return broken(reason)"),
@@ -423,6 +425,9 @@ def test_a_slip_in_a_helper_is_reported_at_its_own_line(condition, function, off
 
 
 SOUND_OF_NODES = [
+    lambda w: any((p, q) for p in clients(w) for q in clients(w) if p.entries == q.entries),
+    lambda w: any(client for client in w.nodes(Client) if client.entries < 1),
+    lambda w: any([client.id] for client in clients(w) if client.entries < 1),
     lambda w: any(one.id in ("c", "server2") for one in w),
     lambda w: w["a"].vote is Vote.NO or w["a"].vote is None or w["a"].vote,
     lambda w: w["a"].vote == w["b"].vote and w["server"].holder == "c",
