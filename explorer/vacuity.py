@@ -9,6 +9,7 @@ from attrs import fields_dict, frozen
 from everyway.invariants.property import Property, PropertyKind
 from everyway.invariants.unused import unused_promises
 from everyway.language.action import Kind
+from everyway.language.fairness import declared_fairness
 from everyway.language.faults import FAULTS, Timeouts
 from everyway.language.finding import Finding as Finding
 from everyway.language.handler import Occasion, handlers_for, message_types
@@ -311,6 +312,13 @@ def _assumptions(system: TransitionSystem, statistics: Statistics) -> Iterator[F
             f"duplicates strike messages only, and calls are never repeated. {AT_LEAST_ONCE_ADVICE}",
             is_assumption=True,
         )
+    if isinstance(system, System) and system.has_late_timeouts:
+        for name in sorted(declared_fairness(system.protocol).exempt - system.fairness.exempt):
+            yield Finding(
+                "optional-step-required",
+                f"timeouts wait for {name}: the model makes it optional, but the given fairness lacks exempt={name}",
+                is_assumption=True,
+            )
     if statistics.sample:
         yield Finding(
             "symmetry-sampled",

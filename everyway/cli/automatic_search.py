@@ -19,7 +19,9 @@ from everyway.explorer.control.deadline import overtime, try_until
 from everyway.explorer.control.limits import DEFAULT_MAX_STATES
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.invariants.property import PropertyKind
-from everyway.language import FAULT_KINDS, Model, Protocol, UsageError
+from everyway.language import FAULT_KINDS, Model, Protocol, System, UsageError
+from everyway.language.transition_system import TransitionSystem
+from everyway.support.naming import enumerated
 from everyway.support.printable import printable
 from everyway.support.quantity import parse_duration
 
@@ -122,6 +124,34 @@ def wants_automatic_search(context: typer.Context, subject: Any, *, is_asked: bo
     if {"verbose", "json"} <= given:  # programs rely on this, which selected a single check up to release 0.3
         return False
     return not (given - _NEUTRAL_OPTIONS or context.args) and isinstance(subject, Protocol)
+
+
+def untried_faults(context: typer.Context, system: TransitionSystem) -> str:
+    """If options that say nothing about faults have selected a check without any, say so and what to type instead."""
+    given = _given_options(context)
+    if not isinstance(system, System) or not any(kind.can_fail for kind in system.node_classes):
+        return ""
+    if given.intersection(FAULT_KINDS) or any(budget for _, budget in system.faults):
+        return ""
+    single_only = given - _COMPATIBLE_OPTIONS
+    if not single_only:
+        advice = "To search for faults, add --climb"
+    elif single_only == {"max_seconds"}:
+        advice = "To search for faults, use --within in place of --max-seconds"
+    else:
+        advice = "Name the faults too, such as --crashes 1 --losses 1 --duplicates 1"
+    causes = [_flag(context, name) for name in sorted(single_only or given - _NEUTRAL_OPTIONS)]
+    if not causes and not context.args:
+        return ""  # the file defines a system, with its own fault budgets
+    verb = "select" if len(causes) > 1 else "selects"
+    return f"no fault was tried: {enumerated(causes or ['a model parameter'])} {verb} one check. {advice}"
+
+
+def _flag(context: typer.Context, name: str) -> str:
+    """Return how a given option is spelt, such as "--no-symmetry"."""
+    option = next(option for option in context.command.params if option.name == name)
+    is_negated = context.params[name] is False and option.secondary_opts
+    return max(option.secondary_opts if is_negated else option.opts, key=len)
 
 
 def untried_parameters(context: typer.Context, subject: Any) -> str:

@@ -13,7 +13,8 @@ from everyway.cli.options import SEARCH, option
 from everyway.explorer import Check, CheckOptions
 from everyway.explorer.check import OldEngine, SystemOptions
 from everyway.explorer.deprecated import THREADS_ADVICE
-from everyway.language import EverywayError, Model, UsageError
+from everyway.language import EverywayError, Fairness, Model, UsageError
+from everyway.language.fairness import declared_fairness
 from everyway.language.faults import FAULTS
 from everyway.support.quantity import parse_size
 
@@ -165,6 +166,11 @@ def check_of(subject: Any, properties: Sequence[str], deadlock: bool | None, opt
     options["deadlock"] = False if properties and deadlock is None else deadlock
     options["stop_when_decided"] = bool(properties)
     return Check.of(subject, properties or None, **options)
+
+
+def fairness_of(subject: Any, words: str) -> Fairness | None:
+    """Return the model's fairness with the changes that ``--fairness`` names; None without that option."""
+    return declared_fairness(subject).updated(words) if words else None
 
 
 def memory_of(words: str) -> int | None:

@@ -14,7 +14,8 @@ from everyway.explorer.control.memory import format_size
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.searching import RESUMABLE_REASONS
 from everyway.invariants.property import PropertyKind
-from everyway.language import Fairness, Kind, System, Timeouts
+from everyway.language import Fairness, Kind, System, Timeouts, World
+from everyway.language.fairness import Strength, declared_fairness
 from everyway.language.transition_system import TransitionSystem, fault_budgets
 from everyway.models.catalogue import PLACES, model
 from everyway.support.errors import ModelError
@@ -269,12 +270,30 @@ def describe_action(action: CountedAction) -> str:
     return f"{words} (crashes mid-step)" if action.crashed else words
 
 
-def format_fairness(fairness: Fairness) -> str:
-    """Return fairness as ``Fairness.parsed`` reads it."""
+def describe_missing_restarts(report: Report) -> Iterator[str]:
+    """Yield a hint if a run is stuck with a node down, although restarts are fair, because the budget has too few."""
+    system = report.system
+    if not isinstance(system, System) or system.fairness.restarts is Strength.NONE:
+        return
+    crashes, restarts = system.faults.crashes, system.faults.restarts
+    kinds = (PropertyKind.TEMPORAL, PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK)
+    ends = [
+        verdict.path[-1].state
+        for verdict in report.verdicts
+        if verdict.path and verdict.property.kind in kinds
+    ]
+    if restarts.count < crashes.count and any(isinstance(end, World) and not all(end.up) for end in ends):
+        yield f"restarts are fair, but with restarts ≤ {restarts} a node cannot restart: use --restarts {crashes.limit}"
+
+
+def format_fairness(fairness: Fairness, declared: Fairness | None = None) -> str:
+    """Return the text that ``Fairness.updated`` needs to turn the declared or default fairness into this one."""
     words = [fairness.choices.value]
-    base = Fairness.parsed(words[0])
+    base = (declared or Fairness()).updated(words[0])
     for name, value in attrs.asdict(fairness, recurse=False).items():
         if name == "exempt":
+            if not base.exempt <= value:
+                words.append("exempt=")
             words += [f"exempt={handler}" for handler in sorted(value)]
         elif value != getattr(base, name):
             words.append(f"{name}={getattr(value, 'value', value)}")
@@ -283,9 +302,9 @@ def format_fairness(fairness: Fairness) -> str:
 
 def fairness_arguments(system: TransitionSystem) -> list[str]:
     """Return ``--fairness`` for a suggested command, if the system's fairness is not its protocol's default."""
-    if not isinstance(system, System) or system.fairness == System(system.protocol).fairness:
+    if not isinstance(system, System) or system.fairness == declared_fairness(system.protocol):
         return []
-    return ["--fairness", format_fairness(system.fairness)]
+    return ["--fairness", format_fairness(system.fairness, declared_fairness(system.protocol))]
 
 
 def docstring(kind: type) -> str:

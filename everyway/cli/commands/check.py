@@ -18,6 +18,7 @@ from everyway.cli.automatic_search import (
     ClimbOptions,
     MaxWorkOption,
     run_automatic_search,
+    untried_faults,
     untried_parameters,
     wants_automatic_search,
 )
@@ -57,6 +58,7 @@ from everyway.cli.preparation import (
     check_of,
     engine_of,
     environment_of,
+    fairness_of,
     memory_of,
     named_model,
     request_of,
@@ -76,6 +78,7 @@ from everyway.explorer.searching import RESUMABLE_REASONS
 from everyway.explorer.time_limit import reserving
 from everyway.language import UsageError
 from everyway.reports.check_json import exit_code
+from everyway.reports.wording import describe_missing_restarts
 from everyway.support.printable import printable
 
 
@@ -110,7 +113,7 @@ def check(
         str,
         option(
             "For liveness promises: which steps cannot be postponed for ever. none, weak or strong; or per kind "
-            "of step, e.g. weak,restarts=strong,exempt=write.",
+            "of step, e.g. weak,restarts=strong,exempt=write. The rest stays as the model declares it.",
             "none|weak|strong|...",
         ),
     ] = "",
@@ -176,7 +179,7 @@ def check(
     resume_hint = "" if checkpoint is None else resume_command(checkpoint, named_model(context, model))
     ranks = ranks_of_search(resume_hint) if is_started_by_mpi() and on != "mpi" else None
     subject = subject_of(context, model)
-    options: Any = {**environment_of(context, environment), "fairness": fairness or None}
+    options: Any = {**environment_of(context, environment), "fairness": fairness_of(subject, fairness)}
     is_asked = (
         climb or max_work is not None or bool(climbing.within or (on and not on.startswith(MPI_PREFIX)))
     )
@@ -235,12 +238,8 @@ def check(
             found = attrs.evolve(found, findings=found.assumptions)  # notices need a complete search
         print_report(found, report, words_of(context, model), is_hint_wanted=not (pictures.diagram or page))
         silent, is_over = report.json or report.quiet, overtime(found.drawing_deadline)
-        if (
-            found.outcome is Outcome.HOLDS
-            and not report.json
-            and (hint := untried_parameters(context, subject))
-        ):
-            print_section(console(ascii_only=report.ascii), "next", [hint])
+        if not (report.json or report.brief):
+            _print_what_was_left_out(context, subject, found, ascii_only=report.ascii)
         if pictures.diagram or pictures.graph:
             _draw_in_time(is_over, "pictures", lambda: save_pictures(found, pictures, silent=silent))
         save_test(found, as_test, silent=silent)
@@ -250,6 +249,20 @@ def check(
         if checkpoint is not None and not (report.json or report.quiet):
             _print_resume_hint(found, resume_hint)
     return exit_code(found)
+
+
+def _print_what_was_left_out(
+    context: typer.Context, subject: Any, report: Report, *, ascii_only: bool
+) -> None:
+    """Print what the command line has excluded without naming it, if that may have decided the outcome."""
+    out = console(ascii_only=ascii_only)
+    if report.outcome is Outcome.VIOLATED:
+        print_section(out, "next", describe_missing_restarts(report))
+    elif untried := untried_faults(context, report.system):
+        outcome = "holds, but" if report.outcome is Outcome.HOLDS else "undecided, and"
+        print_section(out, "verdict", [f"{outcome} {untried}"], "yellow")
+    elif report.outcome is Outcome.HOLDS and (hint := untried_parameters(context, subject)):
+        print_section(out, "next", [hint])
 
 
 def _draw_in_time(must_abort: Callable[[], bool], what: str, draw: Callable[[], None]) -> None:

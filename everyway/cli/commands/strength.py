@@ -21,7 +21,7 @@ from everyway.cli.options import (
     ReportOptions,
     option,
 )
-from everyway.cli.preparation import ModelCommand, environment_of, memory_of, subject_of
+from everyway.cli.preparation import ModelCommand, environment_of, fairness_of, memory_of, subject_of
 from everyway.cli.progress import spinner
 from everyway.cli.summary import print_section
 from everyway.cli.terminal import console, print_json, say
@@ -70,7 +70,7 @@ def strength(
     asked = subject_of(context, model)
     options: Any = {
         **environment_of(context, environment),
-        "fairness": fairness or None,
+        "fairness": fairness_of(asked, fairness),
         "deadlock": False if property else None,
     }
     with _progress(is_wanted=not report.quiet) as show:

@@ -1,0 +1,98 @@
+"""An option changes only what it names, or else the verdict says what more it has changed."""
+
+import pytest
+
+from everyway import Fairness, check
+from everyway.models.cap_register import AnswerAnyway, linearizable
+from everyway.reports.wording import format_fairness
+
+ORDER = """
+from attrs import frozen
+from everyway import Fairness, Message, Node, Protocol, always, choice, durable, on, timeout
+
+class Money(Message): ...
+
+@frozen
+class Customer(Node):
+    done: bool = durable(False)
+
+    @choice
+    def pay(self):
+        if not self.done:
+            return self.become(done=True).send("shop", Money())
+
+@frozen
+class Shop(Node):
+    has_money: bool = durable(False)
+    cancelled: bool = durable(False)
+
+    @on(Money)
+    def book(self):
+        return self.become(has_money=True)
+
+    @timeout
+    def cancel(self):
+        if not self.has_money and not self.cancelled:
+            return self.become(cancelled=True)
+
+@always
+def no_money_for_nothing(world):
+    return not (world["shop"].has_money and world["shop"].cancelled)
+
+@frozen
+class Order(Protocol):
+    fairness = Fairness(exempt={"pay"})
+
+    def nodes(self):
+        return {"customer": Customer(), "shop": Shop()}
+
+    def promises(self):
+        return [no_money_for_nothing]
+"""
+NAME_FAULTS = "Name the faults too, such as --crashes 1 --losses 1 --duplicates 1"
+
+
+@pytest.mark.parametrize(
+    ("options", "outcome", "cause", "advice"),
+    [
+        ("--max-seconds 60", "holds, but", "--max-seconds", "use --within in place of --max-seconds"),
+        ("--max-depth 2", "undecided, and", "--max-depth", NAME_FAULTS),
+        ("--search dfs", "holds, but", "--search", NAME_FAULTS),
+        ("--no-symmetry", "holds, but", "--no-symmetry", NAME_FAULTS),
+        ("--network fifo", "holds, but", "--network", "add --climb"),
+        ("--participants 1", "holds, but", "a model parameter", "add --climb"),
+    ],
+)
+def test_the_verdict_says_that_no_fault_was_tried(everyway, options, outcome, cause, advice):
+    output = " ".join(everyway("check", "2pc", *options.split()).stdout.split())
+    assert f"verdict {outcome} no fault was tried: {cause} selects one check." in output
+    assert output.endswith(advice)
+
+
+@pytest.mark.parametrize("words", ["2pc --crashes 0", "2pc --losses 1", "2pc --brief", "job-table"])
+def test_it_does_not_if_faults_were_chosen_or_cannot_occur(everyway, words):
+    result = everyway("check", *words.split(), "--max-seconds", "60")
+    assert result.exit_code == 0
+    assert "no fault was tried" not in result.stdout
+
+
+@pytest.mark.parametrize(("fairness", "code"), [("weak", 1), ("weak,exempt=", 0)])
+def test_a_strength_of_fairness_keeps_the_optional_steps(everyway, tmp_path, fairness, code):
+    path = tmp_path / "optional_payment.py"
+    path.write_text(ORDER, encoding="utf-8")
+    assert everyway("check", path, "--quiet", "--fairness", fairness).exit_code == code
+
+
+def test_a_replaced_fairness_names_the_steps_that_are_no_longer_optional():
+    report = check(AnswerAnyway(replicas=2), linearizable, timeouts="late", fairness="exempt=read")
+    assert [finding.text for finding in report.assumptions] == [
+        "timeouts wait for write: the model makes it optional, but the given fairness lacks exempt=write"
+    ]
+
+
+@pytest.mark.parametrize(
+    "wanted", [Fairness(), Fairness(exempt="ship"), Fairness(heals="strong", exempt="pay")]
+)
+def test_a_suggested_option_reproduces_the_fairness(wanted):
+    declared = Fairness(restarts="weak", exempt="pay", per="process")
+    assert declared.updated(format_fairness(wanted, declared)) == wanted
