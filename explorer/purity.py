@@ -29,6 +29,7 @@ from everyway.support.naming import enumerated
 
 from .disagreement import impure_property
 from .implicit import is_implicit
+from .satisfied_by_fault import find_satisfied_by_fault
 from .search import Step
 from .slips import find_slips
 from .tables.action_cache import ActionCache
@@ -148,6 +149,7 @@ class Purity:
             functions = self._system_code.functions | self._code.functions
             self.clear_cached_states()  # or cached helpers would not run
             self._slips = find_slips(self._system, self._promises, sample, functions)
+            self._slips += tuple(find_satisfied_by_fault(self._system, self._promises, sample))
         self._code.check_unchanged()
         self._system_code.check_unchanged()
         while self._verifiers:

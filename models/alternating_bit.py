@@ -16,7 +16,7 @@ from typing import Any, ClassVar
 
 from attrs import frozen
 
-from everyway.invariants import Property, always, broken, eventually, possible
+from everyway.invariants import Property, always, broken, eventually_always, possible
 from everyway.language import (
     Message,
     Network,
@@ -146,7 +146,7 @@ def everything_can_be_delivered(world: World) -> bool:
     return sender.is_acknowledged and len(set(receiver.delivered)) == sender.items
 
 
-@eventually
+@eventually_always
 def everything_is_delivered(world: World) -> Any:
     """All items are eventually delivered, unless a node stays down or the network stays partitioned."""
     (sender,), (receiver,) = world.nodes(Sender), world.nodes(Receiver)

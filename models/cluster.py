@@ -23,7 +23,6 @@ from everyway.invariants import (
     Property,
     always,
     broken,
-    eventually,
     eventually_always,
     possible,
 )
@@ -167,7 +166,7 @@ def replication_masks_crashes(world: World) -> Any:
     return not gone or f"no live server offers function {', '.join(map(str, sorted(gone)))}"
 
 
-@eventually
+@eventually_always
 def every_call_is_answered(world: World) -> bool | Broken:
     """The client gets an answer to every call."""
     return not any(client.left for client in world.live(Client)) or broken("a call is never answered")

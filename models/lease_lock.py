@@ -21,7 +21,7 @@ from typing import Any, ClassVar
 
 from attrs import evolve, frozen
 
-from everyway.invariants import Property, always, broken, eventually, every_step, possible
+from everyway.invariants import Property, always, broken, eventually_always, every_step, possible
 from everyway.language import (
     LATER,
     REMOVED,
@@ -250,7 +250,7 @@ def everybody_writes(world: World) -> bool:
     return all(client.phase is Phase.WROTE for client in world.nodes(Client))
 
 
-@eventually
+@eventually_always
 def everybody_ends(world: World) -> Any:
     """Every live client eventually gets the lock and a reply to its write, even if others crash."""
     for client in world.live(Client):

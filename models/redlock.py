@@ -24,7 +24,7 @@ from typing import Any, ClassVar
 
 from attrs import frozen
 
-from everyway.invariants import Property, always, broken, eventually, possible
+from everyway.invariants import Property, always, broken, eventually_always, possible
 from everyway.language import (
     Message,
     Node,
@@ -221,7 +221,7 @@ def nobody_gets_it(world: World) -> bool:
     return all(client.phase is Phase.GAVE_UP for client in world.nodes(Client))
 
 
-@eventually
+@eventually_always
 def the_lock_is_free(world: World) -> Any:
     """Eventually every live client has finished or given up, and no live server holds a key."""
     for client in world.live(Client):

@@ -26,7 +26,7 @@ from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem, fault_budgets, time_bounds
 from everyway.support.naming import hyphenated
 
-REVISION = 4
+REVISION = 5
 """Stored with every search. ``everyway-checkpoint/6`` and ``everyway-climb/1`` have revision 1."""
 
 
@@ -166,6 +166,11 @@ def _reads_entries(subject: Subject) -> bool:
     return "Map" in names or any(isinstance(value, Map) for value in values)
 
 
+def _had_liveness_excused_by_faults(subject: Subject) -> bool:
+    names = {"everything is delivered", "every call is answered", "everybody ends", "the lock is free"}
+    return _uses("everyway.models")(subject) and any(prop.name in names for prop in subject.properties)
+
+
 CORRECTIONS = (
     Correction(2, "messages to a crashed node held back late timeouts", _has_late_timeouts_and_restarts),
     Correction(2, "the model's bound on its states was ignored", _has_boundary),
@@ -189,6 +194,9 @@ CORRECTIONS = (
     Correction(4, "a step that need never happen held back late timeouts", _has_optional_steps),
     Correction(4, "the time bounds that the model declares were ignored", _declares_timing),
     Correction(4, "a budget for a class of messages missed its subclasses", _names_a_base_of_messages),
+    Correction(
+        5, "a crash itself satisfied the model's liveness promise", _had_liveness_excused_by_faults, False
+    ),
 )
 
 

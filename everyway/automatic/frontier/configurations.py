@@ -84,6 +84,19 @@ class ConfigurationSpace:
         needed = max(self.level("crashes", config), self.level("restarts", self.default))
         return self.level("restarts", config) > needed
 
+    def with_all_restarts(self, config: Configuration) -> Configuration:
+        """Return a configuration with a restart for each crash."""
+        crashes = self.level("crashes", config)
+        return tuple(
+            max(level, crashes) if axis.name == "restarts" else level for axis, level in self._levels(config)
+        )
+
+    @cached_property
+    def allows_all_restarts(self) -> bool:
+        """Whether the search may give each crash a restart. A caller's maximum budgets can rule that out."""
+        levels = {axis.name: len(axis.values) for axis in self.axes if axis.is_fault}
+        return 0 < levels.get("crashes", 0) <= levels.get("restarts", 0)
+
     def raises(self, config: Configuration) -> int:
         """Return the number of levels above the default. Restarts do not count: each belongs to a crash."""
         return sum(

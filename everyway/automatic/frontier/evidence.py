@@ -13,11 +13,14 @@ from everyway.explorer.implicit import is_implicit
 from everyway.explorer.timed.search import DECIDED as DECIDED_BY_ZONES
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import EverywayError, Faults, Model, System
+from everyway.language.copying import with_parameters
+from everyway.language.fairness import Strength
 
 from .axes import ANY, Axis, axes_of
 from .cached_checker import CheckResult, Violation
 from .configurations import Configuration, ConfigurationSpace, is_below, is_unlimited, moved
 from .coverage import MESSAGE_FAULTS, Coverage, TotalCoverage
+from .handler_errors import NO_HANDLER_FAILS
 from .inference import REPAIRABLE, names_used, restarts_repair
 from .tasks import CheckTemplate, TaskFailure
 
@@ -50,6 +53,11 @@ class Evidence:
         self.model, self.template = model, template
         self.check = template.check(model, faults)
         system = self.check.system
+        self._are_restarts_fair = isinstance(system, System) and system.fairness.restarts is not Strength.NONE
+        if self._are_restarts_fair and faults is not None and faults.restarts.count < faults.crashes.count:
+            restarts = evolve(faults.restarts, count=faults.crashes.count)
+            self.check = template.check(model, evolve(faults, restarts=restarts))
+            system = self.check.system
         self.axes = tuple(axes_of(system) if axes is None else axes)
         self.space = ConfigurationSpace(
             model, self.axes, system.faults if isinstance(system, System) else None
@@ -94,7 +102,7 @@ class Evidence:
     def check_at(self, config: Configuration) -> Check:
         """Return the single check of a configuration."""
         parameters, faults = self.space.subject(config)
-        return self.template.check(evolve(self.model, **parameters), faults)
+        return self.template.check(with_parameters(self.model, parameters), faults)
 
     def add_result(self, config: Configuration, result: CheckResult) -> bool:
         """Record the result of a check; return whether it has a new violation, or reaches a goal with fewer faults.
@@ -151,6 +159,8 @@ class Evidence:
             if axis.is_fault and axis.name in coverage.struck and config == self.space.alone(axis, level):
                 count = level if axis.name in coverage.exhausted else 1
                 self.occurred_alone[axis.name] = max(count, self.occurred_alone.get(axis.name, 0))
+        if "restarts" in self.occurred_alone:  # with fair restarts, crashes may never be checked alone
+            self.occurred_alone.setdefault("crashes", 1)
 
     def lacks_implicit(self, result: CheckResult) -> bool:
         """Return whether a check ended before it had decided the implicit promises."""
@@ -267,9 +277,26 @@ class Evidence:
             names = {name for name in names if self.properties[name].kind in DECIDED_BY_ZONES}
         return {name for name in names if not self.is_implied(name, config)}
 
+    def relies_on_restarts(self, name: str) -> bool:
+        """Return whether a promise is checked only with a restart for each crash, because restarts are fair.
+
+        With fewer, the budget would keep a node down, which the model excludes. Safety promises need no such rule:
+        their counterexamples are finite, and the node can restart afterwards.
+        """
+        is_about_whole_runs = self.properties[name].kind in REPAIRABLE
+        return self._are_restarts_fair and self.space.allows_all_restarts and is_about_whole_runs
+
+    def deciding_configuration(self, name: str, config: Configuration) -> Configuration:
+        """Return the configuration whose check decides a promise in a given one; see ``relies_on_restarts``."""
+        return self.space.with_all_restarts(config) if self.relies_on_restarts(name) else config
+
     def is_implied(self, name: str, config: Configuration) -> bool:
         """Return whether the results so far make it unnecessary to check a promise in a configuration."""
         kind, space = self.properties[name].kind, self.space
+        if self.deciding_configuration(name, config) != config:
+            return True
+        if name == NO_HANDLER_FAILS.name and not space.is_within_assumptions(name, config):
+            return True  # an assert may rely on the assumptions
         if name in self.reading_budgets and is_unlimited(config):
             return True  # without a limit, it sees a budget that no number leaves
         if kind is PropertyKind.POSSIBLE:  # larger budgets only add reachable states

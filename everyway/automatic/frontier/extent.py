@@ -58,7 +58,8 @@ class Extent:
         """Return whether a promise is known to hold in a configuration."""
         if self._evidence.properties[name].kind is PropertyKind.POSSIBLE:
             return bool(self._evidence.held[name])
-        return self.survival(name, config).holds(self._counts(config))
+        deciding = self._evidence.deciding_configuration(name, config)
+        return self.survival(name, config).holds(self._counts(deciding))
 
     def unreached(self, name: str) -> Counts:
         """Return for each kind of fault that occurs the most with which a goal is known to be unreachable."""
@@ -256,6 +257,7 @@ class Extent:
 
     def _is_broken(self, name: str, config: Configuration) -> bool:
         evidence = self._evidence
+        config = evidence.deciding_configuration(name, config)
         repairs = evidence.restarts_repair[name]
         restarts = self._counts(config).get("restarts", 0)
         return any(

@@ -17,10 +17,14 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.dead_messages.applicability import reducible_networks
 from everyway.explorer.growth import Growth, growth_in_one_run
 from everyway.explorer.implicit import is_implicit
+from everyway.explorer.purity import Purity
+from everyway.explorer.sample import Sample
+from everyway.explorer.satisfied_by_fault import SATISFIED_BY_FAULT, find_satisfied_by_fault
 from everyway.explorer.vacuity import cannot_occur
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import EverywayError, Faults
+from everyway.language.fairness import Strength
 from everyway.language.faults import FAULTS, Scope
 from everyway.language.finding import Finding
 from everyway.language.transition_system import fault_budgets
@@ -37,6 +41,8 @@ from .inference import REPAIRABLE
 
 GROWTH_SECONDS = 1.0
 """The time for the run that looks for a growing part of the state."""
+VACUITY_SAMPLE_WORK = 3_000
+"""The size of each sample that looks for promises which a fault satisfies, in steps of the reference semantics."""
 
 
 def counted_faults(count: int, kind: str) -> str:
@@ -171,6 +177,8 @@ class Standing:
     """For a ``possible`` promise that was never satisfied: the most faults of each kind under which that is known."""
     sizes: tuple[Size, ...] = ()
     """The larger sizes in which it holds, each parameter alone. One is left out if the next covers the same faults."""
+    relies_on_restarts: bool = False
+    """Whether each crash comes with a restart for this promise, because the model declares restarts to be fair."""
 
     @builtins.property
     def known_limits(self) -> tuple[Break, ...]:
@@ -179,11 +187,13 @@ class Standing:
 
     def most_survived(self, kind: str) -> int:
         """Return how many faults of one kind alone it survives: ``ANY``, or 0 if not even one is known."""
+        kind = self._deciding_kind(kind)
         # A kind that occurs only together with others changes nothing alone.
         return ANY if self.budgets.holds(only(kind, ANY)) else self.budgets.most(kind)
 
     def violations_under(self, kind: str, count: int) -> list[tuple[int, bool]]:
         """Return the violations with at most some faults of one kind: how many each needs, and whether it is a bug."""
+        kind = self._deciding_kind(kind)
 
         def applies(found: Break) -> bool:
             faults = found.combination.faults
@@ -195,6 +205,9 @@ class Standing:
         found = [(run.combination.fault_count, run.is_mistake) for run in self.breaks if applies(run)]
         despite = self.broken_despite_restarts
         return [*found, despite] if kind == "restarts" and despite and despite[0] <= count else found
+
+    def _deciding_kind(self, kind: str) -> str:
+        return "restarts" if kind == "crashes" and self.relies_on_restarts else kind
 
 
 @frozen
@@ -346,12 +359,15 @@ def frontier_of(climb: Climb, required: Collection[str] = ()) -> Frontier:
         if FAULTS[kind].target == "link":  # the promise sees them, although they block no message
             impossible.pop(kind, None)
     extent = Extent(climb, impossible)
+    of_checks = climb.coverage.findings(climb.check, climb.properties.values())
     findings = (
         *([engine_fault(climb.difference)] if climb.difference else []),
         *_untried(climb),
         *_unused(climb, impossible, required),
-        *climb.coverage.findings(climb.check, climb.properties.values()),
+        *(finding for finding in of_checks if finding.code != SATISFIED_BY_FAULT),
+        *_satisfied_by_faults(climb),
         *(() if required else _restrictions(climb)),
+        *(() if required else _fair_repairs(climb)),
     )
     notices = [one.text for one in findings if not one.is_assumption]
     if climb.journal is not None and climb.journal.problem:
@@ -448,6 +464,46 @@ def _restrictions(climb: Climb) -> Iterator[Finding]:
             yield Finding("faults-restricted", text, is_assumption=True)
 
 
+def _fair_repairs(climb: Climb) -> Iterator[Finding]:
+    """Yield the repairs that the fairness guarantees, if their faults have occurred and a promise depends on them."""
+    system, struck = climb.check.system, climb.coverage.struck
+    repairs = []
+    if "crashes" in struck and any(map(climb.relies_on_restarts, climb.properties)):
+        repairs.append("crashed nodes restart")
+    has_liveness = any(prop.kind is PropertyKind.TEMPORAL for prop in climb.properties.values())
+    if has_liveness and struck & {"partitions", "cuts"} and system.fairness.heals is not Strength.NONE:
+        repairs.append("partitions heal")
+    if repairs:
+        yield Finding("fair-repairs", f"{enumerated(repairs)}, as the fairness declares", is_assumption=True)
+
+
+def _satisfied_by_faults(climb: Climb) -> Iterator[Finding]:
+    """Yield a notice for each liveness promise of the user's that survives a fault because the fault satisfies it.
+
+    The checks test predicates only under the first faults that they meet, so each repairable fault gets a sample here.
+    """
+    pending = [prop for prop in climb.check.properties if prop.kind is PropertyKind.TEMPORAL]
+    if (
+        not pending
+        or climb.ended_by is Ending.INTERRUPT
+        or not Purity(climb.check.system, pending).has_user_code
+    ):
+        return
+    for axis in climb.axes:
+        if not axis.is_fault or axis.name not in ("restarts", "partitions", "cuts"):
+            continue
+        config = climb.space.alone(axis, 1)
+        held = [prop for prop in pending if climb.is_held(prop.name, config)]
+        if not held:
+            continue
+        system = climb.check_at(config).system
+        sample = Sample(system).draw(VACUITY_SAMPLE_WORK).with_steps()
+        for prop in held:
+            for notice in find_satisfied_by_fault(system, [prop], sample):
+                pending.remove(prop)
+                yield notice
+
+
 def _breaks(climb: Climb, prop: Property) -> tuple[Break, ...]:
     return _in_order(_break(climb, prop, config) for config in _minimal_violations(climb, prop))
 
@@ -485,6 +541,7 @@ def _standing(climb: Climb, extent: Extent, prop: Property, breaks: tuple[Break,
         despite,
         unreached,
         _sizes(climb, extent, prop),
+        climb.relies_on_restarts(prop.name),
     )
 
 

@@ -1,0 +1,79 @@
+"""Vacuity of liveness: finds temporal promises that a temporary fault satisfies by itself.
+
+``eventually(done or a node is down)`` is true of every run with a crash, even if the node restarts and is then stuck.
+The test takes three consecutive states: before a fault, during it, and after its repair. It reports a promise that is
+true of a run that stays in the third state for ever, but false of the same run without the second state.
+
+The states come from a sample, so the test may miss a promise that a fault satisfies only in rare states.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from itertools import islice
+
+from everyway.invariants.fair_runs import lasso_satisfies
+from everyway.invariants.property import Property, PropertyKind
+from everyway.language.action import Action, Kind
+from everyway.language.finding import Finding
+from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem
+from everyway.language.world import World
+from everyway.support.errors import ModelError
+
+SATISFIED_BY_FAULT = "satisfied-by-fault"
+"""The code of the notice."""
+MAX_TESTED_FAULTS = 100
+"""For how many faults the repairs are computed, for each promise."""
+_REPAIRS = {Kind.CRASH: Kind.RESTART, Kind.PARTITION: Kind.HEAL, Kind.CUT: Kind.HEAL}
+
+StatesWithSteps = Sequence[tuple[World, Sequence[tuple[Action, World]]]]
+
+
+def find_satisfied_by_fault(
+    system: TransitionSystem, promises: Iterable[Property], sample: StatesWithSteps
+) -> Iterator[Finding]:
+    """Yield a notice for each temporal promise that a crash, partition or cut satisfies although it is repaired."""
+    if not isinstance(system, System):
+        return
+    for promise in promises:
+        if promise.kind is PropertyKind.TEMPORAL and (fault := _satisfying_fault(system, promise, sample)):
+            yield Finding(
+                SATISFIED_BY_FAULT,
+                f"a {fault.value} itself satisfies '{promise.name}', so nothing after the {_REPAIRS[fault].value} is "
+                f"checked. Use eventually_always for its goal",
+            )
+
+
+def _satisfying_fault(system: System, promise: Property, sample: StatesWithSteps) -> Kind | None:
+    with suppress(ModelError):  # the search reports the errors within its bounds
+        for before, fault, during in islice(_excusing_faults(system, promise, sample), MAX_TESTED_FAULTS):
+            repaired = (after for action, after in system.steps(during) if action.kind is _REPAIRS[fault])
+            for after in repaired:
+                if _is_true_of(promise, before, during, after) and not _is_true_of(promise, before, after):
+                    return fault
+    return None
+
+
+def _excusing_faults(
+    system: System, promise: Property, sample: StatesWithSteps
+) -> Iterator[tuple[World, Kind, World]]:
+    """Yield the faults that make a promise true if they last, each between its two states."""
+    for before, steps in sample:
+        faults = [(action.kind, during) for action, during in steps if _may_be_repaired(system, action)]
+        if faults and not _is_true_of(promise, before):
+            for fault, during in faults:
+                if _is_true_of(promise, before, during):
+                    yield before, fault, during
+
+
+def _may_be_repaired(system: System, action: Action) -> bool:
+    if action.kind is Kind.CRASH:
+        return bool(system.faults.restarts)
+    return action.kind in _REPAIRS
+
+
+def _is_true_of(promise: Property, *states: World) -> bool:
+    """Return whether a promise is true of the run through some states that stays in the last one."""
+    return lasso_satisfies(promise.formula, [(None, state) for state in states], len(states) - 1)
