@@ -69,20 +69,27 @@ def report(message: str) -> None:
 
 
 def succeeds(*command: str | Path, quiet: bool = False) -> bool:
-    """Run a command with its output on stderr, and return whether it succeeded."""
-    output = subprocess.DEVNULL if quiet else sys.stderr
+    """Run a command, and return whether it succeeded. Unless ``quiet``, a failure prints its output on stderr."""
     # With these variables an installer would count packages outside the environment as installed.
     variables = {
         name: value for name, value in os.environ.items() if name not in ("PYTHONPATH", "PYTHONHOME")
     }
     try:
         done = subprocess.run(
-            command, cwd=ROOT, env=variables, stdin=subprocess.DEVNULL, stdout=output, stderr=output
+            command,
+            cwd=ROOT,
+            env=variables,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            errors="replace",
         )
     except OSError:
         return False
     if done.returncode < 0 and not quiet:  # killed by a signal
         raise KeyboardInterrupt
+    if done.returncode > 0 and not quiet:
+        report(done.stdout.rstrip())
     return done.returncode == 0
 
 
@@ -173,7 +180,6 @@ def is_ready(environment: Path, extras: set[str]) -> bool:
 
 def create(environment: Path) -> None:
     """Create an environment without packages, in place of any unfinished or broken one."""
-    report(f"Creating {environment.name} with Python {sys.version.split()[0]} ...")
     (environment / STATE).unlink(missing_ok=True)
     for entry in environment.iterdir():
         if entry.is_dir() and not entry.is_symlink():
@@ -241,7 +247,7 @@ def set_up(extras: set[str]) -> Path:
             state = {}
         wanted = extras | installed
         with_extras = f" with {', '.join(sorted(wanted))}" if wanted else ""
-        report(f"Installing everyway{with_extras} in {environment.name}. This can take a minute or two ...")
+        report(f"Installing everyway{with_extras} in {environment.name} (a minute or two) ...")
         write_state(environment, digest=None, extras=installed, dirty=True)
         try:
             install(python, wanted, repair=state.get("dirty", False))
@@ -250,7 +256,6 @@ def set_up(extras: set[str]) -> Path:
             write_state(environment, digest=state.get("digest"), extras=installed, dirty=True)
             raise
         write_state(environment, digest=digest, extras=wanted, dirty=False)
-        report(f"Installed. The program is {program(environment, 'everyway')}\n")
     return environment
 
 
