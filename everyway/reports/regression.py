@@ -10,7 +10,6 @@ import json
 import keyword
 import math
 import os
-import re
 import sys
 import textwrap
 from collections.abc import Iterator, Sequence
@@ -26,6 +25,7 @@ from everyway.api.report import Report
 from everyway.api.schedules import spell
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check, Limits, Verdict
+from everyway.inspection.ownership import Owner, owner_of_file
 from everyway.language import Model, System, UsageError
 from everyway.language.copying import constructor_fields, independent_parameters
 from everyway.language.transition_system import TransitionSystem, model_of
@@ -89,8 +89,9 @@ def source(
         *_system_options(system),
         *([] if check is None else _search_options(check)),
     ]
-    name = re.sub(r"\W+", "_", promise.lower()).strip("_")
-    imports, definitions = _imports(kind, folder or Path.cwd())
+    letters = [letter if f"_{letter}".isidentifier() else " " for letter in promise.lower()]
+    name = "_".join("".join(letters).split())
+    imports, definitions = _imports(kind, folder)
     if any(argument.startswith("limits=") for argument in arguments):
         imports["everyway"] = "Limits"
     return "\n".join(
@@ -114,24 +115,30 @@ def _string_literal(text: str) -> str:
     return json.dumps(text, ensure_ascii=False) if text.isprintable() else ascii(text)
 
 
-def _imports(kind: type, folder: Path) -> tuple[dict[str, str], list[str]]:
+def _imports(kind: type, folder: Path | None) -> tuple[dict[str, str], list[str]]:
     """Return a test's imports by module, and any further lines that it needs to load the model."""
     name, module = kind.__qualname__.partition(".")[0], kind.__module__
     file = getattr(sys.modules.get(module), "__file__", None)
     if file and (module == "__main__" or module.startswith(MODULE_PREFIX)):
         module = Path(file).stem
-    if not file or _is_importable(module, Path(file)):
+    if not file or _is_importable(module, Path(file), folder):
         return {"everyway.testing": "assert_kept", module: name}, []
     path = Path(file).resolve()
     with suppress(ValueError):  # on another drive
-        path = Path(os.path.relpath(path, folder.resolve()))
+        path = Path(os.path.relpath(path, (folder or Path.cwd()).resolve()))
     definition = f"{name} = load_module(Path(__file__).parent / {_string_literal(path.as_posix())}).{name}"
     return {"everyway.testing": "assert_kept, load_module", "pathlib": "Path"}, ["", definition]
 
 
-def _is_importable(module: str, file: Path) -> bool:
-    """Return whether an import statement with this module name can refer to the file."""
+def _is_importable(module: str, file: Path, folder: Path | None) -> bool:
+    """Return whether a test in a folder can import a file by this module name."""
     parts = module.split(".")
+    # pytest puts the folder of a test on the path, unless it is a package. A module of a package may have relative
+    # imports, so it cannot be loaded by its path.
+    if folder is not None and len(parts) == 1 and owner_of_file(str(file)) is Owner.USER:
+        is_beside_test = file.resolve().parent == folder.resolve()
+        if not is_beside_test or (folder / "__init__.py").exists():
+            return False
     return (
         all(part.isidentifier() and not keyword.iskeyword(part) for part in parts)
         and file.name in (f"{parts[-1]}.py", "__init__.py")
