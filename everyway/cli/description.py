@@ -16,7 +16,7 @@ from everyway.language.handler import Handler, Occasion, handlers_of, message_ty
 from everyway.language.node import is_managed_field, survives
 from everyway.language.shared import action_names
 from everyway.language.variables import describe_initial
-from everyway.models.catalogue import SUMMARIES
+from everyway.models.catalogue import GROUPS, SUMMARIES
 from everyway.reports.wording import docstring, first_sentence
 from everyway.support.naming import enumerated, hyphenated, shown
 
@@ -37,10 +37,12 @@ _MAX_FIRST_COLUMN = 26
 
 
 def print_list(console: Console) -> None:
-    """Print all models of the library, a line each."""
+    """Print all models of the library in their groups."""
     rows = [line.partition(": ")[::2] for line in SUMMARIES.read_text(encoding="utf-8").splitlines()]
-    _print_rows(console, rows, indent=0, lead_style="bold")
-    console.print()
+    for heading, names in GROUPS.items():
+        say(console, heading, "bold")
+        _print_rows(console, [(name, summary) for name, summary in rows if name in names])
+        console.print()
     say(console, "Run `everyway show MODEL` for details, or `everyway check MODEL` to check one.", "dim")
 
 

@@ -105,7 +105,11 @@ class ModelOptions:
 PropertyOption = Annotated[
     list[str],
     typer.Option(
-        "--property", "-p", help="Check only this promise; may be repeated.", autocompletion=properties
+        "--property",
+        "--invariant",
+        "-p",
+        help="Check only this promise; may be repeated.",
+        autocompletion=properties,
     ),
 ]
 

@@ -9,6 +9,24 @@ import attrs
 
 from everyway.language import FAULT_KINDS, Budget, Faults, Model, UsageError, did_you_mean
 
+_OTHER_NAMES = {
+    "--search dfs": "dfs depth_first",
+    "--search bfs": "bfs breadth_first",
+    "--property": "promise promises invariants inv",
+    "--losses": "drop drops lose lost lossy message_loss",
+    "--duplicates": "dup dups",
+    "--crashes": "fail failures kill kills",
+    "--restarts": "recover recoveries reboots",
+    "--max-depth": "depth bound steps max_steps",
+    "--max-seconds": "seconds time max_time time_limit",
+    "--max-states": "states",
+    "--memory": "max_memory",
+    "--diagram": "draw picture svg png",
+    "--graph": "dot graphviz",
+    "--report": "html",
+}
+"""For an option, the words that people try for it. They are no aliases, since a model may use them itself."""
+
 
 def build(kind: type, words: Sequence[str], pairs: Iterable[str], known_options: Iterable[str]) -> Any:
     """Return an instance of the model with the parameters of the command line.
@@ -42,7 +60,7 @@ def build(kind: type, words: Sequence[str], pairs: Iterable[str], known_options:
             options = [*known_options, *(f"--{p.replace('_', '-')}" for p in parameters)]
             own = ", ".join(f"--{p.replace('_', '-')}" for p in parameters) or "none"
             raise UsageError(
-                f"no such option '{word.partition('=')[0]}'.{did_you_mean(word.partition('=')[0], options)} "
+                f"no such option '{word.partition('=')[0]}'.{_suggest_option(name, options)} "
                 f"Parameters of this model: {own}."
             )
         elif not has_value:
@@ -64,6 +82,14 @@ def build(kind: type, words: Sequence[str], pairs: Iterable[str], known_options:
             ) from error
     _refuse_missing(kind, values)
     return kind.configured(**values)
+
+
+def _suggest_option(name: str, options: Sequence[str]) -> str:
+    """Return the sentence that names the option which was probably meant, or an empty string."""
+    for meant, words in _OTHER_NAMES.items():
+        if name in words.split() and meant.split()[0] in options:
+            return f" Did you mean '{meant}'?"
+    return did_you_mean(f"--{name.replace('_', '-')}", options)
 
 
 def default_instance(kind: type[Model]) -> Any:

@@ -10,7 +10,7 @@ from typing import Any
 from everyway.api.loading import file_module, named_module
 from everyway.language import Model, Protocol, Shared, UsageError, did_you_mean
 from everyway.language.declaration import check_not_hidden
-from everyway.models.catalogue import PLACES, model
+from everyway.models.catalogue import library_name, model
 from everyway.support.spelling import find_variant, is_python_file, match_case
 
 
@@ -51,20 +51,26 @@ def variant_of(found: type, variant: str | None, word: str) -> type:
 
 def may_be_target(word: str) -> bool:
     """Return whether a word looks like a model rather than like an option or its value."""
-    if word.lower() in PLACES:
+    if library_name(word):
         return True
-    place, colon, kind = word.partition(":")
+    place, kind = split_target(word)
     return not word.startswith("-") and (
-        is_python_file(place) or bool(colon and kind.isidentifier() and not place.isdigit())
+        is_python_file(place) or (kind.isidentifier() and not place.isdigit())
     )
 
 
-def _resolve(word: str) -> type:
-    if word.lower() in PLACES:
-        return model(word.lower())
+def split_target(word: str) -> tuple[str, str]:
+    """Split ``place:Class`` into the file or module and the class, which may be empty."""
     place, _, kind = word.rpartition(":")
     if not place or "/" in kind or "\\" in kind:  # no class was given, or it was the colon of a drive
-        place, kind = word, ""
+        return word, ""
+    return place, kind
+
+
+def _resolve(word: str) -> type:
+    if library_name(word):
+        return model(word)
+    place, kind = split_target(word)
     if is_python_file(place):
         return _class_in(file_module(place), kind, place)
     if "/" in place or "\\" in place:

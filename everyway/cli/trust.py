@@ -7,7 +7,6 @@ select only a library model and the options of its check.
 from __future__ import annotations
 
 import os
-import shlex
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -17,8 +16,9 @@ import typer
 from attrs import frozen
 
 from everyway.language import UsageError
-from everyway.models.catalogue import PLACES
+from everyway.models.catalogue import library_name
 from everyway.support.printable import printable
+from everyway.support.shell import command_line
 from everyway.support.spelling import is_python_file
 
 
@@ -42,7 +42,7 @@ class Resumption:
 
         Raises ``UsageError`` if it is not a library model and the user does not agree to run it.
         """
-        if self.given or named.lower() in PLACES:
+        if self.given or library_name(named):
             return self.given or named
         model = self.located(named)
         where = "" if _is_file(named) else f", from {self.place}"
@@ -69,7 +69,7 @@ def _is_file(model: str) -> bool:
 
 def resume_command(folder: Path, model: str) -> str:
     """Return the command that resumes a check. It names the model unless that is a library model."""
-    return shlex.join(["everyway", "resume", str(folder), *([] if model.lower() in PLACES else [model])])
+    return command_line(["everyway", "resume", str(folder), *([] if library_name(model) else [model])])
 
 
 @contextmanager

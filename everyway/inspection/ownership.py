@@ -73,7 +73,14 @@ def owner_of_file(file: str, module: str = "") -> Owner:
 @cache
 def _own_folders() -> list[Path]:
     """Return everyway's folders and files. In a checkout, some are links to folders outside of the package."""
-    return [one.resolve() for one in Path(__file__).parent.parent.iterdir()]
+    package = Path(__file__).parent.parent
+    folders = []
+    for entry in package.iterdir():
+        # Without symbolic links, as on Windows, Git stores each link as a file that contains its target.
+        is_stored_link = entry.is_file() and not entry.suffix
+        folder = package.parent / entry.name if is_stored_link else entry
+        folders.append(folder.resolve())
+    return folders
 
 
 def unload_shadowing_module(name: str) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -11,6 +10,7 @@ from everyway.explorer import Finding, Outcome
 from everyway.explorer.vacuity import notices
 from everyway.support.naming import shown, truncate
 from everyway.support.printable import printable
+from everyway.support.shell import command_line
 
 from .check_json import exit_code
 from .wording import describe_verdict, fairness_arguments, subject, violations
@@ -108,12 +108,12 @@ def _next_steps(report: Report, model: Sequence[str]) -> Iterator[str]:
     """Yield suggestions for what to run next."""
     fairness = fairness_arguments(report.system)
     if report.outcome is Outcome.UNKNOWN and report.check.search == "walks":
-        yield shlex.join(["everyway", "check", *model, *fairness, "--brief"])
+        yield command_line(["everyway", "check", *model, *fairness, "--brief"])
     elif report.outcome is Outcome.UNKNOWN:
         yield "make the model smaller, or raise the limit that stopped the search"
     elif report.outcome is Outcome.HOLDS and model:
-        yield shlex.join(["everyway", "check", *model, *fairness, "--brief"])
-        yield shlex.join(["everyway", "strength", *model, *fairness, "--brief"])
+        yield command_line(["everyway", "check", *model, *fairness, "--brief"])
+        yield command_line(["everyway", "strength", *model, *fairness, "--brief"])
 
 
 def full_texts(findings: Iterable[Finding]) -> list[str]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shlex
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Any
@@ -37,6 +36,7 @@ from everyway.language.faults import FAULTS
 from everyway.language.time.timing import Bounds
 from everyway.language.transition_system import TransitionSystem, fault_assumptions, fault_budgets, model_of
 from everyway.support.naming import counted, enumerated
+from everyway.support.shell import command_line
 
 from .wording import fairness_arguments, subject
 
@@ -494,7 +494,7 @@ def deciding_commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]
         options += [*["--reduce"] * frontier.is_reducible, "--max-states", str(10 * DEFAULT_MAX_STATES)]
     if len(undecided) < len(frontier.standings) and not exceeded:
         options += [word for prop in undecided for word in ("-p", prop.name.replace(" ", "-"))]
-    yield shlex.join(["everyway", "check", *words, *options])
+    yield command_line(["everyway", "check", *words, *options])
 
 
 def commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]:
@@ -504,13 +504,13 @@ def commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]:
     shown = frontier.mistakes[:1]
     others = [one for standing in frontier.standings for one in standing.breaks if one not in shown]
     for one in others[: MAX_LISTED - 1]:
-        yield shlex.join(["everyway", "check", *words, *environment, *_check_arguments(one)])
+        yield command_line(["everyway", "check", *words, *environment, *_check_arguments(one)])
     timed = timing_break(frontier)
     if timed is not None:
         promise = timed.verdict.property.name.replace(" ", "-")
-        yield shlex.join(["everyway", "timing", *words, "-p", promise])
+        yield command_line(["everyway", "timing", *words, "-p", promise])
     if not frontier.mistakes and frontier.standings:  # promises that hold may be too weak
-        yield shlex.join(["everyway", "strength", *words, *environment])
+        yield command_line(["everyway", "strength", *words, *environment])
 
 
 def _environment_arguments(system: TransitionSystem) -> tuple[list[str], list[str]]:

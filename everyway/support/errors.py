@@ -7,6 +7,10 @@ from collections.abc import Iterable
 
 from .printable import printable_lines
 
+_MIN_PREFIX_LETTERS = 3
+_MIN_SIMILARITY = 0.75
+"""The share of their letters that a word and the name suggested for it have in common."""
+
 
 class EverywayError(Exception):
     """Base of all errors shown to users; the message says what is wrong, where, and what to do."""
@@ -55,14 +59,27 @@ class InputLineError(UsageError):
 
 
 def did_you_mean(wrong: str, known: Iterable[str]) -> str:
-    """Return ``" Did you mean 'x'?"`` for the closest known name, or an empty string.
+    """Return ``" Did you mean 'x'?"`` if a known name was probably misspelt or cut short, or an empty string.
 
     >>> did_you_mean("paxso", ["paxos", "raft"])
     " Did you mean 'paxos'?"
     """
     names = sorted(known)  # a set's order depends on the hash seed
-    near = difflib.get_close_matches(wrong.lower(), [name.lower() for name in names], n=1, cutoff=0.5)
+    candidates = [name.lower() for name in names if _is_slip_for(wrong.lower(), name.lower())]
+    near = difflib.get_close_matches(wrong.lower(), candidates, n=1, cutoff=0)
     if not near:
         return ""
     original = next(name for name in names if name.lower() == near[0])
     return f" Did you mean '{original}'?"
+
+
+def _is_slip_for(typed: str, name: str) -> bool:
+    """Return whether a word is so close to a name that it is unlikely to mean anything else."""
+    typed, name = typed.lstrip("-"), name.lstrip("-")
+    if len(typed) >= _MIN_PREFIX_LETTERS and name.startswith(typed):
+        return True
+    if sorted(typed) == sorted(name):  # swapped letters
+        return True
+    if len(typed) == len(name) > 1 and sum(map(str.__ne__, typed, name)) == 1:  # one wrong letter
+        return True
+    return difflib.SequenceMatcher(None, typed, name).ratio() >= _MIN_SIMILARITY

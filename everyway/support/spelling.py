@@ -23,6 +23,8 @@ def match_case(name: str, known: Collection[str]) -> str:
 def find_variant(name: str, variants: Mapping[str, T], owner: str) -> T:
     """Return a variant of a model or a theory by name. Raises ``UsageError``, with a suggestion, if there is none."""
     name = match_case(name, variants)
+    if name not in variants and name.lower() == "textbook" and "as-noted" in variants:
+        name = "as-noted"
     if name not in variants:
         known = ", ".join(variants) or "it has none"
         raise UsageError(f"{owner} has no variant '{name}'.{did_you_mean(name, variants)} Variants: {known}.")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shlex
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -20,7 +19,7 @@ from everyway.cli.summary import ASCII_MARKS, COLUMN, MARKS, STYLES, print_secti
 from everyway.cli.terminal import console, print_json, say
 from everyway.explorer import Outcome
 from everyway.language import FAULT_KINDS, Protocol, UsageError
-from everyway.models.catalogue import PLACES
+from everyway.models.catalogue import library_name
 from everyway.proofs.api import PromiseProof, ProofOutcome, ProtocolProof, is_readable, prove_protocol
 from everyway.proofs.protocols.attempt import Attempt
 from everyway.proofs.protocols.prover import TIMEOUT_FACTOR, Settings
@@ -30,6 +29,7 @@ from everyway.reports.exit_codes import exit_code_of
 from everyway.support.naming import enumerated
 from everyway.support.output_files import write_file
 from everyway.support.printable import printable
+from everyway.support.shell import command_line
 
 from .options import ProofOptions
 
@@ -114,8 +114,8 @@ def proof_suggestion(subject: object, words: Sequence[str]) -> list[str]:
     """Return a line with the command for a proof, if the prover can read the model."""
     if not words or not is_readable(subject):
         return []
-    option = ["--model"] if words[0].lower() in PLACES else []
-    return [f"for any size: `{shlex.join(['everyway', 'prove', *option, *words])}`"]
+    option = ["--model"] if library_name(words[0]) else []
+    return [f"for any size: `{command_line(['everyway', 'prove', *option, *words])}`"]
 
 
 def _save(proof: ProtocolProof, queries: Queries, options: ProofOptions) -> None:

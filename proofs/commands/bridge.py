@@ -25,7 +25,7 @@ from everyway.cli.options import (
 from everyway.cli.pictures import save_pictures, validate_picture_paths
 from everyway.cli.preparation import ThreadsOption, environment_of, subject_with_words, warn_of_threads
 from everyway.cli.progress import progress
-from everyway.cli.target import variant_of
+from everyway.cli.target import split_target, variant_of
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
 from everyway.language import UsageError
 from everyway.proofs.bridge.mapping import Bridge
@@ -99,9 +99,7 @@ def find_bridge(word: str) -> Any:
 
     Raises ``UsageError`` if there is none.
     """
-    place, colon, kind = word.rpartition(":")
-    if not colon or "/" in kind:
-        place, kind = word, ""
+    place, kind = split_target(word)
     if not is_python_file(place) and not ("." in place or kind):
         return bridge_from(word)
     module = file_module(place) if is_python_file(place) else named_module(place)

@@ -73,7 +73,7 @@ def test_every_model_of_the_library_is_listed_with_its_variants(everyway):
     words = everyway("list").stdout
     assert widest(words) <= 80
     for name in PLACES:
-        assert any(line.startswith(name) for line in words.splitlines())
+        assert any(line.startswith(f"  {name} ") for line in words.splitlines())
         if variants := model(name).variants():
             count = f"({len(variants)} variant{'' if len(variants) == 1 else 's'})"
             assert count in " ".join(words.split())

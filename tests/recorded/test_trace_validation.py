@@ -220,12 +220,12 @@ def test_opentelemetry_spans_are_ordered_by_start_time(tmp_path):
 
 def test_lines_that_resemble_steps_make_the_outcome_unknown(tmp_path):
     more = [{"event": "health"}, {"event": "comit"}, {"event": "receive", "message": "ping"}]
-    logs = LOGS | {"P1": [LOGS["P1"][0], *more, {"event": "commit", "state": {"fase": 1}}]}
+    logs = LOGS | {"P1": [LOGS["P1"][0], *more, {"event": "commit", "state": {"phas": 1}}]}
     result = explain_logs(TwoPhaseCommit(), write_logs(tmp_path, logs))
     assert result.outcome is Outcome.UNKNOWN
     assert result.left_out == {"no event 'health'": 1, "first start": 1}
     assert [reason.partition(": ")[2] for reason in result.reader.unreadable] == [
         "unknown event 'comit'. Did you mean 'commit'?",
         "unknown message 'ping'",
-        "Participant has no field 'fase'. Did you mean 'phase'?",
+        "Participant has no field 'phas'. Did you mean 'phase'?",
     ]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 import webbrowser
 from contextlib import suppress
 from typing import Annotated, Any
@@ -23,6 +22,7 @@ from everyway.cli.preparation import WORDS, ModelCommand, check_of, environment_
 from everyway.cli.progress import progress
 from everyway.cli.terminal import results
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
+from everyway.support.shell import command_line
 
 DEFAULT_SECONDS = 10.0
 
@@ -66,7 +66,7 @@ def explore(
     with interruptible() as stop_on_signal, progress(is_wanted=True) as show_progress:
         found = run(asked, on_progress=stop_on_signal(show_progress))
     words = [word for word in context.meta.get(WORDS, []) if word not in ("--browser", "--no-browser")]
-    backend = PageBackend(found, shlex.join(["everyway", "explore", *words]))
+    backend = PageBackend(found, command_line(["everyway", "explore", *words]))
     with create_server(backend, port) as server:
         address = page_url(backend, server)
         typer.echo(f"{address}\nPress Ctrl-C to stop.", file=results())

@@ -1,0 +1,39 @@
+"""The usual name of a thing works, or the error names the right one. No suggestion is better than a wrong one."""
+
+import re
+
+import pytest
+
+
+@pytest.mark.parametrize(
+    ("typed", "name"),
+    [("two-phase-commit", "2pc"), ("Three_Phase_Commit", "3pc"), ("local-message-table", "outbox")],
+)
+def test_the_full_name_of_a_protocol_and_its_textbook_variant(everyway, typed, name):
+    assert everyway("show", typed, "--variant", "textbook").stdout.startswith(f"{name} (as-noted)")
+
+
+def test_invariant_selects_a_promise(everyway):
+    assert everyway("check", "2pc", "--crashes", 1, "--invariant", "agreement").exit_code == 0
+
+
+@pytest.mark.parametrize(
+    ("typed", "suggested"),
+    [
+        ("--dfs", ["--search dfs"]),
+        ("--drop=1", ["--losses"]),
+        ("--max-steps=3", ["--max-depth"]),
+        ("--loss=1", ["--losses"]),
+        ("--nodes=3", []),
+        ("--trace", []),
+        ("--byzantine", []),
+        ("--output=x", []),
+    ],
+)
+def test_an_unknown_option_gets_the_right_suggestion_or_none(everyway, typed, suggested):
+    assert re.findall(r"Did you mean '(.*?)'", everyway.complaint("check", "2pc", typed)) == suggested
+
+
+def test_the_list_begins_with_the_classics(everyway):
+    group = everyway("list").stdout.partition("\n\n")[0]
+    assert re.findall(r"(?m)^  (\S+)", group)[:5] == ["2pc", "3pc", "outbox", "paxos", "raft"]
