@@ -23,7 +23,7 @@ from everyway.api.check import run
 from everyway.api.report import Report
 from everyway.explorer import Check, CheckOptions, Finding, Outcome, Verdict
 from everyway.explorer.audit import ENGINE_FAULT
-from everyway.explorer.check import Properties
+from everyway.explorer.check import LIMIT_OPTIONS, Properties
 from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.implicit import is_implicit
@@ -111,7 +111,8 @@ def assert_holds(subject: Any, properties: Properties = None, **options: Unpack[
     """Assert that properties hold in every reachable state under the given bounds, and return the report.
 
     Args:
-        subject: a protocol, a system, or any object with ``initial()`` and ``steps(state)``.
+        subject: a protocol, a name from the library such as ``"2pc"``, a system, or any object with ``initial()`` and
+            ``steps(state)``.
         properties: properties, or names of the model's promises. The default is all its promises.
         options: faults, bounds and search options, as for ``everyway.check``: ``crashes=1, timeouts="early"``. The
             assertion fails if a limit stops the search. With ``strict=True`` it also fails on notices.
@@ -154,7 +155,8 @@ def assert_violated(
 
     Args:
         subject: as for ``assert_holds``, as are the options.
-        properties: the properties that must be violated. The default is all promises, and freedom from deadlock.
+        properties: the properties that must be violated. The default is all promises except the goals of
+            ``possible``, and freedom from deadlock.
         length: if given, the exact number of steps that the shortest counterexample must have.
 
     Raises:
@@ -169,7 +171,10 @@ def assert_violated(
         options["deadlock"] = False  # only what was named must be violated
     options["stop_when_decided"] = True
     report = _run_check(subject, properties, options)
-    for verdict in _requested_verdicts(report) or report.verdicts:
+    expected = _requested_verdicts(report)
+    if properties is None:
+        expected = _without_goals(expected, report)
+    for verdict in expected or report.verdicts:
         if verdict.outcome is not Outcome.VIOLATED:
             outcome = "it holds" if verdict.outcome is Outcome.HOLDS else "it is unknown"
             why = (
@@ -303,7 +308,8 @@ def assert_kept(
     found = report.assumptions
     if verdict.outcome is Outcome.UNKNOWN:
         text = f"the schedule can no longer happen, and the check of all other runs was incomplete: {verdict.why}"
-        if options.get("limits") is None or report.stopped_by == StopReason.INTERRUPT:
+        has_limits = any(options.get(name) is not None for name in ("limits", *LIMIT_OPTIONS))
+        if not has_limits or report.stopped_by == StopReason.INTERRUPT:
             raise CounterexampleFound(f"{text}. Pass limits=Limits(...) to accept a partial search.")
         found += (
             Finding("partial-search", f"no violation lies beyond the limits; {text}", is_assumption=True),
@@ -340,6 +346,12 @@ def _run_check(subject: Any, properties: Properties, options: CheckOptions) -> R
 def _requested_verdicts(report: Report) -> list[Verdict]:
     """Return the verdicts on the requested properties, without the implicit promises."""
     return [verdict for verdict in report.verdicts if not is_implicit(verdict.property)]
+
+
+def _without_goals(verdicts: Sequence[Verdict], report: Report) -> list[Verdict]:
+    """Return the verdicts that are not about goals. If the model has only goals, return its failed handlers, if any."""
+    promises = [verdict for verdict in verdicts if verdict.property.kind is not PropertyKind.POSSIBLE]
+    return promises or [verdict for verdict in report.verdicts if is_implicit(verdict.property)]
 
 
 def _report_findings(system: TransitionSystem, findings: Sequence[Finding], *, strict: bool) -> None:

@@ -37,8 +37,10 @@ from everyway.language.faults import FaultKeywords, Scope
 from everyway.language.shared import State, inherited_action_names
 from everyway.language.time.timing import Bounds, Timing
 from everyway.language.transition_system import TransitionSystem, has_parts, model_of
+from everyway.models import catalogue
 from everyway.support.deprecation import warn
 from everyway.support.naming import enumerated, shown
+from everyway.support.quantity import Count, Duration, Size
 from everyway.support.spelling import normalize_name
 
 from .control.limits import Limits
@@ -74,7 +76,7 @@ class SystemOptions(FaultKeywords, total=False):
     """The fairness assumption of liveness properties: which steps cannot be postponed forever."""
 
 
-class CheckOptions(SystemOptions, total=False):
+class SearchOptions(SystemOptions, total=False):
     """Keyword arguments of ``check``, ``simulate`` and the assertions. None selects the default."""
 
     timing: Timing | None
@@ -99,6 +101,28 @@ class CheckOptions(SystemOptions, total=False):
     """Whether a notice, such as a fault that cannot occur, makes the check fail."""
     reduce: bool
     """Whether to use exact reductions: the same verdicts with far fewer states (``docs/semantics.md``)."""
+
+
+class CheckOptions(SearchOptions, total=False):
+    """Keyword arguments of ``check`` and the assertions. Each limit replaces the same one in ``limits``."""
+
+    max_depth: Count | None
+    """The maximum length of a run, in steps."""
+    max_states: Count | None
+    """The maximum number of states, such as ``"1M"``."""
+    max_seconds: Duration | None
+    """The time limit, such as ``90`` or ``"5min"``."""
+    memory: Size | None
+    """The memory limit, such as ``"4G"``."""
+
+
+LIMIT_OPTIONS = {
+    "max_depth": "max_depth",
+    "max_states": "max_states",
+    "max_seconds": "max_seconds",
+    "memory": "max_memory",
+}
+"""For each option that sets one limit, its field in ``Limits``."""
 
 
 def _tuple(properties: Iterable[Property]) -> tuple[Property, ...]:
@@ -177,6 +201,10 @@ class Check:
         """
         _refuse_unknown(options, CheckOptions)
         given: dict[str, Any] = {name: value for name, value in options.items() if value is not None}
+        limits = {limit: given.pop(name) for name, limit in LIMIT_OPTIONS.items() if name in given}
+        if limits:
+            given["limits"] = attrs.evolve(given.get("limits", Limits()), **limits)
+        subject = _by_name(subject)
         if "timing" in given and "timeouts" not in given and _has_late_timeouts(subject):
             given["timeouts"] = Timeouts.EARLY  # late timeouts ignore the clock
         semantics = {name: given.pop(name) for name in SystemOptions.__annotations__ if name in given}
@@ -267,6 +295,11 @@ def _as_json(value: Any) -> Any:
     return value if isinstance(value, (bool, int, float, str)) or value is None else shown(value)
 
 
+def _by_name(subject: Any) -> Any:
+    """Return the library's model if the subject is a name such as "2pc", and otherwise the subject."""
+    return catalogue.model(subject) if isinstance(subject, str) else subject
+
+
 def _has_late_timeouts(subject: Any) -> bool:
     kind = subject if isinstance(subject, type) else type(subject)
     return issubclass(kind, Protocol) and kind.timeouts in (Timeouts.LATE, Timeouts.LATE.value)
@@ -280,6 +313,7 @@ def as_system(subject: Any, **options: Unpack[SystemOptions]) -> Any:
         UsageError: if the subject is none of these, or does not take the options.
     """
     _refuse_unknown(options, SystemOptions)
+    subject = _by_name(subject)
     given: dict[str, Any] = {name: value for name, value in options.items() if value is not None}
     budgets = {kind: given.pop(kind) for kind in FAULT_KINDS if kind in given}
     if budgets and given.get("faults"):

@@ -13,6 +13,7 @@ from attrs import frozen
 
 from everyway.invariants.property import Broken, Property
 from everyway.support.printable import printable
+from everyway.support.truth_value import true_with_warning
 
 
 class Outcome(Enum):
@@ -69,6 +70,9 @@ class Verdict:
     """Under time bounds: the earliest time of each state on the path, in seconds."""
     trapped: Collection[Any] = frozenset()
     """For a violated ``recoverable``: the states from which the goal cannot be reached."""
+
+    def __bool__(self) -> bool:
+        return true_with_warning(self.outcome is Outcome.HOLDS, self.outcome.value)
 
     @builtins.property
     def length(self) -> int | None:

@@ -2,12 +2,15 @@
 
 A predicate returns ``True`` or ``False``. Instead of ``False`` it may return the reason as a string, or
 ``broken(reason, nodes)`` to also name the nodes involved. In a premise a string has its truth value in Python.
+The predicate of ``always`` or ``every_step`` may instead consist of ``assert`` statements.
 """
 
 from __future__ import annotations
 
+import ast
+import dis
 import inspect
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from enum import Enum
 from functools import partial
 from pathlib import Path
@@ -16,11 +19,12 @@ from typing import Any, NoReturn, overload
 from attrs import field, frozen
 
 from everyway.inspection.places import origin, place_in_model
-from everyway.inspection.source import function_name
+from everyway.inspection.source import definition_of, function_name
 from everyway.language.node import Node
 from everyway.support.errors import EverywayError, ModelError
 
 Predicate = Callable[..., Any]
+_RAISE = dis.opmap["RAISE_VARARGS"]
 
 
 class PropertyKind(Enum):
@@ -106,6 +110,8 @@ class Property:
     """For ``implements``: the specification and the mapping; see ``refinement.py``."""
     role: Role = field(default=Role.GOAL, kw_only=True, repr=False)
     """For atoms: how the formula uses it."""
+    only_asserts: bool = field(default=False, kw_only=True, repr=False)
+    """Whether the predicate answers with ``assert`` statements, so that it is true if it returns None."""
 
     def __attrs_post_init__(self) -> None:
         if not isinstance(self.name, str):
@@ -170,6 +176,8 @@ class Property:
             ) from error
         if isinstance(answer, (bool, Broken)) or (or_none and answer is None):
             return answer
+        if answer is None and self.only_asserts and not is_premise:
+            return True
         if isinstance(answer, str) and (answer or is_premise):
             return bool(answer) if is_premise else answer
         if inspect.iscoroutine(answer):
@@ -283,7 +291,39 @@ def _property_of(
     words = name or function_name(predicate)
     if not words:
         raise ModelError("a property made from a lambda needs a name: always(lambda world: ..., name='...').")
-    return Property(words, kind, predicate, summarize_docstring(predicate), when, repairs)
+    only_asserts = kind in _ASSERTING_KINDS and _only_asserts(predicate)
+    return Property(
+        words, kind, predicate, summarize_docstring(predicate), when, repairs, only_asserts=only_asserts
+    )
+
+
+def _only_asserts(predicate: Predicate) -> bool:
+    """Return whether a function has ``assert`` statements and returns no value.
+
+    In any other function, None is more likely a forgotten ``return``. Under ``python -O`` the statements are missing
+    from the code, so the answer is no.
+    """
+    while isinstance(predicate, partial):
+        predicate = predicate.func
+    code = getattr(predicate, "__code__", None)
+    if (
+        code is None or _RAISE not in code.co_code[::2]
+    ):  # most predicates end here, without parsing their file
+        return False
+    definition = definition_of(code)
+    if not isinstance(definition, ast.FunctionDef):
+        return False
+    statements = list(_own_nodes(definition))
+    returns_value = any(isinstance(node, ast.Return) and node.value is not None for node in statements)
+    return __debug__ and not returns_value and any(isinstance(node, ast.Assert) for node in statements)
+
+
+def _own_nodes(parent: ast.AST) -> Iterator[ast.AST]:
+    """Yield the syntax nodes of a function, without those of the functions that it defines."""
+    for node in ast.iter_child_nodes(parent):
+        if not isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)):
+            yield node
+            yield from _own_nodes(node)
 
 
 def summarize_docstring(predicate: object) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from enum import Enum
 from functools import lru_cache
-from typing import Any, Self, TypeAlias
+from typing import Any, Self, TypeAlias, dataclass_transform
 
 import attrs
 from attrs import frozen
@@ -18,12 +18,13 @@ NodeId: TypeAlias = str
 """A node's name, unique in its protocol, e.g. ``"C"`` or ``"P1"``."""
 
 
+@dataclass_transform(frozen_default=True, field_specifiers=(attrs.field,))
 @frozen
 class Message:
     """Base of all messages: a frozen attrs class whose fields are the message's content.
 
-    A subclass is frozen even without ``@frozen``, which only type checkers need. Diagrams label a message with its
-    class name and its fields; override ``__str__`` for another label.
+    A subclass is frozen even without ``@frozen``. Diagrams label a message with its class name and its fields;
+    override ``__str__`` for another label.
 
     >>> class PreCommit(Message):
     ...     round: int

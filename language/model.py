@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from enum import Enum
+from functools import wraps
 from types import UnionType
 from typing import Any, ClassVar, Literal, TypeVar, Union, get_args, get_origin, get_type_hints
 
@@ -130,6 +131,11 @@ class Model:
     fairness: ClassVar[Fairness] = Fairness()
     """The default fairness for temporal properties."""
 
+    def __init_subclass__(cls, **options: Any) -> None:
+        super().__init_subclass__(**options)
+        if "__init__" in vars(cls) and "__attrs_attrs__" not in vars(cls):  # written by hand
+            cls.__init__ = _advising_parameters(cls.__init__)  # type: ignore[method-assign]
+
     def promises(self) -> Iterable[Any]:
         """Return the properties checked by default."""
         return ()
@@ -222,6 +228,22 @@ class Model:
             _describe(declared.name, getattr(self, declared.name)) for declared in attrs.fields(type(self))
         ]
         return ", ".join([self.title(), *(value for value in values if value)])
+
+
+def _advising_parameters(constructor: Callable[..., None]) -> Callable[..., None]:
+    """Return a constructor whose error says what to write instead of an assignment to ``self``."""
+
+    @wraps(constructor)
+    def initialize(self: Model, /, *arguments: Any, **named: Any) -> None:
+        try:
+            constructor(self, *arguments, **named)
+        except attrs.exceptions.FrozenInstanceError as error:
+            raise ModelError(
+                f"{type(self).__name__}.__init__ assigns to self, but a model is frozen. Decorate the class with "
+                f"@frozen, and declare each argument as a field: size: int = parameter(2)."
+            ) from error
+
+    return initialize
 
 
 def _describe(name: str, value: Any) -> str:

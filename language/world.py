@@ -64,7 +64,9 @@ class World:
     cut_links: frozenset[tuple[NodeId, NodeId]] = field(default=frozenset(), repr=False)
     """The sender and the receiver of each link that is cut."""
 
-    def __getitem__(self, node: NodeId) -> Node:
+    # A type checker cannot know the class of a node from its name, so these methods return Any.
+
+    def __getitem__(self, node: NodeId) -> Any:
         return self.states[self._position(node)]
 
     def __getattr__(self, name: str) -> Any:
@@ -80,14 +82,14 @@ class World:
         """Return the value of the variable cell with this index in ``roster.layout``."""
         return self.cells[place]
 
-    def __iter__(self) -> Iterator[Node]:
+    def __iter__(self) -> Iterator[Any]:
         return iter(self.states)
 
     def __len__(self) -> int:
         return len(self.states)
 
     @overload
-    def nodes(self) -> tuple[Node, ...]: ...
+    def nodes(self) -> tuple[Any, ...]: ...
     @overload
     def nodes(self, kind: type[N]) -> tuple[N, ...]: ...
     def nodes(self, kind: type[Any] = Node) -> tuple[Any, ...]:
@@ -95,7 +97,7 @@ class World:
         return tuple([node for node in self.states if isinstance(node, kind)])
 
     @overload
-    def live(self) -> tuple[Node, ...]: ...
+    def live(self) -> tuple[Any, ...]: ...
     @overload
     def live(self, kind: type[N]) -> tuple[N, ...]: ...
     def live(self, kind: type[Any] = Node) -> tuple[Any, ...]:

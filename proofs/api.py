@@ -28,6 +28,7 @@ from everyway.proofs.protocols.trusted.paths import Refusal
 from everyway.proofs.protocols.trusted.translation.declarations import ranges_of
 from everyway.proofs.protocols.trusted.translation.promises import SAFETY
 from everyway.support.errors import UsageError, did_you_mean
+from everyway.support.truth_value import true_with_warning
 
 Budgets = Mapping[str, int]
 """The most faults of each kind."""
@@ -86,6 +87,9 @@ class PromiseProof:
     are_hints_supplied: bool = False
     """Whether the hints come with the library."""
 
+    def __bool__(self) -> bool:
+        return true_with_warning(self.outcome is ProofOutcome.PROVED, self.outcome.value, "use assert_proved")
+
     @property
     def outcome(self) -> ProofOutcome:
         """Proved, violated, or unknown. A false hint leaves the promise unknown."""
@@ -105,6 +109,9 @@ class ProtocolProof:
     is_interrupted: bool = False
     unlisted: tuple[str, ...] = ()
     """If all promises were asked for: those that the protocol lists only for other parameters. They are unknown."""
+
+    def __bool__(self) -> bool:
+        return true_with_warning(self.outcome is ProofOutcome.PROVED, self.outcome.value, "use assert_proved")
 
     @property
     def outcome(self) -> ProofOutcome:

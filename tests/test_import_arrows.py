@@ -29,7 +29,7 @@ MAY_IMPORT = {
     "postgres": {"support"},
     "language": _SUPPORT,
     "invariants": {*_SUPPORT, "language"},
-    "explorer": _BASE,
+    "explorer": {*_BASE, "models"},
     "executors": {*_BASE, "explorer"},
     "automatic": {*_BASE, "explorer", "executors"},
     "counterexamples": _BASE,

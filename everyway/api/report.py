@@ -27,6 +27,7 @@ from everyway.explorer.vacuity import assumptions, notices
 from everyway.language import UsageError
 from everyway.support.output_files import write_file
 from everyway.support.printable import printable
+from everyway.support.truth_value import true_with_warning
 
 if TYPE_CHECKING:
     from everyway.counterexamples.drawing.theme import ThemeName
@@ -65,6 +66,9 @@ class Report(OldReportAttributes):
     """When the check began, by ``time.monotonic()``."""
     _created: float = field(factory=time.monotonic, init=False, eq=False, repr=False)
     _explained: dict[str, Explanation] = field(factory=dict, init=False, eq=False, repr=False)
+
+    def __bool__(self) -> bool:
+        return true_with_warning(self.outcome is Outcome.HOLDS, self.outcome.value)
 
     @property
     def outcome(self) -> Outcome:

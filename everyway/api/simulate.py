@@ -7,9 +7,15 @@ from typing import Any, Unpack
 from attrs import field, frozen
 
 from everyway.deprecated import accept_old_report_arguments
-from everyway.explorer import Check, CheckOptions, Limits, Outcome, ProgressCallback
+from everyway.explorer import Check, Limits, Outcome, ProgressCallback
 from everyway.explorer.audit import audit
-from everyway.explorer.check import Properties, as_system, refuse_declared_timing
+from everyway.explorer.check import (
+    LIMIT_OPTIONS,
+    Properties,
+    SearchOptions,
+    as_system,
+    refuse_declared_timing,
+)
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.deprecated import progress_callback
 from everyway.explorer.implicit import reported
@@ -73,7 +79,7 @@ def simulate(
     on_progress: ProgressCallback | None = None,
     watcher: ProgressCallback | None = None,
     threads: int | None = None,
-    **options: Unpack[CheckOptions],
+    **options: Unpack[SearchOptions],
 ) -> Simulation:
     """Run random walks through a protocol, a system, or any object with ``initial()`` and ``steps(state)``.
 
@@ -108,7 +114,7 @@ def simulate(
     on_progress = progress_callback(on_progress, watcher, threads)
     walks, steps = parse_count(walks, "walks"), parse_count(steps, "steps")
     max_seconds = parse_duration(max_seconds, "max_seconds")
-    for name in ("search", "limits", "timing", "symmetry", "reduce", "stop_when_decided"):
+    for name in ("search", "limits", "timing", "symmetry", "reduce", "stop_when_decided", *LIMIT_OPTIONS):
         if options.get(name) is not None:
             raise UsageError(
                 f"random walks do not take {name}; limit them with walks, steps and max_seconds."

@@ -15,6 +15,7 @@ from everyway.support.input_files import MalformedFileError, read_lines
 from everyway.support.naming import counted, enumerated, truncate
 from everyway.support.output_files import write_file
 from everyway.support.printable import printable_lines
+from everyway.support.truth_value import true_with_warning
 
 from .counterexample import describe_failure, make_trace
 from .events import LiveEvent, ScheduleFailure
@@ -92,6 +93,9 @@ class LiveReport:
     _replaces_replay: bool = False
     _variation: Variation = field(factory=Variation)
     _differences: tuple[str, ...] = ()
+
+    def __bool__(self) -> bool:
+        return true_with_warning(self.outcome is Outcome.HOLDS, self.outcome.value, "use verify")
 
     @property
     def outcome(self) -> Outcome:

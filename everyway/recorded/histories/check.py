@@ -20,6 +20,7 @@ from everyway.invariants.consistency.checker import is_caused_by_nil_reads
 from everyway.language import UsageError
 from everyway.support.errors import InputLineError
 from everyway.support.naming import counted
+from everyway.support.truth_value import true_with_warning
 
 from .operations import RecordedHistory
 from .specifications import OBJECTS, process_of, specification
@@ -43,6 +44,9 @@ class HistoryReport:
     """Whether a read of nil matched any value, as in Knossos."""
     notices: tuple[str, ...] = ()
     """How the verdict depends on reads of nil."""
+
+    def __bool__(self) -> bool:
+        return true_with_warning(self.outcome is Outcome.HOLDS, self.outcome.value, "compare result.outcome")
 
     @property
     def outcome(self) -> Outcome:

@@ -1,0 +1,94 @@
+"""What a pytest user writes first works, or is refused with the remedy."""
+
+import unittest
+import warnings
+
+import pytest
+
+from everyway import Limits, ModelError, Protocol, UsageError, always, check, every_step, never, simulate
+from everyway.models.two_phase_commit import TwoPhaseCommit
+from everyway.support.truth_value import TruthValueWarning
+from everyway.testing import assert_holds, assert_violated
+
+pytestmark = pytest.mark.filterwarnings("ignore::everyway.testing.FindingWarning")
+
+
+@always
+def all_up(world):
+    for node in world:
+        assert world.is_up(node), f"{node.id} is down"
+
+
+@pytest.mark.parametrize("options", [{"crashes": 1}, {"max_depth": 1}], ids=["violated", "unknown"])
+@pytest.mark.parametrize("test", [bool, unittest.TestCase().assertTrue])
+def test_a_result_that_does_not_hold_warns_when_it_is_tested_for_truth(options, test):
+    report = check("2pc", all_up, **options)
+    for result in (report, report["all up"]):
+        with pytest.warns(TruthValueWarning, match="assert_holds"):
+            assert test(result) is not False
+
+
+def test_a_result_that_holds_is_true_without_a_warning():
+    with warnings.catch_warnings(action="error", category=TruthValueWarning):
+        assert check("2pc", all_up)
+
+
+def test_an_invariant_may_consist_of_asserts():
+    @every_step
+    def no_fault(before, action, after):
+        assert not action.is_fault
+
+    assert_holds("2pc", [all_up, no_fault])
+    report = assert_violated("2pc", [all_up, no_fault], crashes=1, length=1)
+    assert report["all up"].broken.reason == "C is down"
+
+
+def forgets_to_return(world):
+    assert len(world) == 3
+    if world.is_partitioned:
+        return False
+
+
+def never_calls_its_assert(world):
+    def verify():
+        assert len(world) == 0
+
+
+@pytest.mark.parametrize(
+    "promise", [always(forgets_to_return), always(never_calls_its_assert), never(all_up.predicate)], ids=str
+)
+def test_none_is_an_error_in_any_other_predicate(promise):
+    with pytest.raises(ModelError, match="returned None"):
+        check("2pc", promise)
+
+
+def test_assert_violated_ignores_goals_unless_they_are_named():
+    class WithGoal(TwoPhaseCommit):
+        def promises(self):
+            return [all_up, *(goal for goal in super().promises() if goal.name == "commit is possible")]
+
+    assert_violated(WithGoal(), crashes=1)
+    with pytest.raises(AssertionError, match="commit is possible was expected to be violated"):
+        assert_violated(WithGoal(), ["all up", "commit is possible"], crashes=1)
+
+
+def test_limits_have_the_names_of_their_flags():
+    report = check("2pc", all_up, limits=Limits(max_states=99), max_depth=2, max_seconds="1h", memory="64G")
+    assert report.check.limits == Limits(2, 99, 3600, "64G")
+    with pytest.raises(UsageError, match="random walks do not take max_depth"):
+        simulate("2pc", max_depth=2)
+
+
+def test_a_library_model_is_found_by_its_name():
+    assert assert_holds("two-phase-commit", "agreement", crashes=1).statistics.states == 190
+    with pytest.raises(UsageError, match="Did you mean 'paxos'"):
+        assert_holds("paxso")
+
+
+def test_a_constructor_that_assigns_is_told_to_declare_parameters():
+    class Sized(Protocol):
+        def __init__(self, size=2):
+            self.size = size
+
+    with pytest.raises(ModelError, match=r"Sized.__init__ assigns to self.*parameter\(2\)"):
+        Sized()
