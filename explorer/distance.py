@@ -26,6 +26,8 @@ from .verdict import Outcome, Verdict
 NEVER, UNKNOWN = -1, -2
 BYTES_PER_STEP, BYTES_PER_STATE = 12, 32
 """Upper bounds on the memory for the graph and the search through it."""
+MAX_TRANSITIONS = 30_000_000
+"""In a larger graph, distances are ``UNKNOWN``."""
 ABORT_AFTER_SECONDS = 0.1
 """Seconds past the deadline after which a slow call into the model is aborted."""
 _INFINITY = 1 << 30
@@ -132,7 +134,7 @@ class ViolationDistances:
     def _build_graph(self) -> _Graph:
         assert self._search is not None
         statistics = self._search.statistics
-        if statistics.states > MAX_ROWS:
+        if statistics.states > MAX_ROWS or statistics.transitions > MAX_TRANSITIONS:
             raise MemoryError
         self._search.memory.claim(
             BYTES_PER_STEP * statistics.transitions + BYTES_PER_STATE * statistics.states

@@ -1,12 +1,13 @@
 """Explains a violation: which faults it needs, and which other steps would have avoided it.
 
-This uses the explored state graph, and one further check for each fault that is removed. All of it has a time limit;
-results that were not computed in time are reported as unknown. The blamed steps need only the run, and are in
-``counterexamples/causes/``.
+This uses the explored state graph, and one further check for each fault that is removed. These are limited by counts,
+so the result does not depend on the machine's speed; what exceeds them is reported as unknown. The clock matters only
+under the user's time limit, or if a model hangs. The causes need only the run, and are in ``counterexamples/causes/``.
 """
 
 from __future__ import annotations
 
+import math
 import re
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -28,20 +29,30 @@ from everyway.invariants.property import PropertyKind
 from everyway.language import FAULT_KINDS, Action, EverywayError, Kind, Model, Protocol, System, Timeouts
 from everyway.language.action import is_fault
 from everyway.language.faults import FAULTS, UNLIMITED
-from everyway.language.transition_system import TransitionSystem, model_of
+from everyway.language.transition_system import TransitionSystem, has_parts, initial_nodes, model_of
 
 if TYPE_CHECKING:
     from everyway.explorer.timed.search import TimedSearch
 
-MAX_STATES = 2_000_000
-UNLIMITED_SLACK_SECONDS = 10.0
-"""By how much a part of an explanation may exceed its time if the check has no time limit."""
+MIN_STATES, MAX_STATES = 50_000, 2_000_000
+"""A further search may visit as many states as the check that it explains, within this range."""
+MIN_SLOW_STATES = 4_000
+"""Replaces ``MIN_STATES`` where each state runs Python code: without tables, with zones, or with production code."""
 _MARGIN_FAULTS = ("losses", "crashes", "duplicates", "partitions")
 """The kinds of fault for which ``fault_margins`` always raises the budget by one, in this order."""
 
 
+def further_limits(check: Check, searched_states: int, seconds: float) -> Limits:
+    """Return the limits of each further search that explains a check, given how many states that one has visited."""
+    has_tables = has_parts(check.system) and check.timing is None and check.engine != "reference"
+    runs_code = any(node._runs() for node in initial_nodes(check.system).values())
+    minimum = MIN_STATES if has_tables and not runs_code else MIN_SLOW_STATES
+    states = min(max(searched_states, minimum), MAX_STATES)
+    return Limits(max_states=states, max_seconds=seconds, max_memory=check.limits.max_memory)
+
+
 def explain(
-    check: Check, verdict: Verdict, trace: Trace, distances: ViolationDistances, seconds: float
+    check: Check, verdict: Verdict, trace: Trace, distances: ViolationDistances, limits: Limits
 ) -> Explanation:
     """Return the explanation of a counterexample.
 
@@ -50,38 +61,35 @@ def explain(
         verdict: the violation.
         trace: the replayed counterexample.
         distances: each state's distance to a violation; see ``everyway.explorer.distance``.
-        seconds: the time budget for the further checks.
+        limits: see ``further_limits``. The further checks share its time.
     """
     mistake, is_wrong = _describe_variant(model_of(check.system))
     if not trace.is_violation:
         return Explanation(mistake, is_wrong)
-    return Explanation(
-        mistake,
-        is_wrong,
-        tuple(_needs(check, verdict, trace, seconds)),
-        _ways_out(check, verdict, trace, distances, seconds)
-        if check.timing is None
-        else try_until(
-            _deadline(check, 2 * seconds),
-            lambda: _timed_ways_out(check, verdict, distances.search, 2 * seconds),
-        ),
-    )
+    needs = tuple(_needs(check, verdict, trace, limits))
+    if check.timing is None:
+        ways_out = _ways_out(check, verdict, trace, distances, limits)
+    else:
+        ways_out = try_until(
+            _deadline(limits), lambda: _timed_ways_out(check, verdict, distances.search, limits)
+        )
+    return Explanation(mistake, is_wrong, needs, ways_out)
 
 
-def _deadline(check: Check, seconds: float) -> float:
-    """Return the ``time.monotonic()`` value at which work with a budget of ``seconds`` is aborted."""
-    slack = UNLIMITED_SLACK_SECONDS if check.limits.max_seconds is None else ABORT_AFTER_SECONDS
-    return time.monotonic() + seconds + slack
+def _deadline(limits: Limits) -> float:
+    """Return the ``time.monotonic()`` value at which work that starts now is aborted."""
+    seconds = math.inf if limits.max_seconds is None else limits.max_seconds
+    return time.monotonic() + seconds + ABORT_AFTER_SECONDS
 
 
-def _decide(check: Check, seconds: float) -> tuple[tuple[Verdict, ...], Statistics] | None:
+def _decide(check: Check, limits: Limits, deadline: float) -> tuple[tuple[Verdict, ...], Statistics] | None:
     """Return the verdicts of a further check and its statistics; None if it had to be aborted."""
 
     def run() -> tuple[tuple[Verdict, ...], Statistics]:
-        search = explore(evolve(check, limits=_limits(check, seconds), spill=None))
+        search = explore(evolve(check, limits=limits, spill=None))
         return tuple(search.verdicts()), search.statistics
 
-    return try_until(_deadline(check, seconds), run)
+    return try_until(deadline, run)
 
 
 def _describe_variant(model: Any) -> tuple[str, bool]:
@@ -94,12 +102,12 @@ def _describe_variant(model: Any) -> tuple[str, bool]:
 
 
 def _ways_out(
-    check: Check, verdict: Verdict, trace: Trace, distances: ViolationDistances, seconds: float
+    check: Check, verdict: Verdict, trace: Trace, distances: ViolationDistances, limits: Limits
 ) -> tuple[tuple[str, ...], ...] | None:
     """Return, for each step of a run, the alternatives after which no violation is reachable; None if unknown."""
     if trace.loop is not None or UNKNOWN in distances.of(verdict, trace.states):
         return None
-    found, deadline = [], _deadline(check, seconds)
+    found, deadline = [], _deadline(limits)
     for before, after in zip(trace.states, trace.states[1:], strict=False):
         # Expanding even one state can take long, because late timeouts need a search for livelocks.
         steps = try_until(deadline, partial(_steps, check.system, before))
@@ -127,13 +135,13 @@ def _steps(system: TransitionSystem, state: Any) -> list[tuple[Any, Any]]:
 
 
 def _timed_ways_out(
-    check: Check, verdict: Verdict, search: TimedSearch | None, seconds: float
+    check: Check, verdict: Verdict, search: TimedSearch | None, limits: Limits
 ) -> tuple[tuple[str, ...], ...] | None:
     """Return the ways out in a timed check, where the safety of a state depends on its clocks."""
     from everyway.explorer.timed.ways_out import ways_out
 
     # The automatic search keeps no zones, so its ways out are unknown.
-    found = None if search is None else ways_out(search, verdict.property, seconds)
+    found = None if search is None else ways_out(search, verdict.property, limits.max_states or MAX_STATES)
     if found is None:
         return None
     return tuple(tuple(dict.fromkeys(told(action, check.system) for action in ways)) for ways in found)
@@ -145,24 +153,12 @@ def _only_consumes_a_fault(action: Any) -> bool:
     return is_discarded or is_fault(action)
 
 
-def _limits(check: Check, seconds: float) -> Limits:
-    """Return the limits for a further check."""
-    return Limits(max_states=MAX_STATES, max_seconds=seconds, max_memory=check.limits.max_memory)
-
-
-def _needs(check: Check, verdict: Verdict, trace: Trace, seconds: float) -> Iterator[Need]:
+def _needs(check: Check, verdict: Verdict, trace: Trace, limits: Limits) -> Iterator[Need]:
     """Yield the outcome without each fault of the run, without early timeouts, and without the variant's change."""
-    experiments = list(_experiments(check, verdict, trace))
-    until, overtime = time.monotonic() + seconds, _deadline(check, seconds)
-    for number, (what, without, make_check) in enumerate(experiments):
-        left = max((until - time.monotonic()) / (len(experiments) - number), 0.05)
-        is_late = time.monotonic() > overtime
+    deadline = _deadline(limits)
+    for what, without, make_check in _experiments(check, verdict, trace):
         try:
-            found = (
-                None
-                if is_late
-                else _decide(evolve(make_check(), limits=check.limits, stop_when_decided=True), left)
-            )
+            found = _decide(evolve(make_check(), stop_when_decided=True), limits, deadline)
         except (
             EverywayError
         ):  # the original protocol may lack the property, or the property may require the removed fault
@@ -178,7 +174,7 @@ def _needs(check: Check, verdict: Verdict, trace: Trace, seconds: float) -> Iter
 def fault_margins(check: Check, verdicts: Sequence[Verdict], seconds: float) -> dict[str, list[Need]]:
     """For each property that holds, return its outcome with one more fault of each kind, by property name.
 
-    Outcomes that were not computed within ``seconds`` are left out.
+    Outcomes that exceed the smallest ``further_limits``, or ``seconds`` in all, are left out.
     """
     system = check.system
     kept = tuple(verdict.property for verdict in verdicts if verdict.outcome is Outcome.HOLDS)
@@ -186,17 +182,17 @@ def fault_margins(check: Check, verdicts: Sequence[Verdict], seconds: float) -> 
     found: dict[str, list[Need]] = {prop.name: [] for prop in kept}
     if not kept or check.timing is not None or not isinstance(system, System):
         return found
-    until = time.monotonic() + seconds
+    limits = further_limits(check, 0, seconds)
+    deadline = _deadline(limits)
     asked = [kind for kind, budget in system.faults if budget and FAULTS[kind].is_on_request]
     kinds = [kind for kind in (*_MARGIN_FAULTS, *asked) if kind not in system.faults.unlimited]
-    for number, kind in enumerate(kinds):
-        left = (until - time.monotonic()) / (len(kinds) - number)
-        if left <= 0:
-            break
+    for kind in kinds:
         budget = getattr(system.faults, kind)
-        harder = _vary(system, faults=evolve(system.faults, **{kind: evolve(budget, count=budget.count + 1)}))
+        harder = system.replace(
+            faults=evolve(system.faults, **{kind: evolve(budget, count=budget.count + 1)})
+        )
         try:
-            decided = _decide(evolve(check, system=harder, properties=kept), left)
+            decided = _decide(evolve(check, system=harder, properties=kept), limits, deadline)
         except EverywayError:  # the model may not support this kind of fault
             continue
         if decided is None:
@@ -214,12 +210,6 @@ def fault_margins(check: Check, verdicts: Sequence[Verdict], seconds: float) -> 
     return found
 
 
-def _vary(system: System, **changes: Any) -> System:
-    """Return a system that differs in some arguments of its constructor."""
-    names = ("protocol", "faults", "timeouts", "network", "fairness")
-    return System(**{name: getattr(system, name) for name in names} | changes)
-
-
 def _experiments(
     check: Check, verdict: Verdict, trace: Trace
 ) -> Iterator[tuple[str, str, Callable[[], Check]]]:
@@ -229,7 +219,7 @@ def _experiments(
     system, prop = check.system, verdict.property
 
     def checked(**others: Any) -> Check:
-        return evolve(check, system=_vary(system, **others), properties=(prop,))
+        return evolve(check, system=system.replace(**others), properties=(prop,))
 
     if isinstance(system, System):
         spent = zip(FAULT_KINDS, trace.states[0].left, trace.states[-1].left, strict=True)
@@ -271,5 +261,5 @@ def _check_of_original(check: Check, model: Model, name: str) -> Check:
     textbook = kind(**{k: v for k, v in values.items() if type(v) is int or v != own[k]})
     system: Model | System = textbook
     if isinstance(check.system, System) and isinstance(textbook, Protocol):
-        system = _vary(check.system, protocol=textbook)
+        system = check.system.replace(protocol=textbook)
     return Check.of(system, name, timing=check.timing, deadlock=False)

@@ -33,9 +33,6 @@ if TYPE_CHECKING:
     from everyway.counterexamples.trace import Trace
     from everyway.executors.pool import Place
 
-EXPLANATION_SECONDS = 3.0
-"""The time for the further searches that explain one break."""
-
 
 class ClimbOptions(FaultKeywords, total=False):
     """The options that all checks of an automatic search share. None selects the default."""
@@ -206,10 +203,10 @@ def trace_of(found: Break, must_abort: Callable[[], bool] | None = None) -> Trac
 def report_of(found: Break) -> Report:
     """Return a break as the result of a single check, which can explain it and has a run page.
 
-    The states around the run are searched again when they are needed, for a few seconds at most.
+    The states around the run are searched again when they are needed, within the limits of an explanation.
     """
     if not found.reports:
-        limits = Limits(max_seconds=EXPLANATION_SECONDS, max_memory=found.check.limits.max_memory)
+        limits = Limits(max_memory=found.check.limits.max_memory)
         check = attrs.evolve(
             found.check,
             properties=[found.verdict.property],

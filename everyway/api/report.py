@@ -35,6 +35,10 @@ if TYPE_CHECKING:
     from everyway.counterexamples.trace import Trace
     from everyway.explorer.distance import ViolationDistances
 
+MAX_STAGE_SECONDS = 60.0
+"""Ends a stage of an explanation if the model is far slower than usual, or never returns."""
+INTERRUPTED_STAGE_SECONDS = 2.0
+"""After Ctrl-C the user expects a quick exit."""
 MIN_STAGE_SHARE, MIN_STAGE_SECONDS = 0.015, 0.15
 """The minimum time for each stage of an explanation, even past the time limit: this share of it plus these seconds."""
 DRAWING_SHARE = 0.1
@@ -170,10 +174,13 @@ class Report(OldReportAttributes):
         """The distance to violation of each searched state, for each property."""
         from everyway.explorer.distance import ViolationDistances
 
+        from .explanation import further_limits
+
         search = self.search
         if self.stopped_by == StopReason.DECIDED and self.check.timing is None:
             # Distances also need the states after the first violation.
-            limits = evolve(self.check.limits, max_seconds=self.patience)
+            limits = further_limits(self.check, 2 * self.statistics.states, self.patience)
+            limits = evolve(limits, max_depth=self.check.limits.max_depth)
             search = explore(
                 evolve(self.check.with_implicit_promises(), limits=limits, stop_when_decided=False)
             )
@@ -181,14 +188,13 @@ class Report(OldReportAttributes):
 
     @property
     def patience(self) -> float:
-        """The time budget for each stage of an explanation, in seconds: the check's duration, clamped to 2 to 20.
+        """The time limit of each stage of an explanation, in seconds. Normally its limit on counted work comes first.
 
         There are up to three stages: continuing the search past a violation, computing distances, and running further
         checks. Under a time limit they share the remaining time, but each gets a small minimum.
         """
         spent, limit = self.statistics.seconds, self.check.limits.max_seconds
-        # After Ctrl-C the user expects a quick exit.
-        usual = 2.0 if self.stopped_by == StopReason.INTERRUPT else min(max(spent, 2.0), 20.0)
+        usual = INTERRUPTED_STAGE_SECONDS if self.stopped_by == StopReason.INTERRUPT else MAX_STAGE_SECONDS
         if limit is None:
             return usual
         left = limit - max(spent, self._created - self.began)  # deciding properties takes time too
@@ -205,20 +211,20 @@ class Report(OldReportAttributes):
     def explanation(self, verdict: Verdict, trace: Trace | None = None) -> Explanation:
         """Explain a violation: which faults it needed, and which other steps would have avoided it.
 
-        This runs further checks, within the time budget of ``patience``. The result is cached.
+        This runs further checks, which are limited by counted work. The result is cached.
 
         Args:
             verdict: a verdict with a counterexample.
             trace: that counterexample, if it has already been replayed.
         """
-        from .explanation import explain
+        from .explanation import explain, further_limits
 
         name = verdict.property.name
         if name not in self._explained:
             runs = {one.path for one in self.verdicts if one.outcome is Outcome.VIOLATED}
-            seconds = 0.4 * self.patience / max(len(runs), 1)
+            limits = further_limits(self.check, self.statistics.states, self.patience / max(len(runs), 1))
             trace = trace or self.trace(verdict)
-            self._explained[name] = explain(self.check, verdict, trace, self.dangers, seconds)
+            self._explained[name] = explain(self.check, verdict, trace, self.dangers, limits)
         return self._explained[name]
 
     def __repr__(self) -> str:

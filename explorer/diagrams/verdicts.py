@@ -16,7 +16,7 @@ from everyway.language.reads import Read
 
 from .adapter import UnsupportedError
 from .counting import count
-from .mdd import Change, StateSet
+from .mdd import Change, StateSet, WorkLimitError
 from .paths import PathFinder
 from .predicates import Judgement, StateEvaluator, StepEvaluator
 from .space import StateSpace, Transitions
@@ -45,6 +45,10 @@ class Worlds(Set[Hashable]):
         return bool(self._space.singleton(world) & self._states)
 
 
+MIN_DISTANCE_WORK = 6_000_000
+"""The least work that distances to violations may take, in the units of ``Manager.work``."""
+
+
 class Decider:
     """Decides properties on the states that were reached.
 
@@ -64,6 +68,7 @@ class Decider:
         self._ends: StateSet | None = None
         self._all_steps: Transitions | None = None
         self._violations: dict[Property, StateSet] = {}
+        self._distance_work_end: int | None = None
         self._within_steps: dict[Property, tuple[StateSet, list[StateSet]]] = {}
         """For each property the states that can reach a violation, and those that can within 0, 1, ... steps."""
         self.begin(0, is_complete=False)
@@ -197,6 +202,16 @@ class Decider:
 
     def distances(self, prop: Property, worlds: Sequence[Any]) -> list[int | None] | None:
         """Return the number of steps from each world to a violation; see ``DiagramSearch.distances``."""
+        manager = self._space.manager
+        if self._distance_work_end is None:  # all calls together may repeat the work of the search
+            self._distance_work_end = manager.work + max(manager.work, MIN_DISTANCE_WORK)
+        try:
+            with manager.work_limit(self._distance_work_end - manager.work):
+                return self._compute_distances(prop, worlds)
+        except WorkLimitError:
+            return None
+
+    def _compute_distances(self, prop: Property, worlds: Sequence[Any]) -> list[int | None] | None:
         space, singletons = self._space, [self._space.singleton(world) for world in worlds]
         if prop not in self._violations or not all(state & space.reached for state in singletons):
             return None

@@ -6,7 +6,6 @@ separate search decides whether a violation is still reachable. So a way out is 
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -22,12 +21,14 @@ from .zone import Zone
 Zones = dict[Location, list[Zone]]
 
 
-def ways_out(search: TimedSearch, prop: Property, seconds: float) -> list[tuple[Action, ...]] | None:
-    """Return the ways out before each step of a property's counterexample; None if time ran out.
+def ways_out(search: TimedSearch, prop: Property, max_states: int) -> list[tuple[Action, ...]] | None:
+    """Return the ways out before each step of a property's counterexample; None if that takes too many states.
 
     Faults and dropped messages are excluded: they prevent a violation only by using up a budget.
     """
-    until = time.monotonic() + seconds
+    if prop not in search.properties or search.properties.index(prop) not in search.found:
+        return None  # another engine has found the counterexample
+    states_left = max_states
     states, edges = search.way_of(search.properties.index(prop))
     safe: Zones = {}
     doomed: Zones = {}
@@ -44,8 +45,9 @@ def ways_out(search: TimedSearch, prop: Property, seconds: float) -> list[tuple[
                 continue
             # A step may lead to several zones, and is a way out only if all of them are safe.
             if fates.get(step, True):
-                left = Limits(max_seconds=max(until - time.monotonic(), 0))
+                left = Limits(max_states=max(states_left, 0))
                 rest = _Continuation(search, prop, (edge.target, after), safe, doomed, left).run()
+                states_left -= rest.statistics.states
                 if rest.found:
                     for place, values in rest.way_of(0)[0]:
                         doomed.setdefault(place, []).append(values)

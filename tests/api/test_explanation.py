@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from patience import patience  # noqa: F401
-
 from everyway import check
+from everyway.api import explanation as further_checks
 from everyway.api.explanation import fault_margins
 from everyway.counterexamples.explanation import Explanation, blamed_steps
 from everyway.counterexamples.trace import Trace
@@ -66,3 +65,12 @@ def test_a_count_of_reduced_states_is_called_so() -> None:
     _, explanation = explained(ThreePhaseCommit(), "agreement", partitions=1, reduce=True)
     [need] = explanation.needs
     assert str(need) == f"a partition: without one the promise holds in all {need.states} reduced states"
+
+
+def test_a_further_check_is_limited_by_the_states_of_the_first_one(monkeypatch) -> None:
+    monkeypatch.setattr(further_checks, "MIN_STATES", 1)
+    _, explanation = explained(ThreePhaseCommit(), "agreement", partitions=1)
+    assert [(need.outcome, need.states) for need in explanation.needs] == [("holds", 68)]
+    monkeypatch.setattr(further_checks, "MAX_STATES", 30)
+    _, explanation = explained(ThreePhaseCommit(), "agreement", partitions=1)
+    assert [(need.outcome, need.states) for need in explanation.needs] == [("unknown", 30)]

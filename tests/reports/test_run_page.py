@@ -9,7 +9,6 @@ import pytest
 from attrs import frozen
 from browser import PROGRAM, Browser, one_chromium  # noqa: F401
 from faulty_models import Link, Migration, Webhooks
-from patience import patience  # noqa: F401
 
 from everyway import Node, Protocol, Report, Steps, always, check, choice
 from everyway.counterexamples.drawing.layout import routes

@@ -52,7 +52,7 @@ def test_ways_out_are_those_of_digital_clocks(variant: str, faults: Faults, time
     search = TimedSearch(system, timing, (agreement,)).run()
     (verdict,) = search.verdicts()
     assert verdict.path is not None
-    found = ways_out(search, agreement, 1000)
+    found = ways_out(search, agreement, 1_000_000)
     assert found is not None
     steps, can_break = doomed(TimedSystem(system, timing))
     here = set(TimedSystem(system, timing).initial())
