@@ -26,6 +26,7 @@ from everyway.language.transition_system import TransitionSystem
 
 from .control.limits import Limits
 from .control.stop_reason import StopReason
+from .fault_branches import fault_branches
 from .reference import Exploration
 from .search import Step
 from .time_limit import TimeLimit
@@ -34,15 +35,18 @@ from .verdict import Outcome, Verdict, Visit
 MAX_FIRST_STATES = 300
 """Number of states that are expanded in breadth-first order."""
 MAX_WALKS, MAX_WALK_STEPS, MAX_WALK_STATES = 20, 200, 400
-"""Limits on the number of random walks, on the length of each, and on the new states that all of them expand."""
+"""Limits on the walks from initial states, on the length of a walk, and on the new states that all walks expand."""
 MAX_PURITY_WALK_STEPS = 30
 """The length of a walk if no property is evaluated. The search may be incomplete then, and the states unbounded."""
 WALK_STEPS_PER_STATE = 4
 """If the first states are all that is sampled, walks only serve temporal properties, and have this many steps."""
 FAULT_RATE = 0.15
-"""How often a walk may choose a fault. With equal chances, most walks would spend their budget in the first steps."""
+"""How often a walk may choose a further fault. With equal chances, most would spend their budgets at once."""
 WORK_PER_LOOKAHEAD = 3
 """The work of expanding one state in the look-ahead of late timeouts."""
+
+Beginning = tuple[list[Visit], float]
+"""The first visits of a walk, which is continued in place, and its fault rate from there on."""
 
 
 class Sample(Exploration):
@@ -70,6 +74,7 @@ class Sample(Exploration):
         """The work done so far."""
         self._max_work = math.inf
         self._steps_of: dict[Any, list[Step]] = {}
+        self._rng = random.Random(0)
         self._walks: list[list[Visit]] = []
         self._chosen: dict[Any, None] = {}
         """The states that were chosen for expansion, including those at the depth limit."""
@@ -86,9 +91,12 @@ class Sample(Exploration):
         first = self._states.add_initial(itertools.islice(starts, int(min(states, MAX_FIRST_STATES)) + 1))
         self._within(work / 2, lambda: self._expand_first(first, min(states, MAX_FIRST_STATES)))
         if states > MAX_FIRST_STATES and not all(self._states.is_expanded):
-            self._within(work, lambda: self._walk(first, math.inf))
+            self._within(
+                work, lambda: self._walk(self._with_spread_faults(first), MAX_WALKS * MAX_WALK_STEPS)
+            )
         elif first and any(prop.kind is PropertyKind.TEMPORAL for prop in self.properties):
-            self._within(work, lambda: self._walk(first, WALK_STEPS_PER_STATE * len(self.states)))
+            max_steps = WALK_STEPS_PER_STATE * len(self.states)
+            self._within(work, lambda: self._walk(self._from_starts(first, FAULT_RATE), max_steps))
         self.stopped_by = StopReason.MAX_STATES  # so that it decides only what a partial search can
         return self
 
@@ -117,31 +125,44 @@ class Sample(Exploration):
         while waiting and len(self._chosen) < count and self.work < self._max_work:
             waiting += self._choose(waiting.popleft())
 
-    def _walk(self, first: Sequence[int], max_steps: float) -> None:
-        """Take random walks with this many steps in all, until the limits on work and new states are reached."""
-        rng, max_chosen = random.Random(0), len(self._chosen) + MAX_WALK_STATES
+    def _walk(self, beginnings: Iterable[Beginning], max_steps: int) -> None:
+        """Continue walks at random, with this many steps in all, until the limits on work and states are reached."""
+        max_chosen = len(self._chosen) + MAX_WALK_STATES
+        max_length = MAX_WALK_STEPS if self.properties else MAX_PURITY_WALK_STEPS
         # A trap that only a repair leaves would be left by every walk before all its states are expanded.
         has_such_traps = any(
             prop.kind is PropertyKind.RECOVERABLE and not prop.repairs for prop in self.properties
         )
-        for number in range(MAX_WALKS):
-            state = self.states[rng.choice(first)]
-            walk = [Visit(None, state)]
+        for number, (walk, fault_rate) in enumerate(beginnings):
             self._walks.append(walk)
-            for _ in range(MAX_WALK_STEPS if self.properties else MAX_PURITY_WALK_STEPS):
+            max_steps -= len(walk) - 1
+            while len(walk) <= max_length:
                 if len(self._chosen) >= max_chosen or self.work >= self._max_work or max_steps <= 0:
                     return
+                state = walk[-1].state
                 self._choose(self._states.numbers[state])
                 steps = [step for step in self._steps_of.get(state, ()) if step[1] != state]
                 if has_such_traps and number % 2:
                     steps = [step for step in steps if not is_repair(step[0])]
-                if rng.random() >= FAULT_RATE:
+                if self._rng.random() >= fault_rate:
                     steps = [step for step in steps if not is_fault(step[0])] or steps
                 if not steps:
                     break
-                action, state = rng.choice(steps)
-                walk.append(Visit(action, state))
+                walk.append(Visit(*self._rng.choice(steps)))
                 max_steps -= 1
+
+    def _from_starts(self, first: Sequence[int], fault_rate: float) -> Iterator[Beginning]:
+        for _ in range(MAX_WALKS):
+            yield [Visit(None, self.states[self._rng.choice(first)])], fault_rate
+
+    def _with_spread_faults(self, first: Sequence[int]) -> Iterator[Beginning]:
+        """Yield walks that avoid faults. Once ``_walk`` has completed one, yield its branches."""
+        for walk, fault_rate in self._from_starts(first, fault_rate=0):
+            yield walk, fault_rate
+            branches = fault_branches(walk, self._steps_of, lambda: self.work, self._rng)
+            # A run that ends early, as after a veto, leaves most of the work to longer ones.
+            for branch in itertools.islice(branches, len(walk)):
+                yield branch, FAULT_RATE
 
     def _violating_walk(self, prop: Property) -> Verdict | None:
         """Return a fair lasso among the walks that violates a temporal property, if there is one.

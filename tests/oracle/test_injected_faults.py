@@ -339,11 +339,12 @@ def test_a_fault_of_the_walks_on_tables_is_noticed_by_the_oracle():
 
 
 def test_a_large_check_of_a_library_model_has_more_than_the_small_audit(monkeypatch):
+    subject = model("2pc")(participants=3)
     options = {"crashes": 1, "restarts": 1, "losses": 1, "symmetry": False}
-    with one_channel_is_reliable.injected():
-        assert check(TWO_PHASE, "agreement", **options).stopped_by == "audit"
+    with messages_to_crashed_nodes_stay.injected():
+        assert check(subject, "agreement", **options).stopped_by == "audit"
         monkeypatch.setattr(audit, "TRANSITIONS_PER_WORK", audit.TRANSITIONS_PER_SMALL_WORK)
-        assert check(TWO_PHASE, "agreement", **options).is_complete
+        assert check(subject, "agreement", **options).is_complete
 
 
 def test_a_false_trap_is_refused_by_the_automatic_search():
