@@ -28,7 +28,7 @@ from everyway import (
     volatile,
 )
 from everyway.api.frontier import survival
-from everyway.api.schedules import replay_schedule, spell
+from everyway.api.schedules import replay_schedule, spell, unknown_name
 from everyway.counterexamples.render import save
 from everyway.counterexamples.terminal import to_text
 from everyway.explorer.check import as_system
@@ -228,6 +228,7 @@ def test_a_run_with_the_fault_is_shrunk_stored_and_drawn(kind, tmp_path):
     verdict = report["no fault"]
     assert shrink_path(report.system, verdict.property, verdict.path) == verdict.path
     schedule = [spell(visit.action) for visit in verdict.path[1:]]
+    assert {unknown_name(report.system, step) for step in schedule} == {""}
     trace = report.trace(verdict)
     assert replay_schedule(report.check, schedule, None).violation.states == trace.states
     words = [word.removesuffix("s") for word in trace.steps[-1].description.split()[:3]]
