@@ -5,19 +5,21 @@ Run ``python docs/generate.py TARGET...``; without a target it makes all but ``s
 - ``pictures``: the diagrams in ``docs/pictures``.
 - ``summaries``: ``models/summaries.txt``.
 - ``claims``: ``claims.md``.
-- ``frontiers``, ``state-counts``: their sections of ``library.md``. Each takes many minutes.
+- ``frontiers``, ``state-counts``: their sections of ``library.md``. Each takes many minutes; with ``--model NAME``
+  they search only that model, and keep the results of the others.
 - ``site``: the documentation as a web site, in ``build/site``.
 """
 
 from __future__ import annotations
 
+import argparse
 import math
 import re
 import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from pathlib import Path
 
 from everyway import Limits, check, climb
@@ -44,6 +46,7 @@ MAX_STATES = 2_000_000
 OUT_OF_MEMORY_STATES = 100_000
 """The lower bound reported for a search that runs out of memory, since the exact count depends on the machine."""
 FRONTIERS_HEADING, STATE_COUNTS_HEADING = "## Faults that each protocol survives", "## State counts"
+BUGS_HEADING = "## Bugs in the wrong variants"
 
 
 def legend() -> list[str]:
@@ -131,8 +134,21 @@ def library_page(frontiers: str | None = None, state_counts: str | None = None) 
     )
 
 
-def state_counts_section() -> str:
-    """Return the section on state counts, by checking every model and variant."""
+def listed_cells(heading: str) -> dict[tuple[str, str], str]:
+    """Return the rest of each table row in a section of ``library.md``, by model and variant."""
+    rows = re.findall(r"^\| (\S+) \| (\S*) \| (.*) \|$", listed_section(heading), re.M)
+    return {(name, variant): cells for name, variant, cells in rows}
+
+
+def listed_section(heading: str) -> str:
+    """Return the text of ``library.md`` from a heading to the next one of any level; "" if the heading is missing."""
+    _, found, rest = LIBRARY.read_text(encoding="utf-8").partition(f"{heading}\n")
+    return found + rest.partition("\n#")[0]
+
+
+def state_counts_section(searched: Container[str] = PLACES) -> str:
+    """Return the section on state counts. Models that are not ``searched`` keep the rows that they have."""
+    listed = listed_cells(STATE_COUNTS_HEADING)
     lines = [
         STATE_COUNTS_HEADING,
         "",
@@ -146,8 +162,10 @@ def state_counts_section() -> str:
     for name in PLACES:
         kind = model(name)
         for variant, varied in [("", kind), *kind.variants().items()]:
-            row = state_count(varied)
-            print(name, variant, row, file=sys.stderr, flush=True)
+            row = listed.get((name, variant))
+            if row is None or name in searched:
+                row = state_count(varied)
+                print(name, variant, row, file=sys.stderr, flush=True)
             lines.append(f"| {name} | {variant} | {row} |")
     return "\n".join([*lines, ""])
 
@@ -168,13 +186,21 @@ def state_count(kind: type[Model]) -> str:
     return f"{bounds} | {counts} | {seconds:.1f}"
 
 
-def frontiers_section() -> str:
-    """Return the sections on survived faults and on bugs, by searching every protocol and wrong variant."""
+def frontiers_section(searched: Container[str] = PLACES) -> str:
+    """Return the sections on survived faults and on bugs. Models that are not ``searched`` keep their results."""
+    frontiers: list[str] = []
+    for name in PLACES:
+        if issubclass(model(name), Protocol):
+            kept = "" if name in searched else listed_section(f"### {name}")
+            frontiers.append(kept or "\n".join(frontier_of(name)))
+    listed = listed_cells(BUGS_HEADING)
     found: list[str] = []
     missed: list[str] = []
     for name, variant in wrong_variants():
-        row = bug_of(name, variant)
-        print(name, variant, row, file=sys.stderr, flush=True)
+        row = listed.get((name, variant))
+        if row is None or name in searched:
+            row = bug_of(name, variant)
+            print(name, variant, row, file=sys.stderr, flush=True)
         (found if row != MISSED else missed).append(f"| {name} | {variant} | {row} |")
     return "\n".join(
         [
@@ -184,8 +210,8 @@ def frontiers_section() -> str:
             f"{PROTOCOL_STATES:,} states. A longer search",
             "covers more combinations of faults. [What a protocol survives](frontier.md) explains the notation.",
             "",
-            *(line for name in PLACES if issubclass(model(name), Protocol) for line in frontier_of(name)),
-            "## Bugs in the wrong variants",
+            *frontiers,
+            BUGS_HEADING,
             "",
             f"The same search finds the bug in {len(found)} of the {len(found) + len(missed)} variants that are "
             "marked as wrong. It stops at the first",
@@ -303,10 +329,15 @@ PAGES = ("claims", "state-counts", "frontiers")
 
 if __name__ == "__main__":
     known = ["pictures", "site", "summaries", *PAGES]
-    asked = sys.argv[1:] or ["pictures", "summaries", *PAGES]
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("targets", nargs="*", metavar="TARGET")
+    parser.add_argument("--model", action="append", choices=PLACES, metavar="NAME", help="may be repeated")
+    arguments = parser.parse_args()
+    searched = arguments.model or PLACES
+    asked = arguments.targets or ["pictures", "summaries", *PAGES]
     unknown = [name for name in asked if name not in known]
     if unknown:
-        sys.exit(f"unknown target {', '.join(unknown)}. Known: {', '.join(known)}.")
+        parser.error(f"unknown target {', '.join(unknown)}. Known: {', '.join(known)}.")
     if "pictures" in asked:
         draw_pictures(HERE / "pictures")
     if "summaries" in asked:
@@ -316,6 +347,6 @@ if __name__ == "__main__":
     if "claims" in asked:
         (HERE / "claims.md").write_text(claims_page(), encoding="utf-8")
     if "frontiers" in asked:
-        LIBRARY.write_text(library_page(frontiers=frontiers_section()), encoding="utf-8")
+        LIBRARY.write_text(library_page(frontiers=frontiers_section(searched)), encoding="utf-8")
     if "state-counts" in asked:
-        LIBRARY.write_text(library_page(state_counts=state_counts_section()), encoding="utf-8")
+        LIBRARY.write_text(library_page(state_counts=state_counts_section(searched)), encoding="utf-8")

@@ -38,7 +38,7 @@ def generate() -> ModuleType:
 def test_every_protocol_and_every_wrong_variant_is_listed(generate: ModuleType) -> None:
     protocols = [name for name in PLACES if issubclass(model(name), Protocol)]
     assert re.findall(r"^### ([a-z0-9-]+)$", PAGE, re.M) == protocols, (
-        "run `python docs/generate.py frontiers`"
+        "run `python docs/generate.py frontiers --model NAME`"
     )
     assert sorted(ROWS) == sorted(" | ".join(pair) for pair in generate.wrong_variants())
 
@@ -46,6 +46,20 @@ def test_every_protocol_and_every_wrong_variant_is_listed(generate: ModuleType) 
 def test_regenerating_one_section_keeps_the_other(generate: ModuleType) -> None:
     assert generate.library_page() == (DOCS / "library.md").read_text(encoding="utf-8")
     assert generate.library_page(state_counts="new") == PAGE + "new"
+
+
+def test_regenerating_one_model_keeps_the_others(generate, monkeypatch):
+    page = generate.library_page()
+    monkeypatch.setattr(generate, "frontier_of", lambda name: [f"### {name}", "", "new", ""])
+    monkeypatch.setattr(generate, "bug_of", lambda *_: "new")
+    monkeypatch.setattr(generate, "state_count", lambda _: "new")
+
+    def regenerated(*names):
+        return generate.library_page(generate.frontiers_section(names), generate.state_counts_section(names))
+
+    assert regenerated() == page
+    expected = re.sub(r"^(\| 2pc \| \S* \|) .*", r"\1 new |", page, flags=re.M)
+    assert regenerated("2pc") == re.sub(r"### 2pc\n[^#]*", "### 2pc\n\nnew\n\n", expected)
 
 
 def test_nearly_all_bugs_of_the_library_are_found() -> None:
