@@ -1,4 +1,4 @@
-"""The time limit of a search, enforced even while the model's code is running.
+"""Stops a search at its time limit or after an interrupt, even while the model's code is running.
 
 A search checks the clock itself wherever its data are consistent. But a call into the model may take arbitrarily long.
 So models are called inside ``with time_limit:``. Only within such a block may a watchdog thread interrupt the search,
@@ -23,6 +23,7 @@ from .control.deadline import (
     raise_in,
     receive_pending,
 )
+from .control.interrupts import is_interrupted, needs_polling, raise_unless_deferred
 from .control.stop_reason import StopReason
 from .control.stuck_calls import CallSampler
 from .control.watchdog import Watchdog
@@ -113,6 +114,7 @@ class TimeLimit:
         self._cutoff = self._deadline + OVERTIME_SHARE * self._seconds + GRACE_SECONDS
         with self._supervised():
             yield
+        raise_unless_deferred()  # a search catches KeyboardInterrupt
 
     @contextmanager
     def extended(self) -> Iterator[None]:
@@ -146,12 +148,13 @@ class TimeLimit:
                 with self:
                     return work()
             except (SearchAborted, KeyboardInterrupt):
+                raise_unless_deferred()
                 return None
 
     @contextmanager
     def _supervised(self) -> Iterator[None]:
         self._reported = time.monotonic()
-        if self._deadline == math.inf and self._on_progress is None:
+        if self._deadline == math.inf and self._on_progress is None and not needs_polling():
             yield
             return
         raise_deferred()
@@ -178,7 +181,7 @@ class TimeLimit:
         if now > self._deadline:
             self.reason = self.reason or StopReason.MAX_SECONDS
         self._frontier = frontier
-        if not self.reason and now - self._reported > TICK_SECONDS:
+        if not self.reason and (now - self._reported > TICK_SECONDS or is_interrupted()):
             self._report(now)
         return self.reason
 
@@ -222,9 +225,11 @@ class TimeLimit:
             raise SearchAborted
 
     def _report(self, now: float) -> None:
-        """Call the progress callback; record if it stops the search."""
+        """Call the progress callback; record if it or an interrupt stops the search."""
         self._reported = now
-        if self._on_progress is not None:
+        if is_interrupted():
+            self.reason = self.reason or StopReason.INTERRUPT
+        elif self._on_progress is not None:
             self._statistics.seconds = self.seconds_before + now - self._started
             try:
                 self._on_progress(self._statistics, self._frontier)

@@ -15,6 +15,7 @@ from everyway.executors.cluster import connect
 from everyway.executors.local import cores, processes
 from everyway.explorer import Outcome, Verdict
 from everyway.explorer.check import as_system
+from everyway.explorer.control.interrupts import propagating_interrupts
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import Protocol, System
 from everyway.language.fairness import describe_fairness
@@ -22,6 +23,9 @@ from everyway.language.transition_system import TransitionSystem
 from everyway.support.naming import spaced
 
 from .statement import describe_model, statement
+
+_complete_check = propagating_interrupts()(check)
+"""Raises ``KeyboardInterrupt`` instead of returning a partial report, which would make a true claim look wrong."""
 
 
 @frozen
@@ -88,7 +92,7 @@ def decide(case: Case | Calculation, *, pictures: bool = False) -> Decision:
     """Run one case or calculation, and compare its result with the expected one."""
     started = time.perf_counter()
     if isinstance(case, Calculation):
-        found = case.compute(case.subject, check)
+        found = case.compute(case.subject, _complete_check)
         text = format_value(found)
         return Decision(
             f"{describe_model(case.subject)}, {case.words}: {text}",
@@ -102,7 +106,7 @@ def decide(case: Case | Calculation, *, pictures: bool = False) -> Decision:
             time.perf_counter() - started,
         )
     system = _system(case)
-    report = check(
+    report = _complete_check(
         system,
         case.property,
         deadlock=False,

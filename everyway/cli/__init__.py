@@ -22,6 +22,15 @@ from typing import Any
 
 def main() -> None:
     """Run the command line; the entry point of the program ``everyway``."""
+    try:
+        _run_with_reduced_gc()
+    except KeyboardInterrupt:  # during the imports, before a command can handle it
+        from everyway.reports.exit_codes import INTERRUPTED
+
+        sys.exit(INTERRUPTED)
+
+
+def _run_with_reduced_gc() -> None:
     gc.disable()  # imports create many long-lived objects
     from everyway.explorer.control.memory import reduced_gc
 
@@ -49,15 +58,13 @@ def _show_deprecations() -> None:
 
 
 def _run() -> None:
-    from everyway.api.signals import interrupt
-
     from .program import app
     from .terminal import discard_output
 
     # BLAS is hardly used here, and starting its threads takes a sixth of the time of a small check.
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
     if signal.getsignal(signal.SIGTERM) is signal.SIG_DFL:  # unless the parent process ignores it
-        signal.signal(signal.SIGTERM, interrupt)
+        signal.signal(signal.SIGTERM, signal.default_int_handler)
     if sys.platform == "win32":
         # On Windows, Ctrl-Break is the only signal that can be sent to a single child process.
         signal.signal(signal.SIGBREAK, lambda *_: signal.raise_signal(signal.SIGINT))

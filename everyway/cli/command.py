@@ -12,9 +12,10 @@ import attrs
 import typer
 from typer.core import TyperCommand
 
+from everyway.explorer.control.interrupts import propagating_interrupts, raise_if_interrupted
 from everyway.inspection.places import forbid_exit, place_in_model
 from everyway.language import EverywayError
-from everyway.reports.exit_codes import USAGE_ERROR
+from everyway.reports.exit_codes import INTERRUPTED, USAGE_ERROR, VIOLATED
 from everyway.support.printable import printable_lines
 
 from .options import normalize_choices, validate_options
@@ -57,7 +58,7 @@ def command(
         declared = single.command(
             name, cls=cls, help=text, context_settings=settings, epilog=epilog, hidden=hidden
         )
-        declared(_with_error_reporting(_expand_option_groups(function)))
+        declared(_with_exit(_with_error_reporting(_expand_option_groups(function))))
         return typer.main.get_command(single)
 
     return decorate
@@ -107,13 +108,31 @@ def _set_signature(function: Any, parameters: Sequence[inspect.Parameter]) -> No
     function.__annotations__ = {parameter.name: parameter.annotation for parameter in parameters}
 
 
-def _with_error_reporting(function: Callable[..., int | None]) -> Callable[..., None]:
+def _with_exit(function: Callable[..., int]) -> Callable[..., None]:
+    """Return a wrapper that exits with the function's code, or with 130 after Ctrl-C or SIGTERM."""
+
+    @functools.wraps(function)
+    def run(**options: Any) -> None:
+        code = INTERRUPTED
+        try:
+            with propagating_interrupts():
+                code = function(**options)
+        except KeyboardInterrupt:
+            if code != VIOLATED:  # a violation that has been reported counts even then
+                code = INTERRUPTED
+        raise typer.Exit(code)
+
+    _set_signature(run, list(inspect.signature(function).parameters.values()))
+    return run
+
+
+def _with_error_reporting(function: Callable[..., int | None]) -> Callable[..., int]:
     """Return a wrapper that validates options and reports errors with exit code 2. ``--debug`` shows the traceback."""
     own = [as_quantity(parameter) for parameter in inspect.signature(function).parameters.values()]
     parsers = {parameter.name: parse for parameter, parse in own}
 
     @functools.wraps(function)
-    def run(*, debug: bool, **options: Any) -> None:
+    def run(*, debug: bool, **options: Any) -> int:
         try:
             with forbid_exit(), model_output_to_stderr(), _recording_if_stored(options):
                 options = {name: parsers[name](value) for name, value in normalize_choices(options).items()}
@@ -124,11 +143,12 @@ def _with_error_reporting(function: Callable[..., int | None]) -> Callable[..., 
         except BrokenPipeError:
             code = discard_output()
         except Exception as error:
+            raise_if_interrupted()  # ctypes, for one, turns KeyboardInterrupt into another error
             if debug:
                 raise
             _print_error(error, as_json=bool(options.get("json") or options.get("brief")))
             code = USAGE_ERROR
-        raise typer.Exit(code or 0)
+        return code or 0
 
     debug = inspect.Parameter("debug", inspect.Parameter.KEYWORD_ONLY, default=False, annotation=_DEBUG)
     _set_signature(run, [*(parameter for parameter, _ in own), debug])

@@ -12,11 +12,13 @@ from typer.core import TyperCommand
 from everyway.cli.options import SEARCH, option
 from everyway.explorer import Check, CheckOptions
 from everyway.explorer.check import OldEngine, SystemOptions
+from everyway.explorer.control.building import build_within
+from everyway.explorer.control.limits import Limits
 from everyway.explorer.deprecated import THREADS_ADVICE
 from everyway.language import EverywayError, Fairness, Model, UsageError
 from everyway.language.fairness import declared_fairness
 from everyway.language.faults import FAULTS
-from everyway.support.quantity import parse_size
+from everyway.support.quantity import parse_duration, parse_size
 
 from .description import print_parameters
 from .options import EnvironmentOptions, FaultOptions, ModelOptions
@@ -119,7 +121,15 @@ def subject_with_words(context: typer.Context, kind: type, words: Sequence[str],
             words, context.args = [*words, word], [*context.args, word]
             del context.params[flag[2:]]
     warn_of_threads(context.params.get("threads") or "")
-    return build(kind, words, pairs, options_of(context.command))
+    return build_within(limits_of(context), lambda: build(kind, words, pairs, options_of(context.command)))
+
+
+def limits_of(context: typer.Context) -> Limits:
+    """Return the limits on time and memory that a command was given."""
+    seconds = parse_duration(context.params.get("within") or None, "--within")
+    if seconds is None:
+        seconds = parse_duration(context.params.get("max_seconds"), "--max-seconds")
+    return Limits(max_seconds=seconds, max_memory=memory_of(context.params.get("memory") or ""))
 
 
 def named_model(context: typer.Context, options: ModelOptions) -> str:

@@ -18,10 +18,9 @@ from multiprocessing import get_all_start_methods, get_context
 from pathlib import Path
 from typing import Any, TypeVar
 
+from everyway.explorer.control.interrupts import become_worker
 from everyway.language.declaration import call_declaration
 from everyway.support.errors import EverywayError
-
-from .cancellation import set_cancel_condition
 
 Result = TypeVar("Result")
 
@@ -63,7 +62,7 @@ def _cpu_quotas(root: Path) -> Iterator[float]:
 
 
 class ForkPool(ProcessPoolExecutor):
-    """A pool of forked workers whose tasks can be cancelled while they run; see ``cancellation.py``."""
+    """A pool of forked workers whose tasks can be cancelled while they run; see ``control/interrupts.py``."""
 
     def __init__(self, workers: int) -> None:
         context = get_context("fork")
@@ -148,10 +147,7 @@ def _run_numbered(number: int, task: Callable[[], Result]) -> Result:
 
 
 def _init_worker(cancelled: Any, parent: int) -> None:
-    """Initialise a worker. It ignores Ctrl-C, because the parent handles that and cancels all tasks."""
-    signal.signal(signal.SIGINT, signal.SIG_IGN)
-    signal.signal(signal.SIGTERM, signal.SIG_DFL)
-    set_cancel_condition(lambda: _task_number <= cancelled.value)
+    become_worker(lambda: _task_number <= cancelled.value)
     exit_with_parent(parent)
 
 

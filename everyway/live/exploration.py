@@ -6,14 +6,13 @@ import time
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import ExitStack, suppress
-from functools import partial
-from typing import Any, cast
+from typing import Any
 
 from attrs import evolve
 
-from everyway.api.signals import interruptible
 from everyway.executors.local import processes
 from everyway.executors.pool import Job, Workers
+from everyway.explorer.control.interrupts import interruptible, raise_if_interrupted
 from everyway.support.naming import counted, truncate
 
 from .audits.divergence import explain_divergence
@@ -79,9 +78,13 @@ class Exploration:
         global _runner
         _runner = self._runner
         stopped_by = why = ""
+
+        def poll() -> None:
+            raise_if_interrupted()
+            self._report_progress()
+
         try:
-            with interruptible() as stop_on_signal:
-                poll = partial(cast(Any, stop_on_signal(lambda *_: self._report_progress())), None, 0)
+            with interruptible():
                 while self._find_failure(poll):
                     self._search = Search(reduce=self._scenario.reduce)
                 if not (self._failed or self._diverged or self._search.pending):

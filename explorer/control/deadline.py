@@ -13,6 +13,8 @@ import time
 from collections.abc import Callable
 from typing import Any, TypeVar
 
+from .interrupts import is_cancelled
+from .memory import in_use
 from .watchdog import Watchdog
 
 T = TypeVar("T")
@@ -20,6 +22,8 @@ T = TypeVar("T")
 POLL_SECONDS = 0.05
 REPEAT_SECONDS = 0.3
 """Interval between aborts, in case the code catches one. It also leaves time for ``finally`` blocks."""
+ABORT_AT_MEMORY = 1.1
+"""A task is aborted when its process uses this multiple of the memory limit."""
 OUTPUT_CPU_SECONDS = 0.5
 """CPU time guaranteed for replaying and drawing results, so that they are not lost on a busy machine."""
 
@@ -94,6 +98,18 @@ def overtime(deadline: float) -> Callable[[], bool]:
     """Return a function that is true once the deadline has passed and ``OUTPUT_CPU_SECONDS`` more CPU time is spent."""
     used_up = time.process_time() + OUTPUT_CPU_SECONDS
     return lambda: time.monotonic() >= deadline and time.process_time() >= used_up
+
+
+def seconds_left(seconds: float | None, deadline: float) -> float:
+    """Return the time for a task that starts now; it may have waited in a queue."""
+    return min(math.inf if seconds is None else seconds, deadline - time.monotonic())
+
+
+def abort_condition(max_memory: int | None) -> Callable[[], bool]:
+    """Return the condition, besides its deadline, under which a task is aborted."""
+    if max_memory is None:
+        return is_cancelled
+    return lambda: is_cancelled() or in_use() > ABORT_AT_MEMORY * max_memory
 
 
 def try_until(

@@ -5,12 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
-from everyway.api.signals import interruptible
 from everyway.cli.progress import progress
 from everyway.cli.summary import COLUMN
 from everyway.cli.terminal import say, supports_unicode
 from everyway.explorer import Outcome
-from everyway.explorer.control.stop_reason import StopReason
 from everyway.proofs.bridge.refinement_check import RefinementResult, check_refinement
 from everyway.proofs.bridges import bridges_to
 from everyway.proofs.language import Theory
@@ -31,10 +29,8 @@ def check_bridges(theory: type[Theory]) -> tuple[RefinementResult, ...]:
     """Run the refinement check of every bridge to a theory, on the bridge's default instance."""
     found = []
     for bridge in bridges_to(theory):
-        with interruptible() as stop_on_signal, progress() as show:
-            found.append(check_refinement(bridge(bridge.instance()), on_progress=stop_on_signal(show)))
-            if found[-1].search.stopped_by == StopReason.INTERRUPT:
-                raise KeyboardInterrupt
+        with progress() as show:
+            found.append(check_refinement(bridge(bridge.instance()), on_progress=show))
     return tuple(found)
 
 

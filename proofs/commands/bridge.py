@@ -8,7 +8,6 @@ from typing import Any
 import typer
 
 from everyway.api.loading import file_module, named_module
-from everyway.api.signals import interruptible
 from everyway.cli.command import command
 from everyway.cli.options import (
     DiagramOption,
@@ -27,6 +26,7 @@ from everyway.cli.preparation import ThreadsOption, environment_of, subject_with
 from everyway.cli.progress import progress
 from everyway.cli.target import split_target, variant_of
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
+from everyway.explorer.control.interrupts import interruptible
 from everyway.language import UsageError
 from everyway.proofs.bridge.mapping import Bridge
 from everyway.proofs.bridge.refinement_check import check_refinement
@@ -80,12 +80,12 @@ def bridge(
         warn_of_threads(threads)
         protocol = kind.instance()
     limits = Limits(None, DEFAULT_MAX_STATES if max_states is None else max_states, max_seconds)
-    with interruptible() as stop_on_signal:
+    with interruptible():
         with progress(is_wanted=not quiet) as show:
             comparison = check_refinement(
                 kind(protocol),
                 limits=limits,
-                on_progress=stop_on_signal(show),
+                on_progress=show,
                 **environment_of(context, environment),
             )
         report = as_report(comparison, limits)

@@ -11,11 +11,11 @@ from functools import partial
 
 import pytest
 
-from everyway import Outcome, check, recoverable, simulate
-from everyway.api import signals as interruption
-from everyway.api.signals import interrupt, interruptible
-from everyway.explorer import Statistics
-from everyway.explorer.control import memory
+from everyway import Limits, Outcome, check, recoverable, simulate
+from everyway.explorer import Check, explore
+from everyway.explorer.control import interrupts, memory
+from everyway.explorer.control.interrupts import interruptible, propagating_interrupts
+from everyway.explorer.searching import BoundedSearch
 from everyway.explorer.tables.arrays import GrowingArray
 
 
@@ -46,23 +46,22 @@ def fine(state):
 @pytest.fixture(autouse=True)
 def _usual_handlers():
     """Install the program's signal handlers, and check afterwards that they are unchanged."""
-    before = signal.signal(signal.SIGTERM, interrupt)
+    before = signal.signal(signal.SIGTERM, signal.default_int_handler)
     assert signal.getsignal(signal.SIGINT) is signal.default_int_handler
     yield
     assert signal.getsignal(signal.SIGINT) is signal.default_int_handler
-    assert signal.signal(signal.SIGTERM, before) is interrupt
+    assert signal.signal(signal.SIGTERM, before) is signal.default_int_handler
 
 
 @pytest.fixture
 def _no_echo(monkeypatch):
-    monkeypatch.setattr(interruption, "SIGNAL_DEBOUNCE_SECONDS", 0)
+    monkeypatch.setattr(interrupts, "SIGNAL_DEBOUNCE_SECONDS", 0)
 
 
 # `timeout` sends SIGTERM twice at once.
 @pytest.mark.parametrize("signals", [[signal.SIGINT], [signal.SIGTERM], [signal.SIGTERM, signal.SIGTERM]])
 def test_the_first_signal_stops_the_search_with_partial_results(signals):
-    with interruptible() as stop_on_signal:
-        report = check(Endless(*signals), fine, on_progress=stop_on_signal(None))
+    report = check(Endless(*signals), fine)
     assert report.stopped_by == "interrupt"
     assert [verdict.outcome for verdict in report.verdicts] == [Outcome.UNKNOWN]
 
@@ -74,13 +73,60 @@ def test_the_python_api_also_finishes_the_current_step(ask):
     assert system.went_on
 
 
-def test_progress_is_still_shown():
-    shown = []
-    with interruptible() as stop_on_signal:
-        on_progress = stop_on_signal(lambda statistics, frontier: shown.append(frontier))
-        assert on_progress is not None
-        on_progress(Statistics(), 7)
-    assert shown == [7]
+def test_a_signal_stops_every_search_of_its_block_and_no_later_one():
+    limited = Check.of(Endless(), fine, limits=Limits(max_states=10))
+    with interruptible():
+        check(Endless(signal.SIGINT), fine)
+        assert explore(limited).stopped_by == "interrupt"
+    assert explore(limited).stopped_by == "max_states"
+
+
+def test_code_that_needs_complete_results_gets_no_partial_ones():
+    searches = []
+    with pytest.raises(KeyboardInterrupt), propagating_interrupts():
+        searches.append(explore(Check.of(Endless(signal.SIGINT), fine)))
+    assert searches == []
+
+
+def test_a_swallowed_signal_is_raised_again():
+    with pytest.raises(KeyboardInterrupt), propagating_interrupts(), suppress(KeyboardInterrupt):
+        signal.raise_signal(signal.SIGINT)
+
+
+@pytest.fixture
+def _ctrl_c_in_the_first_search(monkeypatch):
+    signals, must_stop = [signal.SIGINT], BoundedSearch._must_stop
+
+    def signalling(search, frontier):
+        if signals:
+            signal.raise_signal(signals.pop())
+        return must_stop(search, frontier)
+
+    monkeypatch.setattr(BoundedSearch, "_must_stop", signalling)
+
+
+@pytest.mark.usefixtures("_ctrl_c_in_the_first_search")
+@pytest.mark.parametrize(
+    "command",
+    [
+        "check 2pc --crashes 1",
+        "check 2pc --on 1",
+        "compare 2pc 3pc --on 1",
+        "strength 2pc --on 1",
+        "simulate 2pc",
+        "conform 2pc --role participant",
+        "explore 2pc --no-browser",
+        "claims 2pc.blocking --on 1",
+        "prove --model gray-lamport",
+        "prove-cap",
+        "bridge paxos",
+        "timing 3pc --property agreement",
+    ],
+)
+def test_ctrl_c_ends_a_command_with_130_and_without_a_false_result(everyway, command):
+    result = everyway(*command.split())
+    assert result.exit_code == 130, result.output
+    assert [word for word in ("✗", "error", "unexpected") if word in result.output] == []
 
 
 @pytest.mark.usefixtures("_no_echo")
@@ -92,8 +138,10 @@ def test_the_second_signal_interrupts_at_once(second):
 
 @pytest.mark.usefixtures("_no_echo")
 def test_outside_of_a_search_sigterm_interrupts_like_ctrl_c():
-    with pytest.raises(KeyboardInterrupt):
-        signal.raise_signal(signal.SIGTERM)
+    system = Endless(signal.SIGTERM)
+    with pytest.raises(KeyboardInterrupt), propagating_interrupts():
+        system.steps(1000)
+    assert not system.went_on
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="no alarm on Windows")
@@ -135,10 +183,10 @@ def test_signals_are_handled_only_in_the_main_thread():
     found = []
 
     def run():
-        with interruptible() as stop_on_signal:
-            found.append(stop_on_signal(None))
+        with interruptible():
+            found.append(signal.getsignal(signal.SIGINT))
 
     thread = threading.Thread(target=run)
     thread.start()
     thread.join()
-    assert found == [None]
+    assert found == [signal.default_int_handler]

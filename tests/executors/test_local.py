@@ -12,8 +12,8 @@ import pytest
 from transfer import Transfer
 
 from everyway.executors import pool as workers
-from everyway.executors.cancellation import is_cancelled
 from everyway.executors.local import cores, processes
+from everyway.explorer.control.interrupts import is_cancelled
 
 needs_fork = pytest.mark.skipif(not hasattr(os, "fork"), reason="workers are forked")
 V1 = "4:memory:/other\n3:cpu,cpuacct:/jobs/one\n"

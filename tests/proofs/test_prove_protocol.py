@@ -1,11 +1,12 @@
 """``everyway prove`` for a protocol: the three answers, hints, saved lemmas and bad input."""
 
 import json
+import signal
+from contextlib import suppress
 
 import pytest
 import z3
 
-from everyway.api import signals
 from everyway.cli.target import find_target
 from everyway.proofs.cli.protocol import proof_suggestion
 from everyway.proofs.protocols import prover
@@ -176,9 +177,13 @@ def test_ctrl_c_proves_nothing(everyway, model, monkeypatch):
 
 
 def test_a_signal_whose_exception_is_swallowed_still_stops_the_proof(everyway, model, monkeypatch):
-    monkeypatch.setattr("everyway.api.signals._last_signal_time", -2.0)
-    monkeypatch.setattr("everyway.proofs.api._check", lambda *_: setattr(signals, "_last_signal_time", -1.0))
-    assert everyway("prove", model()).exit_code == 130
+    def swallow_signal(*_):
+        with suppress(KeyboardInterrupt):
+            signal.raise_signal(signal.SIGINT)
+
+    monkeypatch.setattr("everyway.proofs.api._check", swallow_signal)
+    result = everyway("prove", model(), "--json")
+    assert (result.exit_code, json.loads(result.stdout)["interrupted"]) == (130, True)
 
 
 def test_bad_input_is_explained_and_overwrites_nothing(everyway, model):

@@ -12,7 +12,6 @@ import typer
 
 from everyway.api.check import run
 from everyway.api.report import Report
-from everyway.api.signals import interruptible
 from everyway.cli.automatic_search import (
     ClimbOption,
     ClimbOptions,
@@ -73,6 +72,7 @@ from everyway.cli.time_bounds import declared_timing, timing_of
 from everyway.cli.trust import resume_command, suggesting_resume
 from everyway.explorer import DEFAULT_MAX_STATES, Limits, Outcome
 from everyway.explorer.control.deadline import AbortedError, overtime, run_until
+from everyway.explorer.control.interrupts import interruptible
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.searching import RESUMABLE_REASONS
 from everyway.explorer.time_limit import reserving
@@ -219,7 +219,7 @@ def check(
         request["spill"] = str(spill.resolve())
     if ranks is not None and not on:  # keep the same limits if it is resumed without MPI
         request["words"] = [*request["words"], "--on", f"{MPI_PREFIX}1"]
-    with interruptible() as stop_on_signal:
+    with interruptible():
         reserved = drawing_seconds(max_seconds) if pictures.diagram or pictures.graph or page else 0
         with (
             progress(is_wanted=not report.quiet) as show_progress,
@@ -228,12 +228,13 @@ def check(
         ):
             found = run(
                 asked,
-                on_progress=stop_on_signal(show_progress),
+                on_progress=show_progress,
                 checkpoints=checkpoint,
                 resumes=context.obj is not None,
                 request=request,
                 ranks=ranks,
             )
+    with interruptible():  # a block of its own, so that an interrupted search is still explained
         if found.stopped_by == StopReason.DECIDED:
             found = attrs.evolve(found, findings=found.assumptions)  # notices need a complete search
         print_report(found, report, words_of(context, model), is_hint_wanted=not (pictures.diagram or page))

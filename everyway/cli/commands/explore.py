@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import webbrowser
-from contextlib import suppress
 from typing import Annotated, Any
 
 import typer
 
 from everyway.api.check import run
-from everyway.api.signals import interruptible
 from everyway.cli.command import command
 from everyway.cli.options import (
     EnvironmentOptions,
@@ -63,8 +61,8 @@ def explore(
     subject = subject_of(context, model)
     options: Any = {**environment_of(context, environment), "limits": limits}
     asked = check_of(subject, property, None, options)
-    with interruptible() as stop_on_signal, progress(is_wanted=True) as show_progress:
-        found = run(asked, on_progress=stop_on_signal(show_progress))
+    with progress(is_wanted=True) as show_progress:
+        found = run(asked, on_progress=show_progress)
     words = [word for word in context.meta.get(WORDS, []) if word not in ("--browser", "--no-browser")]
     backend = PageBackend(found, command_line(["everyway", "explore", *words]))
     with create_server(backend, port) as server:
@@ -73,6 +71,5 @@ def explore(
         results().flush()
         if browser:
             webbrowser.open(address)
-        with suppress(KeyboardInterrupt):
-            server.serve_forever()
+        server.serve_forever()
     return 0

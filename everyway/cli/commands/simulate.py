@@ -7,7 +7,6 @@ from typing import Annotated, Any
 
 import typer
 
-from everyway.api.signals import interruptible
 from everyway.api.simulate import Simulation
 from everyway.api.simulate import simulate as run
 from everyway.cli.command import command
@@ -34,6 +33,7 @@ from everyway.cli.preparation import (
 )
 from everyway.cli.progress import progress
 from everyway.cli.summary import print_report
+from everyway.explorer.control.interrupts import interruptible
 from everyway.language.transition_system import fault_budgets
 from everyway.reports.check_json import exit_code
 from everyway.support.naming import counted
@@ -83,7 +83,7 @@ def simulate(
     options: Any = {**environment_of(context, environment), "engine": engine_of(engine)}
     options["deadlock"] = False if property and deadlock is None else deadlock
     options["strict"] = bool(context.params.get("strict"))  # unless it is a parameter of the model
-    with interruptible() as stop_on_signal:
+    with interruptible():
         with progress(is_wanted=not report.quiet) as show_progress:
             found = run(
                 subject,
@@ -93,7 +93,7 @@ def simulate(
                 seed=seed,
                 fault_rate=fault_rate,
                 max_seconds=max_seconds,
-                on_progress=stop_on_signal(show_progress),
+                on_progress=show_progress,
                 **options,
             )
         print_report(

@@ -1,0 +1,62 @@
+"""Applies the limits of a check to building its model and its system, before any search exists."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Callable
+from typing import TypeVar
+
+from everyway.support.errors import UsageError
+
+from .deadline import AbortedError, run_until
+from .limits import Limits
+from .memory import MemoryBudget, format_size, in_use
+
+T = TypeVar("T")
+
+FREE_CPU_SECONDS = 1.0
+FREE_BYTES = 64 << 20
+"""Building may always use this much. Under a tiny limit, an ordinary model then gets a report, and not an error."""
+MAX_OVERTIME_SECONDS = 10.0
+"""Code that mostly sleeps never uses up its CPU time, and is aborted this long after the limit."""
+UNMEASURED_CPU_SECONDS = 0.02
+"""Memory is measured only after this time, because the first measurement takes longer than building most systems."""
+
+
+def build_within(limits: Limits, build: Callable[[], T]) -> T:
+    """Return the result of ``build``. Raises ``UsageError`` if it exceeds the limit on time or memory."""
+    meter = _Meter(limits)
+    try:
+        return run_until(math.inf, build, meter.is_over_limit)
+    except (AbortedError, MemoryError):
+        raise UsageError(
+            f"building the model exceeded {meter.exceeded or 'the available memory'}, so nothing was searched. Use "
+            "smaller parameters or a higher limit, and check that nodes() and the model's other declarations return.",
+            code="build-limit",
+        ) from None
+
+
+class _Meter:
+    """Compares the time and memory that building has used with the limits."""
+
+    def __init__(self, limits: Limits) -> None:
+        self._max_seconds = math.inf if limits.max_seconds is None else limits.max_seconds
+        self._memory = MemoryBudget(limits.max_memory)
+        self._started, self._cpu_started = time.monotonic(), time.process_time()
+        self._max_bytes: int | None = None
+        self.exceeded = ""
+        """The limit that was exceeded, as text."""
+
+    def is_over_limit(self) -> bool:
+        """Return whether building must be aborted."""
+        cpu_seconds = time.process_time() - self._cpu_started
+        overtime = time.monotonic() - self._started - self._max_seconds
+        if overtime > (0 if cpu_seconds > FREE_CPU_SECONDS else MAX_OVERTIME_SECONDS):
+            self.exceeded = "the time limit"
+        elif cpu_seconds > UNMEASURED_CPU_SECONDS:
+            if self._max_bytes is None:
+                self._max_bytes = max(self._memory.limit, in_use() + FREE_BYTES)
+            if in_use() > self._max_bytes:
+                self.exceeded = f"the memory limit of {format_size(self._memory.limit)}"
+        return bool(self.exceeded)
