@@ -54,6 +54,10 @@ class ModelCommand(TyperCommand):
     def format_help(self, ctx: Any, formatter: Any) -> None:
         """Print the usual help, followed by the model's parameters."""
         super().format_help(ctx, formatter)
+        self.print_model_parameters(ctx)
+
+    def print_model_parameters(self, ctx: Any) -> None:
+        """Print the parameters of the model on the command line, if there is one."""
         for word in ctx.meta.get(WORDS, []):
             if may_be_target(word):
                 try:

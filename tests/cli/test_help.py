@@ -76,3 +76,10 @@ def test_the_help_lists_the_commands_in_groups_with_check_first(everyway):
         ("Claims and exercises", ["claims", "exercises"]),
         ("Help", ["learn", "mcp", "doctor"]),
     ]
+
+
+def test_the_help_of_check_fits_two_screens_and_names_exactly_its_options(everyway):
+    short, full = everyway("check", "-h").stdout, everyway("check", "--help-all").stdout
+    assert len(short.splitlines()) <= 48 < len(full.splitlines())
+    named = set(re.findall(r"--[\w-]+", short)) - {"--help", "--help-all", "--no-symmetry", "--no-deadlock"}
+    assert named == set(options_of(command_of("check")))

@@ -29,6 +29,7 @@ from everyway.language.faults import FAULTS, Scope
 from everyway.language.finding import Finding
 from everyway.language.transition_system import fault_budgets
 from everyway.support.naming import counted, enumerated
+from everyway.support.truth_value import true_with_warning
 
 from .axes import ANY
 from .budgets import Counts, Survival, is_within, only
@@ -180,6 +181,9 @@ class Standing:
     relies_on_restarts: bool = False
     """Whether each crash comes with a restart for this promise, because the model declares restarts to be fair."""
 
+    def __bool__(self) -> bool:
+        return true_with_warning(self.outcome is Outcome.HOLDS, self.outcome.value)
+
     @builtins.property
     def known_limits(self) -> tuple[Break, ...]:
         """The breaks outside the protocol's assumptions, those with the fewest faults and steps first."""
@@ -254,6 +258,9 @@ class Frontier:
     """Whether its checks could remove dead messages."""
     growth: Growth | None = None
     """If a promise is not decided even without faults: the part of the state that kept growing in one run."""
+
+    def __bool__(self) -> bool:
+        return true_with_warning(self.outcome is Outcome.HOLDS, self.outcome.value)
 
     @property
     def not_tried(self) -> tuple[str, ...]:

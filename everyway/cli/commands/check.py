@@ -21,6 +21,7 @@ from everyway.cli.automatic_search import (
     untried_parameters,
     wants_automatic_search,
 )
+from everyway.cli.check_help import CheckCommand
 from everyway.cli.command import command
 from everyway.cli.options import (
     SEARCH,
@@ -51,7 +52,6 @@ from everyway.cli.pictures import (
 )
 from everyway.cli.preparation import (
     WORDS,
-    ModelCommand,
     StrictOption,
     ThreadsOption,
     check_of,
@@ -84,7 +84,7 @@ from everyway.support.printable import printable
 
 @command(
     "check",
-    cls=ModelCommand,
+    cls=CheckCommand,
     more_words=True,
     examples=[
         "everyway check 2pc",
