@@ -1,8 +1,8 @@
 """Explores the reachable states of a system and decides its properties.
 
-``check.py`` defines a check: the system, the properties and the search options. ``engine.py`` runs it on one of four
-engines that must agree. They respect ``control/`` and ``time_limit.py``, and return the types of ``verdict.py`` and
-``statistics.py``.
+``check.py`` defines a check: the system, the properties and the search options. ``decide.py`` decides it: the
+``portfolio/`` chooses among the ``engines/``, which implement the interface of ``engine.py``. The searches must agree.
+They respect ``control/`` and ``time_limit.py``, and return the types of ``verdict.py`` and ``statistics.py``.
 
 - ``search.py``: the plain search over Python states. Read it first. ``reference.py`` adds the properties and their
   verdicts to it, and ``reference_graph.py`` the queries on its graph.
@@ -34,8 +34,9 @@ from everyway.language.transition_system import TransitionSystem
 from .check import Check, CheckOptions, Engine, Search
 from .control.limits import DEFAULT_MAX_STATES, Limits
 from .deprecated import install as _install_deprecated
-from .engine import Explored, explore
+from .engine import Explored
 from .growth import Growth, fastest_growing
+from .portfolio import explore
 from .recoverability import Edge, trapped_states
 from .reference import Exploration
 from .statistics import CountedAction, Statistics

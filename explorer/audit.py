@@ -22,6 +22,7 @@ from everyway.language.time.timing import Timing
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.naming import counted, hyphenated
 
+from .engine import Explored
 from .purity import Purity
 from .sample import Sample
 from .verdict import Outcome, Verdict
@@ -63,7 +64,7 @@ class Audit:
 
 def audit(
     system: TransitionSystem,
-    search: Any,
+    search: Explored,
     verdicts: Iterable[Verdict],
     purity: Purity,
     *,
@@ -112,12 +113,11 @@ def audit(
     return search.time_limit.try_call(run) or Audit(verdicts, unfinished, is_finished=False)
 
 
-def _work_for(search: Any, purity: Purity, min_work: int | None) -> int:
+def _work_for(search: Explored, purity: Purity, min_work: int | None) -> int:
     """Return the work that the audit of a search may take."""
-    transitions: int = search.statistics.transitions
+    transitions = search.statistics.transitions
     if min_work is not None:
-        search_work: int = search.work if search.statistics.engine else transitions
-        return min_work + search_work // TRANSITIONS_PER_SMALL_WORK
+        return min_work + search.operations // TRANSITIONS_PER_SMALL_WORK
     return MAX_WORK if purity.has_user_code else MIN_WORK + transitions // TRANSITIONS_PER_WORK
 
 
@@ -127,7 +127,7 @@ def is_claim(verdict: Verdict) -> bool:
     return verdict.outcome is (Outcome.VIOLATED if is_possible else Outcome.HOLDS)
 
 
-def compare(sample: Sample, verdicts: Sequence[Verdict], search: Any = None) -> Audit:
+def compare(sample: Sample, verdicts: Sequence[Verdict], search: Explored | None = None) -> Audit:
     """Compare the claims among some verdicts with a sample that has evaluated them, and with the search if given."""
     claims = [verdict.property for verdict in verdicts if is_claim(verdict)]
     findings = tuple(dict.fromkeys(_unheeded_messages(sample, verdicts)))
@@ -137,7 +137,7 @@ def compare(sample: Sample, verdicts: Sequence[Verdict], search: Any = None) -> 
         prop = next(iter(refuted))
         run = "witness of" if prop.kind is PropertyKind.POSSIBLE else "counterexample to"
         difference = f"the audit found a {run} '{prop.name}' that the search missed"
-    elif claims and search is not None and getattr(search, "has_complete_part", search.is_complete):
+    elif claims and search is not None and search.covers_all_states:
         difference = _difference_in_states(sample, claims, search)
     if not difference:
         return Audit(tuple(verdicts), findings)
@@ -147,7 +147,7 @@ def compare(sample: Sample, verdicts: Sequence[Verdict], search: Any = None) -> 
         else one
         for one in verdicts
     ]
-    is_assumed = search is not None and search.statistics.sample
+    is_assumed = search is not None and bool(search.statistics.sample)
     return Audit(
         tuple(revised), (engine_fault(difference, is_symmetry_assumed=is_assumed), *findings), difference
     )
@@ -163,7 +163,7 @@ def engine_fault(difference: str, *, is_symmetry_assumed: bool = False) -> Findi
     )
 
 
-def _difference_in_states(sample: Sample, claims: Sequence[Property], search: Any) -> str:
+def _difference_in_states(sample: Sample, claims: Sequence[Property], search: Explored) -> str:
     """Return how a complete search differs from the sample in its states, or in the truth of goals and atoms."""
     on_the_graph = [prop for prop in claims if prop.kind in (PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL)]
     try:

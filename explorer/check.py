@@ -177,8 +177,10 @@ class Check:
             raise UsageError(
                 "decision diagrams cannot search depth-first or run random walks; leave out engine='diagrams'."
             )
-        if self.reduce and (self.engine != "auto" or self.timing is not None):
-            raise UsageError("reduce works only on the table engine, without time bounds. Leave it out.")
+        if self.reduce and self.engine != "auto":
+            raise UsageError(
+                f"reduce chooses its own engines; leave out either it or engine='{self.engine}'."
+            )
         if self.timing is None:
             return
         if not isinstance(self.system, System):

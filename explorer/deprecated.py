@@ -15,9 +15,9 @@ from everyway.support.deprecation import (
 )
 
 from .check import Check
-from .engine import Explored, explore
+from .engine import Explored
+from .portfolio import explore
 from .reference import Exploration
-from .searching import BoundedSearch
 from .statistics import CountedAction, Statistics
 from .time_limit import ProgressCallback
 
@@ -65,8 +65,7 @@ def install(package: dict[str, Any]) -> None:
     for old, new in renamed.items():
         alias_attribute(Statistics, old, new)
     accept_old_keywords(Exploration, {"watcher": "on_progress"})
-    for search in (BoundedSearch, Explored):
-        alias_attribute(search, "told_limit", "limit_description")
+    alias_attribute(Explored, "told_limit", "limit_description")
     package["explore"] = package["engine"].explore = with_old_arguments(
         explore,
         _EXPLORE_KEYWORDS | {"watcher": None, "threads": None},

@@ -18,6 +18,7 @@ from everyway.invariants.property import Property, PropertyKind
 from everyway.support.errors import EverywayError
 
 from .control.deadline import AbortedError, run_until
+from .engine import Explored
 from .tables.arrays import MAX_ROWS
 from .tables.kernel import Mask, Numbers
 from .tables.symmetry.symmetry import NotSymmetricError
@@ -59,9 +60,9 @@ class ViolationDistances:
         seconds: the time budget for all properties together. Once it is spent, distances are ``UNKNOWN``.
     """
 
-    def __init__(self, search: Any, seconds: float) -> None:
-        self.search = search = getattr(search, "with_graph", search)  # the reduced search has none
-        self._search = search if hasattr(search, "edges") else None  # a zone search has no edges()
+    def __init__(self, search: Explored | None, seconds: float) -> None:
+        self.search: Any = None if search is None else search.with_graph
+        self._search = self.search if self.search is not None and self.search.has_edges else None
         self._seconds_left, self._deadline = seconds, 0.0
         self._graph: _Graph | None = None
         self._found: dict[Property, Any] = {}
@@ -71,8 +72,8 @@ class ViolationDistances:
         """Return each state's number of steps to a violation of the verdict's property, or ``NEVER`` or ``UNKNOWN``."""
         if verdict.outcome is Outcome.HOLDS and verdict.property.kind is not PropertyKind.POSSIBLE:
             return [NEVER] * len(states)
-        if hasattr(self.search, "distances"):
-            return self._on_diagrams(verdict.property, states)
+        if self.search is not None and not self.search.has_edges:
+            return self._ask_search(verdict.property, states)
         try:
             if verdict.property not in self._found:
                 deadline = time.monotonic() + max(self._seconds_left, 0) + ABORT_AFTER_SECONDS
@@ -93,7 +94,7 @@ class ViolationDistances:
             return [UNKNOWN] * len(states)
         return [UNKNOWN if number < 0 else int(found[number]) for number in numbers]
 
-    def _on_diagrams(self, prop: Property, states: Sequence[Any]) -> list[int]:
+    def _ask_search(self, prop: Property, states: Sequence[Any]) -> list[int]:
         found, deadline = None, time.monotonic() + self._seconds_left
         if self._seconds_left > 0 and prop.kind is not PropertyKind.POSSIBLE:
             try:

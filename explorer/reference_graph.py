@@ -10,10 +10,11 @@ from everyway.language.action import is_fault, is_repair
 from everyway.language.fairness import fairness_classes
 from everyway.language.transition_system import SearchedSystem, TransitionSystem
 
+from .engine import Explored, Recalled
 from .growth import Growth, fastest_growing
 from .recoverability import Edge
 from .search import StateSearch, Step
-from .searching import BoundedSearch, Recalled
+from .searching import BoundedSearch
 from .verdict import Path
 
 if TYPE_CHECKING:
@@ -88,6 +89,16 @@ class ReferenceGraph(BoundedSearch):
     def recall(self, states: Sequence[Any], atoms: Sequence[Property]) -> Recalled:
         """Return whether each of some states was visited."""
         return [state in self._states.numbers for state in states], {}
+
+    @property
+    def with_graph(self) -> Explored:
+        """This search."""
+        return self
+
+    @property
+    def has_edges(self) -> bool:
+        """True; see ``edges``."""
+        return True
 
     def expanded_numbers(self) -> list[int]:
         """Return the numbers of the states whose steps are known."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Any, Self
 
 from everyway.invariants.property import Property, PropertyKind
@@ -14,10 +14,11 @@ from everyway.support.naming import counted
 from .control.limits import Limits
 from .control.memory import MemoryBudget
 from .control.stop_reason import StopReason
+from .engine import Explored
 from .implicit import is_implicit
 from .statistics import Statistics, describe_limit
 from .time_limit import ProgressCallback, SearchAborted, TimeLimit
-from .verdict import Path
+from .verdict import Path, Verdict
 
 RESUMABLE_REASONS = (
     StopReason.MAX_STATES,
@@ -29,9 +30,6 @@ RESUMABLE_REASONS = (
 """Stop reasons after which a search could continue with more time or memory."""
 MEMORY_CHECK_SECONDS = 0.2
 """Interval between measurements of the process's memory."""
-
-Recalled = tuple[Sequence[bool], Mapping[Property, Sequence[bool | None]]]
-"""The result of ``Explored.recall``."""
 
 
 def add_schedule_to_error(error: ModelError, system: TransitionSystem, path: Path) -> bool:
@@ -47,7 +45,7 @@ def add_schedule_to_error(error: ModelError, system: TransitionSystem, path: Pat
     return False
 
 
-class BoundedSearch:
+class BoundedSearch(Explored):
     """A search that stops at its limits and keeps its partial results.
 
     Subclasses implement ``_search``, and call ``_must_stop`` wherever their data are consistent.
@@ -71,7 +69,6 @@ class BoundedSearch:
         self.limits = limits or Limits()
         self.statistics = Statistics()
         self.stopped_by = ""
-        """A ``StopReason``, or "" if the search was not stopped."""
         self.found: dict[Any, Any] = {}
         """The violation or witness of each property that is decided."""
         self.time_limit = TimeLimit(self.limits.max_seconds, on_progress, self.statistics)
@@ -82,8 +79,9 @@ class BoundedSearch:
         self.started = self._memory_checked = time.monotonic()
         self.memory = MemoryBudget(self.limits.max_memory)
 
-    def run(self) -> Self:
-        """Run the search. Ctrl-C stops it and keeps the results so far."""
+    def run(self, spent_seconds: float = 0.0) -> Self:
+        """Run the search, with some of its time limit used up. Ctrl-C stops it and keeps the results so far."""
+        self.time_limit.spent = spent_seconds
         self.time_limit.seconds_before = time.monotonic() - self.started
         with self.time_limit.running():
             try:
@@ -133,10 +131,9 @@ class BoundedSearch:
             at in self.found or prop in self.found for at, prop in self._awaited
         )
 
-    @property
-    def is_complete(self) -> bool:
-        """Whether every state under the bounds was visited, and every step taken."""
-        return not self.stopped_by and not self.statistics.cut
+    def verdicts(self) -> tuple[Verdict, ...]:
+        """Return the verdict on each property."""
+        raise NotImplementedError
 
     @property
     def limit_description(self) -> str:

@@ -37,6 +37,23 @@ class CountedAction:
 _counted_action: Callable[..., CountedAction] = lru_cache(maxsize=256)(CountedAction)
 
 
+@frozen
+class EngineAttempt:
+    """What one engine did for a check."""
+
+    engine: str
+    """Its name, such as "the table engine"."""
+    role: str
+    """Why the portfolio started it: "first", "retry", "remainder", "supplement", "shorten", "rescue" or "recount"."""
+    states: int
+    stopped_by: str
+    """As in ``Report.stopped_by``. It is "not_reducible" if the engine does not apply."""
+    decided: tuple[str, ...]
+    """The names of the properties that it decided."""
+    obstacles: dict[str, str]
+    """Why it cannot decide others, by name."""
+
+
 @define
 class Statistics:
     """Counts of one search."""
@@ -94,6 +111,8 @@ class Statistics:
     """Why they were not, although ``reduce`` asked for it."""
     bottleneck: Bottleneck | None = field(default=None, eq=False)
     """The part of the state whose many values make the search slow, if there is one and the engine knows."""
+    attempts: tuple[EngineAttempt, ...] = field(default=(), eq=False, repr=False)
+    """The engines that the portfolio tried, in order."""
 
     def count(self, action: Any, times: int = 1) -> None:
         """Count a step taken ``times`` times."""
@@ -130,6 +149,8 @@ def describe_limit(stopped_by: str, limits: Limits, statistics: Statistics) -> s
             return f"stopped after {limits.max_seconds:g} s, at {seen}"
         case StopReason.MAX_MEMORY:
             return f"stopped at the memory limit, at {seen}"
+        case StopReason.MAX_WORK:
+            return f"stopped at the limit on work, at {seen}"
         case StopReason.MAX_DISK:
             return f"stopped because the disk was full, at {seen}"
         case StopReason.INTERRUPT:

@@ -31,4 +31,4 @@ os.environ["EVERYWAY_INTERPRETERS"] = "0"
 @pytest.fixture
 def without_reduced_search(monkeypatch):
     """Makes the automatic search leave all promises to the other engines, as it does for a model with calls."""
-    monkeypatch.setattr("everyway.automatic.frontier.reduced_plan.obstacle_for_system", lambda _: "it is off")
+    monkeypatch.setattr("everyway.explorer.engines.reduced.ReducedEngine.obstacle", lambda *_: "it is off")

@@ -119,11 +119,16 @@ def layer_of(module: str) -> str:
 
 
 @cache
-def imports_of(module: str) -> set[str]:
-    """Return everyway's modules that a module imports anywhere, also lazily or for type checking."""
+def names_imported_by(module: str) -> list[str]:
     path = FILES[module]
     package = module if path.name == "__init__.py" else module.rpartition(".")[0]
-    names = list(imported(path.read_text(encoding="utf-8"), package))
+    return list(imported(path.read_text(encoding="utf-8"), package))
+
+
+@cache
+def imports_of(module: str) -> set[str]:
+    """Return everyway's modules that a module imports anywhere, also lazily or for type checking."""
+    names = names_imported_by(module)
     # A top-level folder can be imported by its bare name in this repository, but not once it is installed.
     assert not [name for name in names if name.partition(".")[0] in TOP_FOLDERS], module
     targets = {name if name in FILES else name.rpartition(".")[0] for name in names}
@@ -174,6 +179,45 @@ def test_a_layer_imports_only_the_layers_below_it() -> None:
         if layer_of(target) not in {layer_of(module), *MAY_IMPORT[layer_of(module)]}
     ]
     assert wrong == []
+
+
+SEARCHES = {
+    *("Exploration", "TableSearch", "DeadMessageSearch", "MpiSearch", "DiagramSearch"),
+    *("ReducedSearch", "TimedSearch", "CoveringSearch", "walk"),
+}
+
+
+def users_of(names: set[str], within: str = "everyway.explorer") -> set[str]:
+    """Return the modules that import one of some names from a module or package."""
+    return {
+        module.removeprefix("everyway.")
+        for module in FILES
+        for name in names_imported_by(module)
+        if name.startswith(f"{within}.") and name.rpartition(".")[2] in names
+    }
+
+
+def test_only_engines_start_searches() -> None:
+    # The proofs read the states and zones of a search, and have audits of their own.
+    assert {module for module in users_of(SEARCHES) if not module.startswith(("explorer", "proofs"))} == {
+        "automatic.frontier.shared_tables",  # an engine
+        "api.explanation",  # for a type annotation
+    }
+
+
+def test_only_the_portfolio_chooses_an_engine_for_a_check() -> None:
+    engines = {module for module in FILES if module.startswith("everyway.explorer.engines.")}
+    assert {module.removeprefix("everyway.") for module in FILES if imports_of(module) & engines} == {
+        "explorer.portfolio.routes",
+        "explorer.portfolio.runner",
+        "api.simulate",  # the user has asked for random walks
+        "automatic.frontier.engine_checks",  # the automatic search schedules each engine as a task of its own
+        "automatic.frontier.work",  # for their units of work
+    }
+
+
+def test_only_decide_audits_a_search() -> None:
+    assert users_of({"audit"}, "everyway.explorer.audit") == {"explorer.decide"}
 
 
 def part_of(module: str) -> str | None:

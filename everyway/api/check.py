@@ -17,17 +17,17 @@ from everyway.explorer import (
     ProgressCallback,
     Statistics,
     Verdict,
-    explore,
     vacuity,
 )
-from everyway.explorer.audit import AUDIT_FAILED, Audit, audit
+from everyway.explorer.audit import AUDIT_FAILED, Audit
 from everyway.explorer.check import Properties, SystemOptions, as_system, refuse_declared_timing
 from everyway.explorer.control.memory import peak, reduced_gc
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.decide import decide
 from everyway.explorer.deprecated import progress_callback
+from everyway.explorer.engine import Allowance
 from everyway.explorer.implicit import is_implicit, reported
-from everyway.explorer.purity import Purity
-from everyway.explorer.searching import RESUMABLE_REASONS
+from everyway.explorer.portfolio import engine_for
 from everyway.explorer.vacuity import assumptions
 from everyway.inspection.places import forbid_exit
 from everyway.support.quantity import Count, parse_count
@@ -99,25 +99,13 @@ def run(
     """Run a ``Check``. ``ranks`` is as for ``explorer.explore``; the other arguments are as for ``check``."""
     began = time.monotonic()
     searched = check.with_implicit_promises()
-    purity = Purity(check.system, searched.properties)
-    exploration = explore(
-        searched,
-        on_progress=on_progress,
-        checkpoints=checkpoints,
-        resumes=resumes,
-        request=request,
-        ranks=ranks,
-    )
-    verdicts = exploration.verdicts()
-    ran_out = exploration.stopped_by in RESUMABLE_REASONS
-    growth = exploration.time_limit.try_call(exploration.growth) if ran_out else None
+    engine = engine_for(searched, checkpoints=checkpoints, resumes=resumes, request=request, ranks=ranks)
+    decision = decide(searched, engine, Allowance(on_progress=on_progress), finds_growth=True)
+    exploration, audited = decision.search, decision.audit
     statistics = exploration.statistics
     if statistics.engine == "diagrams":
         # Decision diagrams ignore the state limit, so the report must not list it as a bound.
         check = evolve(check, limits=evolve(check.limits, max_states=None))
-    audited = audit(
-        check.system, exploration, verdicts, purity, max_depth=check.limits.max_depth, timing=check.timing
-    )
     found = findings(check, statistics, audited, is_complete=exploration.is_complete)
     report = Report(
         check,
@@ -127,7 +115,7 @@ def run(
         exploration.limit_description,
         exploration.stopped_by or (StopReason.MAX_DEPTH if statistics.cut else ""),
         (*found, *_undecided_implicit_promises(audited.verdicts)),
-        growth,
+        decision.growth,
         exploration,
         began=began,
     )

@@ -8,7 +8,6 @@ from attrs import field, frozen
 
 from everyway.deprecated import accept_old_report_arguments
 from everyway.explorer import Check, Limits, Outcome, ProgressCallback
-from everyway.explorer.audit import audit
 from everyway.explorer.check import (
     LIMIT_OPTIONS,
     Properties,
@@ -17,9 +16,11 @@ from everyway.explorer.check import (
     refuse_declared_timing,
 )
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.decide import decide
 from everyway.explorer.deprecated import progress_callback
+from everyway.explorer.engine import Allowance
+from everyway.explorer.engines.walks import WalkEngine
 from everyway.explorer.implicit import reported
-from everyway.explorer.purity import Purity
 from everyway.inspection.places import forbid_exit
 from everyway.language import UsageError
 from everyway.support.quantity import Count, Duration, parse_count, parse_duration
@@ -109,7 +110,6 @@ def simulate(
     <commit is possible holds in 7 steps>
     """
     from everyway.explorer.shrinking.verdicts import shrink_verdicts
-    from everyway.explorer.simulation.engine import walk
 
     on_progress = progress_callback(on_progress, watcher, threads)
     walks, steps = parse_count(walks, "walks"), parse_count(steps, "steps")
@@ -124,22 +124,12 @@ def simulate(
     options["search"] = "walks"
     options["limits"] = Limits(max_depth=steps, max_states=None, max_seconds=max_seconds)
     check = Check.of(subject, properties, **options)
-    properties = check.with_implicit_promises().properties
-    purity = Purity(check.system, properties)
+    engine = WalkEngine(walks, parse_count(seed, "seed"), fault_rate)
     with interruptible() as stop_on_signal:
-        walked = walk(
-            check.system,
-            properties,
-            engine=check.engine,
-            walks=walks,
-            steps=steps,
-            seed=parse_count(seed, "seed"),
-            fault_rate=fault_rate,
-            max_seconds=max_seconds,
-            on_progress=stop_on_signal(on_progress),
-        )
-    verdicts = shrink_verdicts(check, walked.verdicts(), walked.time_limit)
-    audited = audit(check.system, walked, verdicts, purity, max_depth=steps)
+        allowance = Allowance(on_progress=stop_on_signal(on_progress))
+        decision = decide(check.with_implicit_promises(), engine, allowance)
+    walked = decision.search
+    verdicts = shrink_verdicts(check, decision.verdicts, walked.time_limit)
     return Simulation(
         check,
         reported(verdicts),
@@ -147,7 +137,7 @@ def simulate(
         is_complete=False,
         stopped=walked.limit_description,
         stopped_by=walked.stopped_by or StopReason.WALKS,
-        findings=findings(check, walked.statistics, audited, is_complete=False),
+        findings=findings(check, walked.statistics, decision.audit, is_complete=False),
         walks=walked.done,
         unfinished=walked.begun - walked.done,
         seed=walked.seed,

@@ -18,7 +18,7 @@ from attrs import evolve, frozen
 
 from everyway.explorer.check import Check, SystemOptions
 from everyway.explorer.control.limits import Limits
-from everyway.explorer.engine import explore
+from everyway.explorer.portfolio import explore
 from everyway.language import (
     Action,
     Kind,

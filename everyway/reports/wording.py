@@ -12,6 +12,7 @@ from everyway.api.report import Report
 from everyway.explorer import CountedAction, Outcome, Path, Verdict
 from everyway.explorer.control.memory import format_size
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.portfolio import reducing_engine
 from everyway.explorer.searching import RESUMABLE_REASONS
 from everyway.invariants.property import PropertyKind
 from everyway.language import Fairness, Kind, System, Timeouts, World
@@ -156,7 +157,11 @@ def _describe_symmetry(report: Report) -> Iterator[str]:
 def _describe_reduced_statistics(report: Report) -> Iterator[str]:
     statistics = report.statistics
     seconds = max(statistics.seconds, time.monotonic() - report.began)
-    yield f"{counted(statistics.states, 'state')}, {counted(statistics.transitions, 'transition')}, in {seconds:.2f} s"
+    states = counted(statistics.states, "zone" if report.check.timing else "state")
+    yield f"{states}, {counted(statistics.transitions, 'transition')}, in {seconds:.2f} s"
+    if report.check.timing:
+        yield "reduced by covering: each zone stands for many"
+        return
     yield "reduced by dead messages, covering and lazy steps: each state stands for many"
     yield from _describe_symmetry(report)
     if report.system.has_late_timeouts:
@@ -217,7 +222,7 @@ def describe_coverage(report: Report) -> Iterator[str]:
         yield report.statistics.engine_note
     if _should_suggest_reductions(report):
         yield "--reduce may decide the promises about nodes with far fewer states"
-    if report.statistics.engine or report.statistics.engine_note:
+    if report.statistics.engine or len(report.statistics.attempts) > 1:
         longer = [f"'{one.property.name}'" for one in report.verdicts if one.length and not one.is_shortest]
         if longer:
             yield f"a shorter schedule may exist for {enumerated(longer)}"
@@ -230,25 +235,17 @@ def describe_coverage(report: Report) -> Iterator[str]:
 
 def _should_suggest_reductions(report: Report) -> bool:
     """Return whether a check was large, and nothing is known against the reduced search, which it has not tried."""
-    from everyway.explorer.reduction.conditions import obstacle_for_property, obstacle_for_system
-
     check, statistics = report.check, report.statistics
     is_large = (
         statistics.states >= MIN_STATES_TO_SUGGEST_REDUCTIONS
         or statistics.seconds >= MIN_SECONDS_TO_SUGGEST_REDUCTIONS
     )
-    if (
-        not is_large
-        or check.reduce
-        or check.timing
-        or check.engine != "auto"
-        or "--reduce" in statistics.engine_note
-    ):
+    engine = reducing_engine(check)
+    was_tried = any(attempt.engine == engine.name for attempt in statistics.attempts)
+    if not is_large or was_tried or check.engine != "auto":
         return False
     claimed = [verdict.property for verdict in report.verdicts if verdict.path is None]
-    return not obstacle_for_system(check.system, check.limits) and not all(
-        map(obstacle_for_property, claimed)
-    )
+    return any(not engine.obstacle(check, prop) for prop in claimed)
 
 
 def _has_constraint_that_does_not_prune(system: TransitionSystem) -> bool:

@@ -11,7 +11,7 @@ import numpy as np
 from attrs import evolve
 
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.searching import Recalled
+from everyway.explorer.engine import Recalled
 from everyway.explorer.shrinking.violations import explain_violation
 from everyway.explorer.statistics import Statistics
 from everyway.explorer.tables.kernel import Mask, Numbers, Rows

@@ -12,5 +12,5 @@ The model:
 The search:
     ``space.py`` finds the reachable states, with ``timeouts.py`` for late timeouts. ``predicates.py`` evaluates
     properties, ``paths.py`` extracts counterexamples, and ``verdicts.py`` combines the two. ``search.py`` runs it all
-    within the limits; start there. ``selection.py`` passes what it cannot decide to the table engine.
+    within the limits; start there.
 """

@@ -13,8 +13,8 @@ from typing import Any
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.memory import release_freed_memory
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.growth import Growth
-from everyway.explorer.searching import BoundedSearch, Recalled, add_schedule_to_error
+from everyway.explorer.engine import Explored, Recalled
+from everyway.explorer.searching import BoundedSearch, add_schedule_to_error
 from everyway.explorer.statistics import Statistics
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.explorer.verdict import Outcome, Verdict
@@ -23,9 +23,9 @@ from everyway.language.boundary import boundary_of
 from everyway.language.reads import Read
 from everyway.language.shared import Shared
 from everyway.language.system import System
-from everyway.language.transition_system import fault_budgets
+from everyway.language.transition_system import TransitionSystem, fault_budgets, has_parts
 from everyway.support.errors import ModelError
-from everyway.support.naming import counted, enumerated
+from everyway.support.naming import enumerated
 
 from .adapter import ModelAdapter, PartsChangedError, UnsupportedError
 from .counting import Census, count
@@ -34,7 +34,6 @@ from .order import choose_order
 from .space import StateSpace
 from .verdicts import Decider
 
-WORK_PER_SECOND = 3_000_000
 FIRST_STAGE_WORK, STAGE_FACTOR = 8_000_000, 4
 """Saturation pauses after this much work, and then after this many times as much, to look for violations."""
 LAST_STAGE_SHARE = 0.4
@@ -62,12 +61,27 @@ SOUND_FAULTS = frozenset(
 """The faults for which the diagrams are known to have the states of the reference semantics."""
 
 
+def obstacle_for(system: TransitionSystem, properties: Sequence[Property], limits: Limits) -> str:
+    """Return why saturation does not apply; empty if nothing is known against it before the search."""
+    if not has_parts(system):
+        return "the states of a plain transition system have no parts"
+    if limits.max_depth is not None:
+        return "saturation does not keep track of depth"
+    if boundary_of(system) is not None:
+        return "the model has a boundary"
+    if unknown := fault_budgets(system).other_than(SOUND_FAULTS):
+        return f"it is not known to be sound under {enumerated(unknown)}"
+    if any(prop.kind is PropertyKind.TEMPORAL for prop in properties):
+        return "liveness needs the graph of all states"
+    return ""
+
+
 class _StoppedError(Exception):
     """A limit was reached; ``stopped_by`` says which."""
 
 
 class DiagramSearch(BoundedSearch):
-    """One search of one system by saturation. The limits on depth and states do not apply.
+    """One search of one system by saturation. The limit on states does not apply.
 
     Args:
         system: a protocol under its faults, or a model with shared variables.
@@ -75,7 +89,7 @@ class DiagramSearch(BoundedSearch):
         limits: the limits on time and memory.
         on_progress: called several times a second.
         stop_when_decided: whether to stop between two stages if every property is decided.
-        max_work: a limit on ``work``. It stops the search like a time limit, but at the same point in every run.
+        max_work: a limit on ``operations``. It stops the search like a time limit, but at the same point in every run.
 
     ``run`` raises ``UnsupportedError`` if the check needs the table engine.
     """
@@ -101,19 +115,16 @@ class DiagramSearch(BoundedSearch):
         self._next_estimate = 0.0 if on_progress else math.inf
         self._max_work, self._abandoned_work = max_work, 0
         self._starts: list[Any] = []
+        self._obstacle = ""
 
     @property
-    def work(self) -> int:
-        """The work done so far; ``WORK_PER_SECOND`` of it take about a second."""
+    def operations(self) -> int:
+        """The number of operations on diagrams so far."""
         return self._abandoned_work + (0 if self.space is None else self.space.manager.work)
 
     def _search(self) -> None:
-        if boundary_of(self.system) is not None:
-            raise UnsupportedError("the model has a boundary")
-        if unknown := fault_budgets(self.system).other_than(SOUND_FAULTS):
-            raise UnsupportedError(f"they are not known to be sound under {enumerated(unknown)}")
-        if any(prop.kind is PropertyKind.TEMPORAL for prop in self.properties):
-            raise UnsupportedError("liveness properties need the graph of all states")
+        if obstacle := obstacle_for(self.system, self.properties, self.limits):
+            raise UnsupportedError(obstacle)
         self._starts = list(dict.fromkeys(self.time_limit.each(self.system.initial)))
         self.statistics.starts = len(self._starts)
         if not self._starts:
@@ -131,7 +142,7 @@ class DiagramSearch(BoundedSearch):
 
     def _search_with_current_parts(self, model: ModelAdapter) -> None:
         """Search and decide. Raises ``PartsChangedError`` if a step needs a new part, such as a channel."""
-        self._abandoned_work, self.space, self._decider = self.work, None, None
+        self._abandoned_work, self.space, self._decider = self.operations, None, None
         starts = [model.numbers_of(world) or {} for world in self._starts]
         if len(model.parts) > MAX_LEVELS:
             raise UnsupportedError(f"the state has more than {MAX_LEVELS:,} parts")
@@ -205,8 +216,8 @@ class DiagramSearch(BoundedSearch):
             self.statistics.memory = space.manager.nbytes
         if self._must_stop(0) and space is not None and self.stopped_by == StopReason.MAX_MEMORY:
             self._free_memory(space.manager)
-        if self.work > self._max_work:
-            self.stopped_by = self.stopped_by or StopReason.MAX_SECONDS
+        if self.operations > self._max_work:
+            self.stopped_by = self.stopped_by or StopReason.MAX_WORK
         if self.stopped_by:
             raise _StoppedError
 
@@ -220,9 +231,16 @@ class DiagramSearch(BoundedSearch):
     @property
     def limit_description(self) -> str:
         """Why the search was incomplete, as text; empty if it was complete."""
-        if self.stopped_by == StopReason.MAX_SECONDS and self.work > self._max_work:
-            return f"stopped at the limit on work, at {counted(self.statistics.states, 'state')}"
-        return super().limit_description
+        return self._obstacle or super().limit_description
+
+    def abandon(self, obstacle: str) -> None:
+        """Discard all results and free the diagrams, after ``run`` has raised ``UnsupportedError``."""
+        self._obstacle, self.stopped_by = obstacle, StopReason.NOT_REDUCIBLE
+        self._abandoned_work = self.operations
+        self.space = self._decider = None
+        self._decided.clear()
+        self.found.clear()
+        release_freed_memory()
 
     def _is_decided(self) -> bool:
         return not self._is_counted and super()._is_decided()  # once all states are known, all is judged
@@ -290,6 +308,11 @@ class DiagramSearch(BoundedSearch):
         """Return everything that a property has read so far."""
         return [] if self._decider is None else self._decider.reads_of(prop)
 
+    @property
+    def with_graph(self) -> Explored:
+        """This search."""
+        return self
+
     def distances(self, prop: Property, worlds: Sequence[Any]) -> list[int | None] | None:
         """Return the number of steps from each world to a violation of a property, or None if there is no path.
 
@@ -304,10 +327,6 @@ class DiagramSearch(BoundedSearch):
         space = self.space
         assert space is not None
         return [bool(space.singleton(world) & space.reached) for world in worlds], {}
-
-    def growth(self) -> Growth | None:
-        """Return None: a part that keeps growing makes the check fall back to the table engine, which reports it."""
-        return None
 
 
 def _count_actions(statistics: Statistics, taken: Counter[Any]) -> None:

@@ -3,7 +3,6 @@
 It combines four reductions: dead messages, symmetry, covering and lazy steps. ``docs/semantics.md`` states each one,
 its conditions, and why it is exact.
 
-- ``selection.py`` divides a check between this search and the table engine.
 - ``search.py`` runs the attempts, validates their guesses, and gives the verdicts.
 - ``conditions.py`` lists the systems, faults and promises to which the reductions apply.
 - ``tables.py`` turns the protocol into integers, with ``budgets.py`` for faults and ``events.py`` for observers.

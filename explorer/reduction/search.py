@@ -11,7 +11,8 @@ from typing import Any, TypeVar
 
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.searching import BoundedSearch, Recalled
+from everyway.explorer.engine import Recalled
+from everyway.explorer.searching import BoundedSearch
 from everyway.explorer.shrinking.steps import shrink_path
 from everyway.explorer.shrinking.violations import explain_violation
 from everyway.explorer.statistics import judge_unreached
@@ -64,7 +65,7 @@ class ReducedSearch(BoundedSearch):
         on_progress: the progress callback.
         stop_when_decided: whether to stop once every property is decided.
         symmetry: whether to use the symmetry that the protocol declares.
-        max_work: the limit on ``work``.
+        max_work: the limit on ``operations``.
     """
 
     def __init__(
@@ -105,7 +106,7 @@ class ReducedSearch(BoundedSearch):
         return self.stopped_by == StopReason.MAX_WORK
 
     @property
-    def work(self) -> int:
+    def operations(self) -> int:
         """The work so far. It is the same on every machine, and roughly the time in microseconds."""
         if (tables := self._tables) is None:
             return 0
@@ -290,7 +291,7 @@ class ReducedSearch(BoundedSearch):
             self._update_statistics()
             with self.time_limit.shielded():
                 must_stop = self._must_stop(self._kernel.exchange.waiting)
-            if not must_stop and self.work > self._max_work:
+            if not must_stop and self.operations > self._max_work:
                 self.stopped_by = StopReason.MAX_WORK
             if self.stopped_by:
                 raise _StoppedError
@@ -337,12 +338,9 @@ class ReducedSearch(BoundedSearch):
             self._verdicts = tuple(map(self._verdict, self.properties))
         return self._verdicts
 
-    def add_undecided(self, properties: Sequence[Property]) -> None:
-        """Widen the verdicts to those on ``properties``. The ones that it was not given are unknown."""
-        own = {verdict.property: verdict for verdict in self.verdicts()}
-        self._verdicts = tuple(
-            own.get(prop) or Verdict(prop, Outcome.UNKNOWN, why=self.limit_description) for prop in properties
-        )
+    def obstacle_to(self, prop: Property) -> str:
+        """Return why this search cannot decide a property, however long it runs; otherwise ""."""
+        return self.obstacles.get(prop) or self.obstacle
 
     def _verdict(self, prop: Property) -> Verdict:
         if (path := self.found.get(prop)) is not None:
@@ -366,9 +364,6 @@ class ReducedSearch(BoundedSearch):
             return self._execute(Command.IS_COVERED, *self._tables.encode(world)) == [True]
         except NotReducibleError:  # the search would have been refused if it had met this world
             return False
-
-    def growth(self) -> None:
-        """Return nothing: the search keeps no order in which a part of the state could be seen to grow."""
 
 
 def _deferring_errors(call: Callable[[], T]) -> T:

@@ -12,7 +12,8 @@ import numpy as np
 from everyway.explorer.control.memory import MemoryBudget
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.disagreement import disagreement
-from everyway.explorer.searching import BoundedSearch, Recalled, add_schedule_to_error
+from everyway.explorer.engine import Explored, Recalled
+from everyway.explorer.searching import BoundedSearch, add_schedule_to_error
 from everyway.explorer.verdict import Path, Verdict, Visit
 from everyway.invariants.property import Property
 from everyway.language.system import System
@@ -218,6 +219,16 @@ class ExploredStates(BoundedSearch):
             [(before, *step) for step in steps],
             f"no step from {before} violates '{prop.name}', but the tables have one.",
         )
+
+    @property
+    def with_graph(self) -> Explored:
+        """This search."""
+        return self
+
+    @property
+    def has_edges(self) -> bool:
+        """True; see ``edges``."""
+        return True
 
     def expanded_numbers(self) -> Numbers:
         """Return the numbers of the fully expanded states, in ascending order."""

@@ -17,8 +17,8 @@ from typing import Any, NamedTuple
 
 from attrs import evolve
 
+from everyway.explorer.engine import Recalled
 from everyway.explorer.reduction.conditions import SOUND_FAULTS
-from everyway.explorer.searching import Recalled
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.action import Action, Kind
@@ -29,6 +29,7 @@ from everyway.language.system import System
 from everyway.language.time.clocks import Clocks, Timer
 from everyway.language.time.timing import Timing
 from everyway.language.world import World
+from everyway.support.naming import enumerated
 
 from .location import Edge, Location, LocationGraph
 from .search import TimedSearch
@@ -37,18 +38,24 @@ from .zone import Zone
 PRESERVED_PARTS = ("node", "up", "variable")
 """The parts of a world that a covering state has in common with the covered one, and that promises may read."""
 PRESERVED_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.POSSIBLE)
+NOT_PRESERVED = "covering does not preserve it"
 
 
-def can_cover(system: System, timing: Timing) -> bool:
-    """Return whether covering is known to be exact for a system."""
-    return (
-        all(rule.takes.high is None for rule in (timing.delay, *timing.delays))
-        and system.networks == {Network.BAG}
-        and not system.faults.other_than(SOUND_FAULTS)
-        and not system.roster.observers  # they would see the steps that the covering state leaves out
-        and not system.clocked
-        and boundary_of(system) is None
-    )
+def obstacle_to_covering(system: System, timing: Timing) -> str:
+    """Return why covering is not known to be exact for a system; empty if it is."""
+    if any(rule.takes.high is not None for rule in (timing.delay, *timing.delays)):
+        return "a delay has a maximum"
+    if system.networks != {Network.BAG}:
+        return "it is not known to be exact on this network"
+    if unknown := system.faults.other_than(SOUND_FAULTS):
+        return f"it is not known to be exact under {enumerated(unknown)}"
+    if system.roster.observers:
+        return "an observer would see the steps that it leaves out"
+    if system.clocked:
+        return "timers are ordered by a common clock"
+    if boundary_of(system) is not None:
+        return "the model has a boundary"
+    return ""
 
 
 class _Stock(NamedTuple):
@@ -86,10 +93,11 @@ class _ClocksOfNodes(Clocks):
 
 
 class CoveringSearch(TimedSearch):
-    """A search over zones with covering, for a system that satisfies ``can_cover``. See ``TimedSearch``."""
+    """A search over zones with covering, for a system without ``obstacle_to_covering``. See ``TimedSearch``."""
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
+        self.statistics.engine = "reduced"
         self.clocks = _ClocksOfNodes(self.system, self.timing)
         self.graph = LocationGraph(self.clocks, ripens_unbounded=False, is_skipped=_only_delays)
         self._bits: dict[tuple[Envelope, int], int] = {}
@@ -192,13 +200,17 @@ class CoveringSearch(TimedSearch):
             )
         return self._is_preserved[prop] and not self._resends_twice
 
+    def obstacle_to(self, prop: Property) -> str:
+        """Return why covering cannot prove a promise; empty if it can."""
+        return "" if self.is_preserved(prop) else NOT_PRESERVED
+
     def _verdict(self, position: int, prop: Property) -> Verdict:
         verdict = super()._verdict(position, prop)
         if verdict.path is not None:
             return evolve(verdict, is_shortest=False)
         if verdict.outcome is Outcome.UNKNOWN or self.is_preserved(prop):
             return verdict
-        return Verdict(prop, Outcome.UNKNOWN, why="covering does not preserve it")
+        return Verdict(prop, Outcome.UNKNOWN, why=NOT_PRESERVED)
 
 
 def _only_delays(action: Action) -> bool:

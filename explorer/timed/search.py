@@ -6,6 +6,7 @@ same location is skipped. As the earlier one was reached in no more steps, count
 
 from __future__ import annotations
 
+import math
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
@@ -26,9 +27,10 @@ from everyway.language.time.timing import Rule, Timing
 from everyway.language.world import is_progress
 from everyway.support.errors import ModelError
 
+from ..engine import Explored, Recalled
 from ..growth import Growth, fastest_growing
 from ..reduction.conditions import SOUND_FAULTS
-from ..searching import BoundedSearch, Recalled
+from ..searching import BoundedSearch
 from ..statistics import judge_unreached
 from ..time_limit import ProgressCallback
 from ..verdict import Outcome, Path, Verdict, Visit
@@ -87,6 +89,7 @@ class TimedSearch(BoundedSearch):
         reasons: collects the assumptions of the search, if given.
         simulates: whether to skip a zone also if an earlier one only simulates it. The same worlds and steps are
             reached with fewer zones. It cannot be combined with ``reasons``.
+        max_transitions: the limit on work.
 
     Raises ``UsageError`` if the bounds do not fit the system.
     """
@@ -102,6 +105,7 @@ class TimedSearch(BoundedSearch):
         stop_when_decided: bool = False,
         reasons: Assumptions | None = None,
         simulates: bool = False,
+        max_transitions: float = math.inf,
     ) -> None:
         super().__init__(properties, limits, on_progress, stop_when_decided=stop_when_decided)
         assert reasons is None or not simulates
@@ -121,6 +125,9 @@ class TimedSearch(BoundedSearch):
         """For each decided property, by position: the state, the deciding step out of it if any, and the violation."""
         self._bounds: dict[tuple[Rule, str], Bound] = {}
         self._assumptions = reasons
+        self._max_transitions = max_transitions
+        self.waiting = 0
+        """How many zones were found but not expanded when the limit on work stopped the search."""
         self._boundary = boundary_of(system)
         self._by_kind = {
             kind: [(i, p) for i, p in enumerate(self.properties) if p.kind is kind] for kind in PropertyKind
@@ -140,6 +147,11 @@ class TimedSearch(BoundedSearch):
         self.statistics.starts = len(waiting)
         while waiting and not self._must_stop(len(waiting)):
             waiting.extend(self._expand(waiting.popleft()))
+
+    def _must_stop(self, frontier: int) -> bool:
+        if not self.stopped_by and self.statistics.transitions > self._max_transitions:
+            self.stopped_by, self.waiting = StopReason.MAX_WORK, frontier
+        return super()._must_stop(frontier)
 
     def _starts(self) -> Iterator[tuple[Location, Zone]]:
         """Yield the initial locations with their zones."""
@@ -387,6 +399,11 @@ class TimedSearch(BoundedSearch):
     def recall(self, worlds: Sequence[Any], atoms: Sequence[Property]) -> Recalled:
         """Return whether each of some worlds was visited."""
         return [world in self.worlds for world in worlds], {}
+
+    @property
+    def with_graph(self) -> Explored | None:
+        """This search, unless it skips simulated zones: ``ways_out.py`` continues it with inclusion alone."""
+        return None if self._simulates else self
 
     def growth(self) -> Growth | None:
         """Return the part of the state that kept growing."""

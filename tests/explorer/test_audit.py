@@ -22,7 +22,7 @@ from everyway import (
     recoverable,
 )
 from everyway.api.frontier import trace_of
-from everyway.automatic.frontier import cached_checker, tasks
+from everyway.automatic.frontier import tasks
 from everyway.explorer import Check, audit, explore
 from everyway.explorer.dead_messages.guesses import DeadMessages
 from everyway.explorer.diagrams.space import StateSpace
@@ -219,7 +219,9 @@ def test_the_automatic_search_withdraws_its_claims_after_a_missed_state(no_crash
 @pytest.mark.parametrize("is_only_final", [False, True])
 def test_the_automatic_search_reports_a_missed_violation(monkeypatch, observers_make_progress, is_only_final):
     if is_only_final:
-        monkeypatch.setattr(cached_checker, "audit", lambda *_, **__: audit.Audit(()))
+        monkeypatch.setattr(
+            "everyway.explorer.decide.audit", lambda system, search, verdicts, *_, **__: audit.Audit(verdicts)
+        )
     frontier = climb(Waiting(), workers=1, max_work=0.2)
     assert (frontier.outcome, frontier.ended_by, len(faults_in(frontier))) == (Outcome.VIOLATED, "audit", 1)
     assert trace_of(frontier.mistakes[0]).headline == "Deadlock"

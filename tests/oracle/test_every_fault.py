@@ -249,6 +249,5 @@ def test_a_shortcut_is_off_under_a_fault_that_it_does_not_list(monkeypatch):
     assert statistics.states == len(reachable("losses"))
     assert statistics.asymmetry == "it is not known to be sound under losses"
     assert (
-        statistics.engine_note
-        == "decision diagrams were not used: they are not known to be sound under losses"
+        statistics.engine_note == "the diagram engine was not used: it is not known to be sound under losses"
     )

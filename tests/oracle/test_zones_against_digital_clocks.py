@@ -19,7 +19,7 @@ from random_cases import tried
 
 from everyway import Faults, Limits, Network, System, Timeouts, always, at_most
 from everyway.explorer import Exploration
-from everyway.explorer.timed.covering import CoveringSearch, can_cover
+from everyway.explorer.timed.covering import CoveringSearch, obstacle_to_covering
 from everyway.explorer.timed.search import TimedSearch
 from everyway.language.handler import Occasion, handlers_for
 from everyway.language.time.timed_system import TICK, TimedSystem
@@ -124,7 +124,7 @@ def nodes_of(worlds: Any) -> set[Any]:
 def test_covering_reaches_the_node_states_of_digital_clocks(case: Case, least_delay: int, data: Any) -> None:
     system = evolve(case, protocol=evolve(case.protocol, is_observed=False)).system()
     timing = Timing(Rule("delay", "", between(least_delay, None)), (), data.draw(timings(system)).timeouts)
-    assert can_cover(system, timing)
+    assert not obstacle_to_covering(system, timing)
     expected = depths(TimedSystem(system, timing), most=2 * MAX_STATES)
     assume(expected is not None)
     anything = always(lambda world: True, name="anything")

@@ -26,13 +26,13 @@ from everyway.language.copying import with_parameters
 from .axes import Axis
 from .cached_checker import UNLIMITED_WIDTH, CheckResult
 from .configurations import Configuration, is_unlimited
-from .diagram_checks import DIAGRAM_WIDTH
+from .diagram_policy import DIAGRAM_WIDTH
+from .engine_checks import REDUCED_WIDTH
 from .evidence import Evidence
 from .final_audit import audit_final_claims
 from .journal import Journal
 from .novelty_tasks import NoveltyTasks
 from .plan import Plan, Planned
-from .reduced_checks import REDUCED_WIDTH
 from .samples import FIRST_WIDTH, WIDTH_FACTOR
 from .shrunk_violations import (
     add_with_default_parameters,

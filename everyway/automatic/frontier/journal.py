@@ -39,8 +39,8 @@ from everyway.support.output_files import write_file
 from .axes import Axis, axes_of
 from .cached_checker import CachedChecker, CheckResult
 from .configurations import is_unlimited
-from .diagram_checks import DIAGRAM_WIDTH
-from .reduced_checks import REDUCED_WIDTH
+from .diagram_policy import DIAGRAM_WIDTH
+from .engine_checks import REDUCED_WIDTH
 
 FORMAT = "everyway-climb/5"
 READABLE = (FORMAT, "everyway-climb/4", "everyway-climb/3", "everyway-climb/2", "everyway-climb/1")

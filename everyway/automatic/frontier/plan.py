@@ -28,9 +28,9 @@ from everyway.language.faults import FAULTS
 
 from .cached_checker import UNLIMITED_WIDTH, CheckResult
 from .configurations import Configuration, is_unlimited
-from .diagram_checks import DIAGRAM_WIDTH, DiagramPolicy
+from .diagram_policy import DIAGRAM_WIDTH, DiagramPolicy
+from .engine_checks import REDUCED_WIDTH
 from .evidence import Evidence
-from .reduced_checks import REDUCED_WIDTH
 from .reduced_plan import ReducedPlan
 from .samples import FIRST_CHECK_WORK, FIRST_WIDTH, URGENT, Samples
 from .targets import Target, Tier, assumed_targets, beyond, combined, standard_targets

@@ -17,8 +17,8 @@ from typing import NamedTuple
 from attrs import define, field
 
 from everyway.explorer.implicit import is_implicit
-from everyway.explorer.reduction.conditions import obstacle_for_property, obstacle_for_system
-from everyway.explorer.timed.covering import can_cover
+from everyway.explorer.portfolio import reducing_engine
+from everyway.explorer.reduction.conditions import obstacle_for_property
 from everyway.invariants.property import PropertyKind
 
 from .axes import ANY, Axis
@@ -119,8 +119,7 @@ class ReducedPlan:
         self._beyond_work = 0.0
         system = evidence.check.system
         self._free = free_faults(system)
-        timing = evidence.check.timing
-        applies = not obstacle_for_system(system) if timing is None else can_cover(system, timing)
+        applies = not reducing_engine(evidence.check).obstacle(evidence.check)
         if is_wanted and applies:
             self._add_row(self._space.with_any(self._free), None, None)
 

@@ -20,6 +20,8 @@ from everyway.explorer.control.deadline import AbortedError, run_until
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.memory import release_freed_memory
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.decide import AuditLevel
+from everyway.explorer.engine import Allowance
 from everyway.explorer.provenance.inputs import recording_inputs
 from everyway.explorer.tables.symmetry.symmetry import NotSymmetricError
 from everyway.explorer.time_limit import ProgressCallback
@@ -28,10 +30,8 @@ from everyway.language import EverywayError, Faults
 from everyway.support.errors import UndeclaredFieldError
 
 from .cached_checker import CachedChecker, CheckResult
-from .diagram_checks import check_with_diagrams
+from .engine_checks import REDUCED_WIDTH, check_with_diagrams, check_with_reductions, check_with_zones
 from .novelty_schedule import Attempt
-from .reduced_checks import REDUCED_WIDTH, check_with_reductions
-from .timed_checks import check_with_zones
 
 MAX_CACHED_CHECKERS = 12
 """How many combinations of parameters keep their transition tables in each process."""
@@ -179,35 +179,35 @@ def _run_search(checker: CachedChecker, task: Task, on_progress: ProgressCallbac
 
 
 def _run_diagrams(task: Task, on_progress: ProgressCallback) -> CheckResult:
-    check, tests_purity = task.template.check(task.model, task.faults), task.template.tests_purity
+    check = _narrowed(task.template.check(task.model, task.faults), task)
     return check_with_diagrams(
-        check, task.skipped, task.diagram_work, task.limits, on_progress, tests_purity=tests_purity
+        check, Allowance(task.diagram_work, on_progress=on_progress), _audit_level(task)
     )
 
 
 def _run_reduced(checker: CachedChecker, task: Task, on_progress: ProgressCallback) -> CheckResult:
-    return check_with_reductions(
-        checker.system_under(task.faults or Faults()),
-        [prop for prop in checker.properties if prop.name not in task.skipped],
-        task.max_work,
-        task.limits,
-        on_progress,
-        tests_purity=task.template.tests_purity,
-        samples_predicates=task.samples_predicates,
-    )
+    system = checker.system_under(task.faults or Faults())
+    check = _narrowed(Check(system, checker.properties, stop_when_decided=True), task)
+    audit_level = _audit_level(task, samples_predicates=task.samples_predicates)
+    return check_with_reductions(check, Allowance(task.max_work, on_progress=on_progress), audit_level)
 
 
 def _run_zones(task: Task, on_progress: ProgressCallback) -> CheckResult:
-    check, tests_purity = task.template.check(task.model, task.faults), task.template.tests_purity
-    return check_with_zones(
-        check,
-        task.skipped,
-        task.max_work,
-        task.limits,
-        on_progress,
-        tests_purity=tests_purity,
-        covers=task.width == REDUCED_WIDTH,
-    )
+    check = _narrowed(task.template.check(task.model, task.faults), task)
+    allowance = Allowance(task.max_work, on_progress=on_progress)
+    return check_with_zones(check, allowance, _audit_level(task), covers=task.width == REDUCED_WIDTH)
+
+
+def _narrowed(check: Check, task: Task) -> Check:
+    """Return a check with the limits of a task, and without the promises that it skips."""
+    properties = [prop for prop in check.properties if prop.name not in task.skipped]
+    return evolve(check, properties=properties, limits=task.limits)
+
+
+def _audit_level(task: Task, *, samples_predicates: bool = True) -> AuditLevel:
+    if not task.template.tests_purity:
+        return AuditLevel.NONE
+    return AuditLevel.FULL_IF_COMPLETE if samples_predicates else AuditLevel.SMALL
 
 
 def _checker(task: Task) -> CachedChecker:

@@ -12,6 +12,8 @@ from collections.abc import Hashable
 
 from attrs import define, field, frozen
 
+from everyway.explorer.engines import reduced, zones
+
 DEFAULT_WORK = 100.0
 """The budget of ``everyway check`` without ``--within``: about a minute on two cores."""
 WORK_AFTER_BUG = 0.5
@@ -28,9 +30,6 @@ PER_NEW_MOVE = 2.4e-4
 """A move that is not in the tables yet needs a call of the model's handler."""
 PER_SYMMETRIC_MOVE = 8e-4
 """With symmetry reduction every move is new, and its call is repeated with permuted names."""
-PER_TIMED_TRANSITION = 1.2e-4
-PER_REDUCED_OPERATION = 1e-6
-"""One unit of ``ReducedSearch.work``."""
 PER_EVALUATION = 6e-5
 PER_PURITY_CASE = 1.5e-4
 REDUCTION_FACTOR = 2.5
@@ -79,8 +78,8 @@ def work_of(effort: Effort, known_moves: int = 0) -> float:
         PER_LEVEL * effort.levels
         + (REDUCTION_FACTOR if effort.is_reduced else 1) * search
         + effort.diagram_work
-        + PER_REDUCED_OPERATION * effort.reduced_operations
-        + PER_TIMED_TRANSITION * effort.timed_transitions
+        + reduced.WORK_PER_OPERATION * effort.reduced_operations
+        + zones.WORK_PER_TRANSITION * effort.timed_transitions
         + PER_MOVE * effort.moves
         + (PER_SYMMETRIC_MOVE * effort.moves if effort.is_symmetric else calls)
         + PER_EVALUATION * effort.evaluations

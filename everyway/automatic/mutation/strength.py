@@ -21,9 +21,9 @@ from attrs import evolve, frozen
 from everyway.automatic.frontier.axes import axes_of
 from everyway.automatic.frontier.cached_checker import CachedChecker
 from everyway.automatic.frontier.climb import Climb, stop_after
+from everyway.automatic.frontier.engine_checks import check_with_zones
 from everyway.automatic.frontier.frontier import Break, Combination, Frontier, frontier_of
 from everyway.automatic.frontier.tasks import CheckTemplate, clear_cache
-from everyway.automatic.frontier.timed_checks import check_with_zones
 from everyway.executors.cancellation import abort_condition, raise_if_cancelled, seconds_left
 from everyway.executors.pool import Job, Workers
 from everyway.explorer.check import Check
@@ -31,6 +31,8 @@ from everyway.explorer.control.deadline import AbortedError, run_until
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.memory import release_freed_memory
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.decide import AuditLevel
+from everyway.explorer.engine import Allowance
 from everyway.explorer.implicit import is_implicit
 from everyway.language import Budget, EverywayError, Faults, Model, System
 from everyway.language.world import World
@@ -300,7 +302,7 @@ def _broken_under(template: CheckTemplate, model: Model, faults: Faults | None) 
     if check.timing is None:
         result = CachedChecker(check, tests_purity=False).run(faults or Faults(), limits=limits)
     else:
-        result = check_with_zones(check, frozenset(), math.inf, limits, tests_purity=False)
+        result = check_with_zones(evolve(check, limits=limits), Allowance(), AuditLevel.NONE)
     if result.stopped_by == StopReason.INTERRUPT:
         raise KeyboardInterrupt
     return frozenset(result.broken)

@@ -8,17 +8,20 @@ import pytest
 from attrs import evolve
 from transfer import Transfer
 
-from everyway import Faults, Limits, Outcome, climb
-from everyway.automatic.frontier import diagram_checks, plan
+from everyway import Faults, Outcome, climb
+from everyway.automatic.frontier import diagram_policy, plan
 from everyway.automatic.frontier.cached_checker import CachedChecker, CheckResult
-from everyway.automatic.frontier.diagram_checks import DiagramPolicy, check_with_diagrams
+from everyway.automatic.frontier.diagram_policy import DiagramPolicy
+from everyway.automatic.frontier.engine_checks import check_with_diagrams
 from everyway.explorer import Check
+from everyway.explorer.decide import AuditLevel
+from everyway.explorer.engine import Allowance
 from everyway.models.duel import Duel
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 
 def with_diagrams(check, max_work=100):
-    return check_with_diagrams(check, frozenset(), max_work, Limits())
+    return check_with_diagrams(check, Allowance(max_work), AuditLevel.FULL_IF_COMPLETE)
 
 
 @pytest.mark.parametrize(
@@ -61,9 +64,9 @@ def test_the_search_decides_a_configuration_that_an_explicit_check_has_not(monke
     monkeypatch.setattr(plan, "DIAGRAM_SAVING", 0.001)
     monkeypatch.setattr(plan, "MIN_LIMIT", 0.001)
     monkeypatch.setattr(plan, "LIMIT_FACTOR", 0.001)
-    monkeypatch.setattr(diagram_checks, "MIN_STATES", 0)
-    monkeypatch.setattr(diagram_checks, "MAX_BUDGET_SHARE", math.inf)
-    monkeypatch.setattr(diagram_checks, "DEFAULT_CONFIGURATION_WORK", 1.0)
+    monkeypatch.setattr(diagram_policy, "MIN_STATES", 0)
+    monkeypatch.setattr(diagram_policy, "MAX_BUDGET_SHARE", math.inf)
+    monkeypatch.setattr(diagram_policy, "DEFAULT_CONFIGURATION_WORK", 1.0)
 
     def stop_when_decided(search):
         if search.held["agreement"] >= {search.space.default}:

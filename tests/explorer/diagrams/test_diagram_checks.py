@@ -20,8 +20,9 @@ from everyway import (
     possible,
 )
 from everyway.cli.program import app
-from everyway.explorer.diagrams import events, mdd, search, selection, verdicts
+from everyway.explorer.diagrams import events, mdd, search, verdicts
 from everyway.explorer.diagrams.search import DiagramSearch
+from everyway.explorer.portfolio import roles, routes
 from everyway.invariants.atomic_commit import agreement
 from everyway.invariants.consistency import EverSeen
 from everyway.language import Message, Node, Protocol, System, action, choice, each, on, timeout
@@ -241,14 +242,18 @@ def test_json_names_the_engine_and_has_neither_depth_nor_state_limit():
         (TwoPhase(), {"limits": Limits(max_depth=2)}, "saturation does not keep track of depth"),
         (Counter(), {"limits": Limits(max_states=80)}, "count takes more than 50 values"),
         (Philosophers(3), {}, "the state has more than 5 parts"),
-        (Termination(processes=2), {"properties": "the end is detected"}, "they do not decide liveness"),
+        (
+            Termination(processes=2),
+            {"properties": "the end is detected"},
+            "for 'the end is detected', liveness needs the graph of all states",
+        ),
     ],
 )
 def test_what_diagrams_cannot_decide_is_enumerated_with_a_note(model, options, reason, monkeypatch):
     monkeypatch.setattr(events, "MAX_VALUES", 50)
     monkeypatch.setattr(search, "MAX_LEVELS", 5)
     tables, diagrams = (check(model, engine=engine, **options) for engine in ("auto", "diagrams"))
-    assert diagrams.statistics.engine_note == f"decision diagrams were not used: {reason}"
+    assert diagrams.statistics.engine_note == f"the diagram engine was not used: {reason}"
     assert (diagrams.statistics.states, diagrams.outcome) == (tables.statistics.states, tables.outcome)
 
 
@@ -256,7 +261,9 @@ def test_liveness_goes_to_the_table_engine_and_the_rest_stays():
     report = check(Termination(processes=2), engine="diagrams")
     assert [verdict.outcome for verdict in report.verdicts] == [Outcome.HOLDS] * 3
     assert report.statistics.engine == "diagrams"
-    assert report.statistics.engine_note.endswith("the table engine checked 'the end is detected'")
+    assert report.statistics.engine_note == (
+        "the table engine checked 'the end is detected': liveness needs the graph of all states"
+    )
     assert report.findings == ()
 
 
@@ -313,7 +320,7 @@ def test_a_limit_on_work_keeps_violations_and_proves_nothing():
 @pytest.mark.usefixtures("_short_stages")
 def test_a_stopped_search_counts_the_states_in_which_a_budget_is_used_up():
     system = System(TwoPhaseCommit(), Faults(crashes=1), timeouts="early")
-    stopped = DiagramSearch(system, max_work=0.85 * DiagramSearch(system).run().work).run()
+    stopped = DiagramSearch(system, max_work=0.85 * DiagramSearch(system).run().operations).run()
     worlds = verdicts.Worlds(stopped.space, stopped.space.reached)
     assert not stopped.is_complete
     assert stopped.statistics.spent["crashes"] == sum(not all(world.up) for world in worlds) > 0
@@ -321,7 +328,7 @@ def test_a_stopped_search_counts_the_states_in_which_a_budget_is_used_up():
 
 def test_a_limit_also_stops_the_choice_of_the_variable_order():
     stopped = DiagramSearch(Philosophers(), max_work=-1).run()
-    assert (stopped.stopped_by, stopped.space) == ("max_seconds", None)
+    assert (stopped.stopped_by, stopped.space) == ("max_work", None)
 
 
 def interrupt(statistics, _):
@@ -348,8 +355,7 @@ def test_a_stopped_search_is_unknown(options, reason):
 
 @pytest.fixture
 def default_limit(monkeypatch):
-    monkeypatch.setattr(selection, "DEFAULT_MAX_STATES", 100)
-    monkeypatch.setattr(selection, "MIN_ATTEMPT_SECONDS", 60)
+    monkeypatch.setattr(roles, "DEFAULT_MAX_STATES", 100)
     return Limits(max_states=100)
 
 
@@ -361,22 +367,24 @@ def test_diagrams_finish_a_check_that_stops_at_the_default_state_limit(default_l
         (one.outcome, one.length, one.why) for one in whole.verdicts
     ]
     assert report.statistics.engine_note == (
-        "the table engine stopped at the limit of 100 states; decision diagrams took over"
+        "the table engine stopped at the limit of 100 states; the diagram engine took over"
     )
 
 
 @pytest.mark.usefixtures("default_limit")
-def test_a_limit_that_the_user_chose_is_respected():
+def test_a_lower_limit_is_respected():
     report = check(TwoPhaseCommit(), crashes=1, limits=Limits(max_states=99))
     assert (report.stopped_by, report.statistics.engine_note) == ("max_states", "")
 
 
 def test_an_attempt_that_fails_leaves_the_report_of_the_table_engine(default_limit, monkeypatch):
-    monkeypatch.setattr(selection, "MAX_ATTEMPT_SECONDS", 0.05)
+    monkeypatch.setattr(routes, "RESCUE_WORK", 0.05)
     report = check(Counter(), [small, natural], limits=default_limit)
     assert (report.stopped_by, report.statistics.states) == ("max_states", 100)
     assert [verdict.outcome for verdict in report.verdicts] == [Outcome.VIOLATED, Outcome.UNKNOWN]
-    assert report.statistics.engine_note.startswith("decision diagrams did not finish")
+    assert report.statistics.engine_note.startswith(
+        "the diagram engine decided no more: stopped at the limit on work"
+    )
     assert report.growth is not None
 
 

@@ -23,7 +23,7 @@ from everyway import (
     timeout,
 )
 from everyway.api.frontier import trace_of
-from everyway.explorer.timed.covering import CoveringSearch, can_cover
+from everyway.explorer.timed.covering import CoveringSearch, obstacle_to_covering
 from everyway.explorer.timed.run_neighbours import RunNeighbours
 from everyway.explorer.timed.search import TimedSearch
 from everyway.reports.frontier_json import as_json
@@ -114,7 +114,7 @@ def test_a_maximal_delay_rules_it_out_because_a_loss_then_matters():
     served = always(
         lambda world: world["holder"].lease != "over" or world["server"].requests > 0, name="served"
     )
-    assert not can_cover(System(Lease(), Faults(losses=1), timeouts="early"), timing)
+    assert obstacle_to_covering(System(Lease(), Faults(losses=1), timeouts="early"), timing)
     assert outcomes(TimedSearch, Lease(), timing, [served], losses=1) == [Outcome.VIOLATED]
 
 

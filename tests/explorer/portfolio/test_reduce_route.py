@@ -4,8 +4,8 @@ import pytest
 from attrs import frozen
 
 from everyway import Limits, ModelError, Node, Outcome, Protocol, UsageError, always, check, choice, possible
-from everyway.explorer.diagrams import selection as diagram_selection
-from everyway.explorer.reduction import selection
+from everyway.explorer.engines.diagrams import DiagramEngine
+from everyway.explorer.portfolio import roles, routes
 from everyway.models.abd import Abd
 from everyway.models.multi_paxos import MultiPaxos
 from everyway.models.paxos import Paxos
@@ -56,7 +56,7 @@ def test_a_small_model_gets_its_shortest_counterexample_which_can_be_drawn(tmp_p
 
 
 def test_a_large_model_gets_the_shrunk_run_of_the_reduced_search(tmp_path, monkeypatch):
-    monkeypatch.setattr(selection, "SMALL_SEARCH_STATES", 5)
+    monkeypatch.setattr(routes, "SMALL_STATES", 5)
     report = check(VoteTwice(), "election safety", reduce=True)
     verdict = report["election safety"]
     assert (verdict.outcome, len(report.trace(verdict).steps), verdict.is_shortest) == (
@@ -124,8 +124,8 @@ def test_a_progress_callback_can_interrupt_it(monkeypatch):
 
 
 def test_the_table_engine_takes_over_when_the_work_is_used_up(monkeypatch):
-    monkeypatch.setattr(selection, "MIN_WORK", 1)
-    monkeypatch.setattr(selection, "WORK_PER_ALLOWED_STATE", 0)
+    monkeypatch.setattr("everyway.explorer.engines.reduced.MIN_OPERATIONS", 1)
+    monkeypatch.setattr("everyway.explorer.engines.reduced.OPERATIONS_PER_ALLOWED_STATE", 0)
     report = check(Raft(), "election safety", reduce=True)
     assert (report.outcome, report.statistics.states) == (Outcome.HOLDS, 6_111)
     assert "the reduced search gave up" in report.statistics.engine_note
@@ -133,12 +133,12 @@ def test_the_table_engine_takes_over_when_the_work_is_used_up(monkeypatch):
 
 @pytest.mark.slow
 def test_at_the_default_limit_on_states_it_is_tried_without_being_asked_for(monkeypatch):
-    monkeypatch.setattr(selection, "DEFAULT_MAX_STATES", 1_000)
-    monkeypatch.setattr(diagram_selection, "is_worth_an_attempt", lambda check, tables: False)
+    monkeypatch.setattr(roles, "DEFAULT_MAX_STATES", 1_000)
+    monkeypatch.setattr(DiagramEngine, "obstacle", lambda *_: "it is off")
     report = check(Raft(), "election safety", limits=Limits(max_states=1_000))
     assert (report.outcome, report.is_complete, report.statistics.states) == (Outcome.HOLDS, True, 436)
     assert report.statistics.engine_note == (
-        "the table engine stopped at the limit of 1,000 states; the reduced search (--reduce) took over"
+        "the table engine stopped at the limit of 1,000 states; the reduced search took over"
     )
     mixed = check(Raft(), ["election safety", "everybody can catch up"], limits=Limits(max_states=1_000))
     assert (list(outcomes(mixed).values()), mixed.is_complete) == ([Outcome.HOLDS, Outcome.UNKNOWN], False)

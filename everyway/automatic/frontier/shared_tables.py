@@ -1,0 +1,190 @@
+"""The table engine as the automatic search runs it: on the tables of earlier checks, with a beam and a work limit."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from functools import partial
+from typing import Any
+
+import numpy as np
+from attrs import evolve, frozen
+
+from everyway.explorer.check import Check
+from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.dead_messages.applicability import reducible_networks
+from everyway.explorer.dead_messages.search import DeadMessageSearch
+from everyway.explorer.engine import Allowance, SearchEngine
+from everyway.explorer.statistics import Statistics
+from everyway.explorer.tables.order import Beam
+from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.tables.symmetry.symmetry import MAX_FULL_PROPERTY_GROUP, interchangeable
+from everyway.explorer.tables.verdicts import decide_temporal, trapped, violation_in_trap
+from everyway.explorer.tables.worker import Worker
+from everyway.explorer.time_limit import SearchAborted
+from everyway.explorer.verdict import Outcome, Verdict
+from everyway.invariants.property import Property, PropertyKind
+from everyway.language import FAULT_KINDS, Budget, Faults, System
+from everyway.language.shared import Shared
+from everyway.language.transition_system import TransitionSystem
+
+from .work import WORK_AFTER_BUG, Effort, work_of
+
+WORK_FACTOR_AFTER_VIOLATION = 2
+"""A check with a work limit stops at this multiple of the work up to its first violation, so that this is reported."""
+MAX_CONFIRMED_TRAP_STATES = 100
+"""Each of the many checks confirms this much of a trap. The replay of one that is shown confirms more."""
+
+
+class SharedTableSearch(TableSearch):
+    """A search that starts with the given fault budget instead of the system's, and may have a work limit."""
+
+    order: Beam
+    discarded = Statistics()
+    final_effort = Effort()
+    """The counts after the verdicts. They exclude the audit, whose size depends on earlier checks."""
+    max_work, known_moves, counts_evaluations = math.inf, 0, False
+
+    def __init__(self, budgets: Faults, *arguments: Any, **options: Any) -> None:
+        super().__init__(*arguments, **options)
+        self._budgets = budgets
+
+    @property
+    def effort(self) -> Effort:
+        """The counts of the search so far."""
+        return Effort(
+            self.store.count + self.discarded.states,
+            self.tally.transitions + self.discarded.transitions,
+            self.order.depth + self.discarded.depth + 1,
+            int(np.count_nonzero(self.tally.moves)),
+            sum(prop.kind is PropertyKind.TEMPORAL for prop in self.properties),
+            is_reduced=isinstance(self, DeadMessageSearch),
+            is_symmetric=self.symmetry is not None,
+            evaluations=self.worker.property_tables.evaluations if self.counts_evaluations else 0,
+        )
+
+    def _must_stop(self, frontier: int = 0) -> bool:
+        is_limited = self.max_work < math.inf and not self.stopped_by and self.order.passed < self.store.count
+        if is_limited:
+            work = work_of(self.effort, self.known_moves)
+            if self._has_counterexample():
+                self.max_work = min(self.max_work, WORK_FACTOR_AFTER_VIOLATION * max(work, WORK_AFTER_BUG))
+            if work > self.max_work:
+                self.stopped_by = StopReason.MAX_STATES
+        return super()._must_stop(frontier)
+
+    def _expand_narrow_levels(self) -> bool:
+        # How many levels that expands depends on the cached tables, and where the work limit strikes must not.
+        return self.max_work == math.inf and super()._expand_narrow_levels()
+
+    def _initial(self) -> Iterator[Any]:
+        return initial_states(self.system, self._budgets)
+
+    @property
+    def lacks_dead_messages(self) -> bool:
+        """Whether a complete search that removes dead messages has found none."""
+        return False
+
+    def verdicts(self) -> tuple[Verdict, ...]:
+        """Return the verdicts without witnesses and reasons, which few of the many checks would ever show."""
+        if self._verdicts is None:
+            verdicts = {prop: Verdict(prop, Outcome.UNKNOWN) for prop in self.properties}
+            with self.time_limit.replaying(), suppress(SearchAborted, MemoryError):
+                for prop in self.properties:
+                    verdicts[prop] = self._verdict(prop)
+            self._verdicts = tuple(verdicts.values())
+            self.final_effort = self.effort
+        return self._verdicts
+
+    def _verdict(self, prop: Property) -> Verdict:
+        if prop.kind is PropertyKind.TEMPORAL:
+            return evolve(decide_temporal(self, prop, []), is_shortest=False)
+        if prop.kind is PropertyKind.POSSIBLE:
+            if prop in self.found:
+                return Verdict(prop, Outcome.HOLDS)
+            is_exhaustive = self.is_complete and not self.statistics.pruned
+            return Verdict(prop, Outcome.VIOLATED if is_exhaustive else Outcome.UNKNOWN)
+        if prop.kind is PropertyKind.RECOVERABLE:
+            is_trapped = trapped(self, prop)
+            if is_trapped.any():
+                path = self.path_to(self.order.nearest(is_trapped))
+                violation_in_trap(self, prop, path[-1].state, MAX_CONFIRMED_TRAP_STATES)
+                return Verdict(prop, Outcome.VIOLATED, path, is_shortest=self.is_complete)
+        elif prop in self.found:
+            number, is_step = self.found[prop]
+            path = self.path_to(number, prop if is_step else None)
+            is_shortest = self.order.first_cut is None or len(path) <= self.order.first_cut + 2
+            return Verdict(prop, Outcome.VIOLATED, path, is_shortest=is_shortest)
+        return Verdict(prop, Outcome.HOLDS if self.is_complete else Outcome.UNKNOWN)
+
+
+class _DeadMessageSearch(SharedTableSearch, DeadMessageSearch):
+    """The same without dead messages."""
+
+    @property
+    def lacks_dead_messages(self) -> bool:
+        return self.is_complete and not self._dead.removed_at
+
+    def _verdict(self, prop: Property) -> Verdict:
+        verdict = super()._verdict(prop)
+        return verdict if self.has_exact_lengths else evolve(verdict, is_shortest=False)
+
+
+@frozen
+class SharedTableEngine(SearchEngine[SharedTableSearch]):
+    """Searches a check on the tables of a system that allows more faults."""
+
+    name = "the table engine"
+
+    system: Any
+    """The system of the tables."""
+    faults: Faults
+    """The budgets of the check."""
+    known: Worker | None
+    """The worker of an earlier search, which has the tables."""
+    width: int
+    known_moves: int
+    counts_evaluations: bool
+
+    def search(self, check: Check, allowance: Allowance) -> SharedTableSearch:
+        """Search until every property is decided. Raises ``NotSymmetricError``."""
+        is_reduced = check.reduce and bool(reducible_networks(self.system, check.properties, self.faults)[0])
+        symmetry = check.symmetry and not is_reduced and _can_use_symmetry(self.system, check.properties)
+        kind = partial(_DeadMessageSearch, faults=self.faults) if is_reduced else SharedTableSearch
+        search = kind(
+            self.faults,
+            self.system,
+            check.properties,
+            width=self.width,
+            limits=check.limits,
+            on_progress=allowance.on_progress,
+            stop_when_decided=True,
+            symmetry=symmetry,
+            known=None if symmetry else self.known,  # symmetry is verified while the tables are filled
+        )
+        search.max_work, search.known_moves = allowance.max_work, self.known_moves
+        search.counts_evaluations = self.counts_evaluations
+        return search.run(allowance.spent_seconds)
+
+
+def _can_use_symmetry(system: System | Shared, properties: Sequence[Property]) -> bool:
+    """Return whether there are interchangeable nodes, and so few that every permutation is tested."""
+    permutations = math.prod(math.factorial(len(group)) for group in interchangeable(system))
+    has_liveness = any(prop.kind is PropertyKind.TEMPORAL for prop in properties)
+    return 1 < permutations <= MAX_FULL_PROPERTY_GROUP and not has_liveness
+
+
+def budget_of(faults: Faults) -> tuple[int, ...]:
+    """Return the fault budgets in the form of ``World.left``."""
+    budgets: Sequence[Budget | None] = [getattr(faults, kind) for kind in FAULT_KINDS]
+    return tuple(0 if budget is None else budget.count for budget in budgets)
+
+
+def initial_states(system: TransitionSystem, faults: Faults) -> Iterator[Any]:
+    """Yield the initial states of a system, with other fault budgets if it is a protocol."""
+    if not isinstance(system, System):
+        yield from system.initial()
+        return
+    for world in system.initial():
+        yield evolve(world, left=budget_of(faults))

@@ -1,0 +1,109 @@
+"""Decides a check: the purity test, the search and the audit. Every reported verdict of a search comes from here."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from enum import Enum, auto
+from typing import Any, Generic
+
+from attrs import frozen
+
+from .audit import Audit, audit
+from .check import Check
+from .control.memory import reduced_gc
+from .engine import UNLIMITED, Allowance, Explored, Search_co, SearchEngine
+from .growth import Growth
+from .purity import Purity
+from .searching import RESUMABLE_REASONS
+from .verdict import Outcome, Verdict
+
+SMALL_AUDIT_WORK = 60
+"""The least work of a small audit, in the units of ``Sample``."""
+
+
+class AuditLevel(Enum):
+    """How much to audit. A small audit has a smaller sample, and tests handlers for purity, but not predicates."""
+
+    FULL = auto()
+    FULL_IF_COMPLETE = auto()
+    """Full if the model has code of the user's and the search is complete; otherwise small."""
+    FULL_IF_CONCLUSIVE = auto()
+    """The same, but also full if the search has found a violation."""
+    SMALL = auto()
+    NONE = auto()
+    """For mutants, whose verdicts are not reported as claims about the user's model."""
+
+
+@frozen
+class Decision(Generic[Search_co]):
+    """A finished search and its audit."""
+
+    search: Search_co
+    audit: Audit
+    has_user_code: bool = False
+    """Whether the purity test has found code of the user's."""
+    is_fully_audited: bool = False
+    growth: Growth | None = None
+    """If it was asked for and a limit stopped the search: the part of the state that kept growing."""
+
+    @property
+    def verdicts(self) -> tuple[Verdict, ...]:
+        """The verdict on each property, as revised by the audit."""
+        return self.audit.verdicts
+
+
+@reduced_gc()
+def decide(
+    check: Check,
+    engine: SearchEngine[Search_co],
+    allowance: Allowance = UNLIMITED,
+    *,
+    audit_level: AuditLevel = AuditLevel.FULL,
+    starts: Iterable[Any] | None = None,
+    finds_growth: bool = False,
+) -> Decision[Search_co]:
+    """Search a check, and compare the result with the reference semantics.
+
+    Args:
+        check: the system, properties and search options.
+        engine: usually ``PORTFOLIO``, which chooses among the others.
+        allowance: the limit on work, and the progress callback.
+        audit_level: how much to audit.
+        starts: the initial states of the engine, if they differ from those of the system.
+        finds_growth: whether to look for ``Decision.growth``, before the audit uses the remaining time.
+
+    Raises ``ModelError`` if the model is impure, or breaks another rule of the language.
+    """
+    # The purity test takes snapshots of the model's variables, so it begins before the model runs.
+    purity = None if audit_level is AuditLevel.NONE else Purity(check.system, check.properties)
+    search = engine.search(check, allowance)
+    verdicts = search.verdicts()
+    growth = None
+    if finds_growth and search.stopped_by in RESUMABLE_REASONS:
+        growth = search.time_limit.try_call(search.growth)
+    if purity is None:
+        return Decision(search, Audit(verdicts), growth=growth)
+
+    is_full = _needs_full_audit(audit_level, purity, search, verdicts)
+    audited = audit(
+        check.system,
+        search,
+        verdicts,
+        purity,
+        max_depth=check.limits.max_depth,
+        timing=check.timing,
+        starts=starts,
+        min_work=None if is_full else SMALL_AUDIT_WORK,
+    )
+    return Decision(search, audited, purity.has_user_code, is_full and audited.is_finished, growth)
+
+
+def _needs_full_audit(
+    level: AuditLevel, purity: Purity, search: Explored, verdicts: Iterable[Verdict]
+) -> bool:
+    if level is AuditLevel.FULL_IF_COMPLETE:
+        return purity.has_user_code and search.is_complete
+    if level is AuditLevel.FULL_IF_CONCLUSIVE:
+        has_violation = any(verdict.outcome is Outcome.VIOLATED for verdict in verdicts)
+        return purity.has_user_code and (search.is_complete or has_violation)
+    return level is AuditLevel.FULL

@@ -1,0 +1,5 @@
+"""The implementations of ``SearchEngine``. Each says when it does not apply, and starts its search.
+
+``reference.py`` is the shortest. The others are ``tables.py``, ``diagrams.py``, ``reduced.py``, ``zones.py`` and
+``walks.py``. They import their searches on demand, so that a check loads only what it runs.
+"""

@@ -1,0 +1,145 @@
+"""The table engine, with its options: symmetry, removal of dead messages, disk, checkpoints and MPI."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Collection, Mapping
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from attrs import frozen
+
+from everyway.explorer.check import Check
+from everyway.explorer.engine import Allowance, SearchEngine
+from everyway.invariants.property import PropertyKind
+
+if TYPE_CHECKING:
+    from everyway.explorer.large.ranks import Ranks
+    from everyway.explorer.tables.checkpoints.checkpoint import Checkpoints
+    from everyway.explorer.tables.search import TableSearch
+
+
+@frozen
+class TableEngine(SearchEngine["TableSearch"]):
+    """Searches rows of integers, with the results of the reference explorer. The fields are as for ``explore``."""
+
+    name = "the table engine"
+
+    checkpoints: Path | str | None = None
+    resumes: bool = False
+    request: Mapping[str, Any] | None = None
+    ranks: Ranks | None = None
+
+    def search(self, check: Check, allowance: Allowance) -> TableSearch:
+        """Search an untimed protocol, or a model with shared variables."""
+        if self.ranks is not None and not self.ranks.is_first:
+            from everyway.explorer.large.mpi_search import RankWorker
+
+            RankWorker(self.ranks, check).serve()
+            raise SystemExit(0)
+        if self.checkpoints is None:
+            return self._search(check, allowance, None)
+        from everyway.explorer.tables.checkpoints.checkpoint import Checkpoints
+
+        keeper = Checkpoints(Path(self.checkpoints), request=self.request or {})
+        keeper.note_sources(check.system, check.properties)
+        try:
+            if not self.resumes:
+                keeper.prepare()
+            return self._search(check, allowance, keeper)
+        finally:
+            keeper.close()
+
+    def _search(self, check: Check, allowance: Allowance, keeper: Checkpoints | None) -> TableSearch:
+        """Search, and start again without symmetry reduction if the model turns out not to be symmetric."""
+        from everyway.explorer.tables.symmetry.symmetry import NotSymmetricError
+
+        networks, reduction_obstacle = _networks_to_reduce(check)
+        symmetry, asymmetry = _choose_symmetry(check, removes_messages=bool(networks))
+        new_search = self._constructor(check, keeper, removes_messages=bool(networks))
+        resumes = self.resumes and keeper is not None
+        spent_seconds = allowance.spent_seconds
+        while True:
+            begun = time.monotonic()
+            try:
+                search = new_search(symmetry=symmetry, on_progress=allowance.on_progress)
+                search.statistics.asymmetry = asymmetry
+                search.statistics.reduction_obstacle = reduction_obstacle
+                # Other ranks, or the process before a resume, may not have evaluated the properties on whole orbits.
+                is_partial = resumes or self.ranks is not None
+                if keeper is not None and resumes:
+                    keeper.restore(search)
+                    resumes = False  # a retry without symmetry cannot use this checkpoint
+                    if keeper.is_restarted:
+                        continue  # with new tables: the outdated checkpoint was replayed into these
+                elif keeper is not None:
+                    keeper.save(search)  # so that even an immediate kill leaves a checkpoint
+                if search.symmetry is not None and is_partial:
+                    search.symmetry.assume_for_properties()
+                search.run(spent_seconds)
+                search.verdicts()  # raises if a property is not symmetric
+            except NotSymmetricError as error:
+                if not symmetry:
+                    raise
+                symmetry, asymmetry = False, str(error)
+                spent_seconds += time.monotonic() - begun
+                continue
+            search.statistics.sample = search.symmetry.sample if search.symmetry is not None else ""
+            search.statistics.checkpoint_error = keeper.problem if keeper is not None else ""
+            return search
+
+    def _constructor(
+        self, check: Check, keeper: Checkpoints | None, *, removes_messages: bool
+    ) -> Callable[..., TableSearch]:
+        """Return the class of the search, bound to the arguments that the check determines."""
+        from everyway.explorer.tables.search import TableSearch
+
+        options: dict[str, Any] = {
+            "search": check.search,
+            "limits": check.limits,
+            "stop_when_decided": check.stop_when_decided,
+            "checkpoints": keeper,
+        }
+        if self.ranks is not None:
+            from everyway.explorer.large.mpi_search import MpiSearch
+
+            return partial(MpiSearch, self.ranks, check, **options)
+        if check.spill is not None:
+            from everyway.explorer.large.disk import Disk
+            from everyway.explorer.large.store import LargeStore
+
+            options["store"] = partial(LargeStore, disk=Disk(check.spill, keeper.folder if keeper else None))
+        if removes_messages:
+            from everyway.explorer.dead_messages.search import DeadMessageSearch
+
+            return partial(DeadMessageSearch, check.system, check.properties, **options)
+        return partial(TableSearch, check.system, check.properties, **options)
+
+
+def _networks_to_reduce(check: Check) -> tuple[Collection[object], str]:
+    """Return the networks whose dead messages are removed, and why there are none although the check asks for it."""
+    if not check.reduce:
+        return (), ""
+    from everyway.explorer.dead_messages.applicability import reducible_networks
+
+    return reducible_networks(check.system, check.properties)
+
+
+def _choose_symmetry(check: Check, *, removes_messages: bool) -> tuple[bool, str]:
+    """Return whether to use symmetry reduction, and why not if the model has interchangeable nodes."""
+    from everyway.explorer.tables.symmetry.symmetry import interchangeable
+
+    if not check.symmetry:
+        return False, ""
+    if removes_messages:
+        reason = "it cannot be combined with the removal of dead messages"
+    elif any(prop.kind is PropertyKind.TEMPORAL for prop in check.properties):
+        # Fairness refers to individual nodes, and a cycle in the symmetry-reduced graph need not be a real cycle.
+        reason = "a liveness property refers to individual nodes"
+    else:
+        return True, ""
+    return False, reason if any(interchangeable(check.system)) else ""
+
+
+TABLES = TableEngine()

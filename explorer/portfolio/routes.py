@@ -1,0 +1,113 @@
+"""Which engine is tried when. A check takes one route, and runs each stage of it whose role is needed."""
+
+from __future__ import annotations
+
+import math
+
+from attrs import frozen
+
+from everyway.explorer.check import Check
+from everyway.explorer.engine import Explored, SearchEngine
+from everyway.explorer.engines.diagrams import DIAGRAMS
+from everyway.explorer.engines.reduced import REDUCED
+from everyway.explorer.engines.reference import REFERENCE
+from everyway.explorer.engines.tables import TABLES
+from everyway.explorer.engines.zones import COVERING, ZONES
+from everyway.language.transition_system import has_parts
+
+from .roles import First, Recount, Remainder, Rescue, Retry, Role, Shorten, Supplement
+
+SMALL_STATES, SMALL_ZONES = 200_000, 1_000
+"""The size of a search that takes about a second, and gives shortest counterexamples."""
+SMALL_WORK = 2
+RESCUE_WORK = 60
+"""The work of an engine that nobody asked for, after the limit on states. One unit takes about a second."""
+
+
+@frozen
+class Stage:
+    """One row of a route. Its limits apply in addition to those of the check."""
+
+    role: Role
+    engine: SearchEngine[Explored]
+    max_states: int | None = None
+    max_work: float = math.inf
+
+
+Route = list[Stage]
+
+
+def route_for(check: Check) -> Route:
+    """Return the stages of a check, in order."""
+    if check.timing is not None:
+        return _timed_route(check)
+    if check.engine == "diagrams":
+        return [
+            Stage(First(), DIAGRAMS),
+            Stage(Supplement(), TABLES),
+            Stage(Remainder(), TABLES if has_parts(check.system) else REFERENCE),
+        ]
+    if check.engine == "reference" or not has_parts(check.system):
+        return [Stage(First(), REFERENCE)]
+    if check.reduce:
+        return [
+            *_reduced_opening(check),
+            Stage(Remainder(), TABLES),
+            Stage(Shorten(), TABLES, max_states=SMALL_STATES),
+            Stage(Recount(), DIAGRAMS, max_work=RESCUE_WORK),
+        ]
+    return [
+        Stage(First(), TABLES),
+        Stage(Recount(), DIAGRAMS, max_work=RESCUE_WORK),
+        Stage(Rescue(), REDUCED, max_work=RESCUE_WORK),
+    ]
+
+
+def _reduced_opening(check: Check) -> Route:
+    """Return the first stages of a check with ``reduce``.
+
+    The reduced search lets late timeouts fire at any time, which can make a small model very large. Which engine is
+    faster is then unknown, so they take turns with growing limits.
+    """
+    if REDUCED.obstacle(check) or not check.system.has_late_timeouts:
+        return [Stage(First(), REDUCED)]
+    if any(REDUCED.obstacle(check, prop) for prop in check.properties):
+        # The table engine must visit every state in any case, and decides the other promises on its way.
+        return [
+            Stage(First(), REDUCED, max_work=SMALL_WORK),
+            Stage(Retry(), TABLES),
+            Stage(Retry(), REDUCED),
+        ]
+    return [
+        Stage(First(), REDUCED, max_work=SMALL_WORK),
+        Stage(Retry(), TABLES, max_states=SMALL_STATES),
+        Stage(Retry(), REDUCED, max_work=4 * SMALL_WORK),
+        Stage(Retry(), TABLES, max_states=20 * SMALL_STATES),
+        Stage(Retry(), REDUCED),
+    ]
+
+
+def _timed_route(check: Check) -> Route:
+    after_covering = [
+        Stage(Remainder(), ZONES),
+        Stage(Shorten(), ZONES, max_states=SMALL_ZONES),
+    ]
+    if check.reduce:
+        return [Stage(First(), COVERING), *after_covering]
+    has_any_duplicates = check.system.faults.duplicates.is_unlimited
+    if has_any_duplicates and any(not COVERING.obstacle(check, prop) for prop in check.properties):
+        # Each further copy of a message gives new zones, so only covering can finish.
+        return [
+            Stage(First(), ZONES, max_states=SMALL_ZONES),
+            Stage(Retry(), COVERING),
+            *after_covering,
+        ]
+    return [
+        Stage(First(), ZONES),
+        Stage(Rescue(), COVERING, max_work=RESCUE_WORK),
+    ]
+
+
+def reducing_engine(check: Check) -> SearchEngine[Explored]:
+    """Return the engine that ``reduce`` would try first."""
+    return REDUCED if check.timing is None else COVERING
