@@ -11,6 +11,7 @@ swallow it. So a signal is also recorded here, and every search asks ``is_interr
 from __future__ import annotations
 
 import math
+import os
 import signal
 import threading
 import time
@@ -124,6 +125,13 @@ def acknowledge_interrupt() -> None:
 def needs_polling() -> bool:
     """Return whether an interrupt would raise nothing now, and so take effect only through ``is_interrupted``."""
     return _signals.are_deferred or _is_cancelled is not None
+
+
+def exit_on_signal(code: int) -> None:
+    """Make the recorded signals end the process at once, without any cleanup, until the outermost block ends."""
+    for number in (signal.SIGINT, signal.SIGTERM):
+        if signal.getsignal(number) == _signals.handle:
+            signal.signal(number, lambda *_: os._exit(code))
 
 
 def become_worker(is_task_cancelled: Callable[[], bool]) -> None:

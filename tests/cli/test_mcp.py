@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import signal
 import subprocess
 import sys
 import tempfile
@@ -196,3 +197,14 @@ def test_a_long_answer_stays_json_and_is_saved_whole(monkeypatch, tmp_path):
 def test_output_before_the_answer_is_ignored_and_the_answer_can_be_encoded(monkeypatch):
     printed = '{"from": "a subprocess"}\nhello\n' + json.dumps({"holds": [{"name": "\ud800 ≤"}]}, indent=2)
     assert answer_to(monkeypatch, printed) == '{"holds":[{"name":"\\ud800 ≤"}]}'
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform == "win32", reason="no SIGINT for a child on Windows")
+def test_ctrl_c_ends_the_server_while_it_waits_for_input():
+    command = [sys.executable, "-m", "everyway", "mcp"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as server:
+        print(json.dumps({"jsonrpc": "2.0", "id": 1, "method": "ping"}), file=server.stdin, flush=True)
+        assert json.loads(server.stdout.readline())["id"] == 1
+        server.send_signal(signal.SIGINT)
+        assert server.wait(timeout=60) == 130

@@ -9,6 +9,7 @@ from __future__ import annotations
 import functools
 import inspect
 import json
+import sys
 import tempfile
 from collections.abc import Callable
 from contextlib import redirect_stdout
@@ -20,10 +21,11 @@ from everyway.cli.child_process import CommandResult, run_command
 from everyway.cli.command import command
 from everyway.cli.manual import page
 from everyway.cli.terminal import results
+from everyway.explorer.control.interrupts import exit_on_signal
 from everyway.language import UsageError
 from everyway.reports.error_json import SCHEMA as ERROR_SCHEMA
 from everyway.reports.error_json import error_as_json
-from everyway.reports.exit_codes import USAGE_ERROR
+from everyway.reports.exit_codes import INTERRUPTED, USAGE_ERROR
 from everyway.support.quantity import parse_duration
 
 MAX_SECONDS = 300
@@ -49,6 +51,10 @@ def mcp() -> None:
     )
     for tool in (learn, check, strength, conform, explain):
         server.tool()(_flag_errors(tool))
+    # A thread of the server blocks on stdin, and Python would wait for it. Running commands end with this process,
+    # except on Windows.
+    if sys.platform != "win32":
+        exit_on_signal(INTERRUPTED)
     with redirect_stdout(results()):
         server.run("stdio")
 
