@@ -14,6 +14,7 @@ from attrs import evolve, fields, frozen, has
 
 from everyway.explorer import Limits, Outcome, Path, Visit
 from everyway.explorer.check import Check, Properties
+from everyway.explorer.control.building import build_within
 from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
 from everyway.invariants.property import PropertyKind
 from everyway.language import Action, EverywayError, Model, System, Timing, UsageError
@@ -130,8 +131,9 @@ def compare(
         ModelError: if a model breaks a rule of the language.
         UsageError: if the protocols share no promise, or an argument is invalid.
     """
-    _require_shared_promise(first, second, properties)
     until = time.monotonic() + parse_duration(within, "within")
+    limits = Limits(max_seconds=max(0, until - time.monotonic()))
+    build_within(limits, lambda: _require_shared_promise(first, second, properties))
     share = SEARCH_TIME_SHARE * parse_duration(within, "within")
     common: Any = {"workers": workers, "on_progress": on_progress, **options}
     one = climb(first, properties, within=share, **common)

@@ -13,7 +13,9 @@ import attrs
 
 from everyway.explorer import Limits, Statistics
 from everyway.explorer.check import Properties, as_system
+from everyway.explorer.control.building import build_within
 from everyway.explorer.control.deadline import try_until
+from everyway.explorer.control.interrupts import interruptible, raise_if_interrupted
 from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.inspection.places import forbid_exit
@@ -22,7 +24,6 @@ from everyway.language.faults import FAULT_KINDS, FaultKeywords
 from everyway.support.quantity import Duration, Size, parse_count, parse_duration, parse_size
 
 from .report import Report
-from .signals import interruptible
 
 if TYPE_CHECKING:
     from everyway.automatic.frontier.climb import Climb
@@ -146,10 +147,9 @@ def strength(
 
     started = time.monotonic()
     broken = None if frontier is None else {one.verdict.property.name: None for one in frontier.mistakes}
-    with _prepared(subject, properties, options, within, workers, on_progress, max_memory) as (
-        arguments,
-        settings,
-    ):
+    with _prepared(
+        subject, properties, options, within, workers, on_progress, max_memory, was_built=frontier is not None
+    ) as (arguments, settings):
         found = MutationRun(*arguments, broken=None if broken is None else list(broken), **settings).run()
     return attrs.evolve(found, seconds=time.monotonic() - started)
 
@@ -256,10 +256,13 @@ def _prepared(
     workers: Place,
     on_progress: Callable[[Any], None] | None,
     max_memory: Size | None,
+    *,
+    was_built: bool = False,
 ) -> Iterator[tuple[tuple[Model, CheckTemplate, Faults | None], dict[str, Any]]]:
     """Validate the arguments and start the workers; yield the positional and keyword arguments of a search.
 
-    The cached transition tables are discarded at the end.
+    Unless the model's system ``was_built`` before, it must be possible to build it within the limits. The cached
+    transition tables are discarded at the end.
     """
     from everyway.automatic.frontier.tasks import CheckTemplate, clear_cache
     from everyway.executors.pool import executor_at, plan_workers
@@ -277,6 +280,9 @@ def _prepared(
         faults = Faults(**budgets)  # type: ignore[arg-type]
     template = CheckTemplate(None if listed is None else tuple(listed), tuple(others.items()))
     deadline = time.monotonic() + parse_duration(within, "within")
+    if not was_built:
+        limits = Limits(max_seconds=max(0, deadline - time.monotonic()), max_memory=max_memory)
+        build_within(limits, lambda: template.check(model, faults))
     if isinstance(workers, float) or (isinstance(workers, str) and workers.strip()[:1].isdigit()):
         workers = parse_count(workers, "workers")
     workers, memory = plan_workers(workers, parse_size(max_memory, "max_memory"))
@@ -294,13 +300,11 @@ def _prepared(
 @contextmanager
 def _with_interrupt(on_progress: Callable[[Any], None] | None) -> Iterator[Callable[[Any], None]]:
     """Yield a progress callback that also stops the search after Ctrl-C or SIGTERM."""
-    with interruptible() as stop_on_signal:
-        check_interrupt = stop_on_signal(None)
 
-        def watch(climb: Any) -> None:
-            if on_progress is not None:
-                on_progress(climb)
-            if check_interrupt is not None:
-                check_interrupt(Statistics(), 0)
+    def watch(climb: Any) -> None:
+        if on_progress is not None:
+            on_progress(climb)
+        raise_if_interrupted()
 
+    with interruptible():
         yield watch

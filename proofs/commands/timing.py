@@ -19,11 +19,12 @@ from everyway.cli.options import (
     option,
     properties,
 )
-from everyway.cli.preparation import ModelCommand, faults_of, subject_of
+from everyway.cli.preparation import ModelCommand, faults_of, limits_of, subject_of
 from everyway.cli.terminal import console, print_json, say
 from everyway.cli.time_bounds import declared_timing, timing_of
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
 from everyway.explorer.check import as_system, find_property, promised
+from everyway.explorer.control.building import build_within
 from everyway.explorer.timed.search import DECIDED
 from everyway.language import UsageError
 from everyway.language.system import System
@@ -82,8 +83,10 @@ def timing(
     The answer is a set of inequalities, confirmed on both sides of its border. See `everyway learn time`.
     """
     subject = subject_of(context, model)
-    system = as_system(
-        subject, faults=faults_of(faults, context.params), timeouts="early", network=network or None
+    budgets = faults_of(faults, context.params)
+    system = build_within(
+        limits_of(context),
+        lambda: as_system(subject, faults=budgets, timeouts="early", network=network or None),
     )
     prop = find_property(property, promised(system))
     if prop.kind not in DECIDED:
