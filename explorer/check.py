@@ -43,6 +43,7 @@ from everyway.support.naming import enumerated, shown
 from everyway.support.quantity import Count, Duration, Size
 from everyway.support.spelling import normalize_name
 
+from .control.building import build_within
 from .control.limits import Limits
 from .implicit import implicit_promises, promises_of_nodes
 from .unused_names import declared_unused
@@ -199,9 +200,17 @@ class Check:
 
         Raises:
             ModelError: if the model breaks a rule of the language.
-            UsageError: if an argument is invalid, or the arguments are incompatible.
+            UsageError: if an argument is invalid, or the arguments are incompatible, or building the system exceeds
+                the given ``limits``.
         """
         _refuse_unknown(options, CheckOptions)
+        limits = options.get("limits")
+        if isinstance(limits, Limits):
+            return build_within(limits, lambda: cls._build(subject, properties, options))
+        return cls._build(subject, properties, options)
+
+    @classmethod
+    def _build(cls, subject: Any, properties: Properties, options: CheckOptions) -> Check:
         given: dict[str, Any] = {name: value for name, value in options.items() if value is not None}
         limits = {limit: given.pop(name) for name, limit in LIMIT_OPTIONS.items() if name in given}
         if limits:

@@ -21,6 +21,7 @@ from everyway.explorer import (
 )
 from everyway.explorer.audit import AUDIT_FAILED, Audit
 from everyway.explorer.check import Properties, SystemOptions, as_system, refuse_declared_timing
+from everyway.explorer.control.interrupts import interruptible
 from everyway.explorer.control.memory import peak, reduced_gc
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import decide
@@ -33,7 +34,6 @@ from everyway.inspection.places import forbid_exit
 from everyway.support.quantity import Count, parse_count
 
 from .report import Report
-from .signals import interruptible
 
 if TYPE_CHECKING:
     from everyway.explorer.large.ranks import Ranks
@@ -75,14 +75,16 @@ def check(
         UsageError: if an argument is invalid, or the arguments are incompatible.
     """
     on_progress = progress_callback(on_progress, watcher, threads)
+    began = time.monotonic()
     asked = Check.of(subject, properties, **options)
-    with interruptible() as stop_on_signal:
+    with interruptible():
         return run(
             asked,
-            on_progress=stop_on_signal(on_progress),
+            on_progress=on_progress,
             checkpoints=checkpoints,
             resumes=resumes,
             request=request,
+            spent_seconds=time.monotonic() - began,
         )
 
 
@@ -95,12 +97,17 @@ def run(
     resumes: bool = False,
     request: Mapping[str, Any] | None = None,
     ranks: Ranks | None = None,
+    spent_seconds: float = 0.0,
 ) -> Report:
-    """Run a ``Check``. ``ranks`` is as for ``explorer.explore``; the other arguments are as for ``check``."""
-    began = time.monotonic()
+    """Run a ``Check``, whose building has used ``spent_seconds`` of its time limit.
+
+    ``ranks`` is as for ``explorer.explore``; the other arguments are as for ``check``.
+    """
+    began = time.monotonic() - spent_seconds
     searched = check.with_implicit_promises()
     engine = engine_for(searched, checkpoints=checkpoints, resumes=resumes, request=request, ranks=ranks)
-    decision = decide(searched, engine, Allowance(on_progress=on_progress), finds_growth=True)
+    allowance = Allowance(spent_seconds=spent_seconds, on_progress=on_progress)
+    decision = decide(searched, engine, allowance, finds_growth=True)
     exploration, audited = decision.search, decision.audit
     statistics = exploration.statistics
     if statistics.engine == "diagrams":

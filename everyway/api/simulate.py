@@ -15,6 +15,8 @@ from everyway.explorer.check import (
     as_system,
     refuse_declared_timing,
 )
+from everyway.explorer.control.building import build_within
+from everyway.explorer.control.interrupts import interruptible
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import decide
 from everyway.explorer.deprecated import progress_callback
@@ -27,7 +29,6 @@ from everyway.support.quantity import Count, Duration, parse_count, parse_durati
 
 from .check import findings
 from .report import Report
-from .signals import interruptible
 
 DEFAULT_WALKS = 10_000
 DEFAULT_STEPS = 200
@@ -120,13 +121,14 @@ def simulate(
                 f"random walks do not take {name}; limit them with walks, steps and max_seconds."
             )
     if options.get("timeouts") is None:
-        refuse_declared_timing(as_system(subject), "random walks")
+        system = build_within(Limits(max_seconds=max_seconds), lambda: as_system(subject))
+        refuse_declared_timing(system, "random walks")
     options["search"] = "walks"
     options["limits"] = Limits(max_depth=steps, max_states=None, max_seconds=max_seconds)
     check = Check.of(subject, properties, **options)
     engine = WalkEngine(walks, parse_count(seed, "seed"), fault_rate)
-    with interruptible() as stop_on_signal:
-        allowance = Allowance(on_progress=stop_on_signal(on_progress))
+    with interruptible():
+        allowance = Allowance(on_progress=on_progress)
         decision = decide(check.with_implicit_promises(), engine, allowance)
     walked = decision.search
     verdicts = shrink_verdicts(check, decision.verdicts, walked.time_limit)

@@ -9,14 +9,9 @@ from typing import Any
 
 from attrs import evolve, field, frozen
 
-from everyway.executors.cancellation import (
-    abort_condition,
-    is_cancelled,
-    raise_if_cancelled,
-    seconds_left,
-)
 from everyway.explorer.check import Check
-from everyway.explorer.control.deadline import AbortedError, run_until
+from everyway.explorer.control.deadline import AbortedError, abort_condition, run_until, seconds_left
+from everyway.explorer.control.interrupts import is_cancelled, raise_if_interrupted
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.memory import release_freed_memory
 from everyway.explorer.control.stop_reason import StopReason
@@ -122,7 +117,7 @@ def run(task: Task, on_progress: ProgressCallback | None = None) -> CheckResult 
     try:
         result = run_until(
             deadline + ABORT_AFTER_SECONDS,
-            lambda: _run(task, on_progress or raise_if_cancelled),
+            lambda: _run(task, on_progress or raise_if_interrupted),
             abort_condition(task.limits.max_memory),
         )
     except AbortedError:

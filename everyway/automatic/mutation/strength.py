@@ -24,10 +24,10 @@ from everyway.automatic.frontier.climb import Climb, stop_after
 from everyway.automatic.frontier.engine_checks import check_with_zones
 from everyway.automatic.frontier.frontier import Break, Combination, Frontier, frontier_of
 from everyway.automatic.frontier.tasks import CheckTemplate, clear_cache
-from everyway.executors.cancellation import abort_condition, raise_if_cancelled, seconds_left
 from everyway.executors.pool import Job, Workers
 from everyway.explorer.check import Check
-from everyway.explorer.control.deadline import AbortedError, run_until
+from everyway.explorer.control.deadline import AbortedError, abort_condition, run_until, seconds_left
+from everyway.explorer.control.interrupts import raise_if_interrupted
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.memory import release_freed_memory
 from everyway.explorer.control.stop_reason import StopReason
@@ -250,7 +250,7 @@ def run_mutant(
     try:
         return run_until(
             deadline,
-            lambda: _run_mutant(task, on_progress or raise_if_cancelled),
+            lambda: _run_mutant(task, on_progress or raise_if_interrupted),
             abort_condition(task.max_memory),
         )
     except AbortedError:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable
 from pathlib import Path
+from time import monotonic
 from typing import Annotated, Any
 
 import attrs
@@ -214,7 +215,9 @@ def check(
         "strict": bool(context.params.get("strict")),
         "reduce": bool(context.params.get("reduce")),
     }
+    began = monotonic()
     asked, request = check_of(subject, property, deadlock, options), request_of(context)
+    building_seconds = monotonic() - began
     if spill is not None:
         request["spill"] = str(spill.resolve())
     if ranks is not None and not on:  # keep the same limits if it is resumed without MPI
@@ -233,6 +236,7 @@ def check(
                 resumes=context.obj is not None,
                 request=request,
                 ranks=ranks,
+                spent_seconds=building_seconds,
             )
     with interruptible():  # a block of its own, so that an interrupted search is still explained
         if found.stopped_by == StopReason.DECIDED:
