@@ -295,8 +295,11 @@ RUNS = {
 
 def draw_pictures(folder: Path) -> None:
     """Save all pictures of the documentation in a folder."""
+    from everyway.docs.route_picture import route_svg
+
     for name, command in PICTURES.items():
         _everyway(command, "--theme", "auto", "--diagram", str(folder / f"{name}.svg"))
+    (folder / "route.svg").write_text(route_svg(), encoding="utf-8")
 
 
 def build_site() -> None:
