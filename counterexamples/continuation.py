@@ -10,12 +10,13 @@ from typing import Any
 
 from attrs import evolve
 
-from everyway.language.action import Action, is_fault, is_repair
+from everyway.language.action import Action, Kind, is_fault, is_repair
 from everyway.language.transition_system import SearchedSystem, TransitionSystem
+from everyway.support.naming import enumerated
 
-from .labels import with_edits
+from .labels import with_edits, with_labels
 from .recording import record
-from .trace import Continuation, Trace
+from .trace import Continuation, Trace, TraceStep
 
 MAX_STEPS = 14
 
@@ -62,10 +63,18 @@ def continue_run(system: TransitionSystem, trace: Trace, *, repairs: bool) -> Co
 
     recording = record(system, run)
     states = tuple(state for _, state in run)
-    steps = with_edits(evolve(trace, steps=recording.steps, states=states))
+    steps = tuple(map(_describe_retry, with_edits(evolve(trace, steps=recording.steps, states=states))))
     return Continuation(
         steps[len(trace.steps) :], states[len(trace.states) :], recording.messages, recording.tones, loop
     )
+
+
+def _describe_retry(step: TraceStep) -> TraceStep:
+    """Describe a timeout that only sends by its effect. The name of its handler may suggest that the wait is over."""
+    if step.kind is not Kind.TIMEOUT or step.changes or not step.sent:
+        return step
+    sent = enumerated([f"{envelope.message} to {envelope.to}" for envelope in with_labels(step.action).sent])
+    return evolve(step, short_story=f"{step.node} times out, sends {sent}, and keeps waiting")
 
 
 def _handles_message(action: Any) -> bool:

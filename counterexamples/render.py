@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from pathlib import Path
 
 from everyway.support.errors import UsageError
@@ -33,17 +34,25 @@ def save(trace: Trace, path: str | Path, theme: ThemeName = "light") -> Path:
         MissingProgram: for PDF where typst is not installed; a ``ValueError``.
         OSError: if the file cannot be written.
     """
-    path = Path(path)
+    return save_picture(
+        Path(path), theme, lambda theme: to_svg(trace, theme), lambda theme: to_graphviz(trace, theme).source
+    )
+
+
+def save_picture(
+    path: Path, theme: ThemeName, as_svg: Callable[[ThemeName], str], as_dot: Callable[[ThemeName], str]
+) -> Path:
+    """Save any picture as ``save`` does, given the functions that return it as SVG and in the DOT language."""
     suffix = checked_suffix(path)
     fixed: ThemeName = "light" if theme == "auto" else theme  # only browsers support CSS variables
     if suffix == ".svg":
-        content = to_svg(trace, theme).encode()
+        content = as_svg(theme).encode()
     elif suffix == ".png":
-        content = svg_to_png(to_svg(trace, fixed))
+        content = svg_to_png(as_svg(fixed))
     elif suffix == ".pdf":
-        content = svg_to_pdf(to_svg(trace, fixed))
+        content = svg_to_pdf(as_svg(fixed))
     else:
-        content = to_graphviz(trace, fixed).source.encode()
+        content = as_dot(fixed).encode()
     write_file(path, content)
     return path
 

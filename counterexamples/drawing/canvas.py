@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import html
+from collections.abc import Sequence
 from typing import Literal
 
 from everyway.support.printable import printable
@@ -77,6 +78,34 @@ class Canvas:
             f'<line x1="{x0:.1f}" y1="{y0:.1f}" x2="{x1:.1f}" y2="{y1:.1f}" stroke="{colour}" '
             f'stroke-width="{width}"{more}/>'
         )
+
+    def rounded_box(
+        self,
+        x: float,
+        y: float,
+        half_width: float,
+        half_height: float,
+        radius: float,
+        fill: str,
+        edge: str,
+        pen: float,
+    ) -> None:
+        """Draw a rounded box around a point."""
+        self.add(
+            f'<rect x="{x - half_width:.1f}" y="{y - half_height:.1f}" width="{2 * half_width:.1f}" '
+            f'height="{2 * half_height:.1f}" rx="{radius}" fill="{fill}" stroke="{edge}" stroke-width="{pen}"/>'
+        )
+
+    def note(self, left: float, top: float, lines: Sequence[str], size: float) -> None:
+        """Write the note of a marked step, on a red background."""
+        spacing = size + 2.5
+        half_width = max(text_width(line, size) for line in lines) / 2 + 7
+        half_height = spacing * len(lines) / 2 + 4
+        self.rounded_box(
+            left + half_width, top + half_height, half_width, half_height, 5, self.theme.glow, "none", 0
+        )
+        for number, line in enumerate(lines, 1):
+            self.text(left + 7, top + 1 + spacing * number, line, size, self.theme.ink, "start")
 
     def cross(self, x: float, y: float, radius: float, colour: str, width: float = 2.6) -> None:
         """Draw a cross, the symbol for faults and violations."""

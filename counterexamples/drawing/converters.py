@@ -1,7 +1,8 @@
 """Wraps the programs and libraries that convert DOT to SVG, and SVG to PNG or PDF.
 
 Graphs are laid out by Graphviz's ``dot`` if it is installed, and otherwise in-process by its WebAssembly build. resvg
-makes PNG and typst makes PDF. Both use the bundled font, so that a picture looks the same on every machine.
+makes PNG and typst makes PDF. Both use the bundled font, so that a picture looks the same on every machine. They
+fall back on the system's fonts only if it lacks a character.
 """
 
 from __future__ import annotations
@@ -10,10 +11,13 @@ import atexit
 import gc
 import html
 import importlib.util
+import logging
 import re
 import shutil
+import struct
 import subprocess
-from collections.abc import Callable
+import zlib
+from collections.abc import Callable, Sequence
 from functools import cache
 from importlib import metadata
 from pathlib import Path
@@ -25,6 +29,10 @@ from .metrics import pinned_width, text_width
 
 FONT_FOLDER = Path(__file__).parent / "fonts"
 _FAMILY = "Everyway Sans"
+_NO_CHARACTER = "\U0010fffd"
+"""A private-use code point, which is drawn as the box for missing characters."""
+_PROBE_PIXELS = 48
+_MAX_LISTED_CHARACTERS = 10
 _PDF_ADVICE = "pip install typst, or save as .svg or .png"
 
 
@@ -34,9 +42,21 @@ class MissingProgram(UsageError, ValueError):
 
 def graphviz_svg(source: str) -> str:
     """Return a graph in the DOT language, laid out by Graphviz's ``dot``, as SVG."""
-    if shutil.which("dot"):
-        return _pin_text_widths(_dot(source))
-    return _pin_text_widths(_webassembly_renderer()(source, engine="dot").decode())
+    lay_out = _dot if shutil.which("dot") else _webassembly_dot
+    return _pin_text_widths(lay_out(source))
+
+
+def _webassembly_dot(source: str) -> str:
+    render = _webassembly_renderer()
+    try:
+        return render(source, engine="dot").decode()
+    except Exception as error:  # Graphviz's errors and the runtime's traps have no common base class
+        raise _graphviz_error(str(error)) from error
+
+
+def _graphviz_error(output: str) -> UsageError:
+    reason = output.strip().rpartition("\n")[2].strip() or "it gave no reason"
+    return UsageError(f"Graphviz could not draw the graph: {reason}\nSave it as .gv to get its source.")
 
 
 @cache
@@ -75,13 +95,67 @@ def _unpin_mixed_texts(svg: str) -> str:
 
 def svg_to_png(svg: str, scale: float = 2.0) -> bytes:
     """Return an SVG document as PNG, with ``scale`` PNG pixels per SVG pixel."""
+    return _rasterize(_in_bundled_font(svg), scale, system_fonts=_needs_system_fonts(svg))
+
+
+def _in_bundled_font(svg: str) -> str:
+    return re.sub(r'font-family="[^"]*"', f'font-family="{_FAMILY}"', _unpin_mixed_texts(svg))
+
+
+def _needs_system_fonts(svg: str) -> bool:
+    """Return whether the bundled font lacks a character of a picture. Warn if the system's fonts lack one too."""
+    text = html.unescape("".join(re.findall(r"<text\b.*?</text>", svg)))
+    characters = [character for character in dict.fromkeys(text) if not character.isascii()]
+    foreign = _missing_characters(characters, system_fonts=False)
+    if missing := _missing_characters(foreign, system_fonts=True):
+        logging.getLogger("everyway").warning(
+            "warning: no installed font has %s, so the picture shows boxes.\n"
+            "Install a font for this script, such as Noto Sans, or save as .svg.",
+            " ".join(missing[:_MAX_LISTED_CHARACTERS]),
+        )
+    return bool(foreign)
+
+
+def _missing_characters(characters: Sequence[str], *, system_fonts: bool) -> list[str]:
+    """Return the characters that no font has.
+
+    resvg does not report them, so this draws all in a column of cells, below one that is known to be missing. PNG
+    encodes a row relative to the row above, and cells have blank margins, so cells that look alike have equal bytes.
+    """
+    if not characters:
+        return []
+    column = [" ", _NO_CHARACTER, *characters]  # the first cell has no row above it
+    texts = "".join(
+        f'<text x="16" y="{row * _PROBE_PIXELS + 30}">{character}</text>'
+        for row, character in enumerate(column)
+    )
+    size = f'width="{_PROBE_PIXELS}" height="{_PROBE_PIXELS * len(column)}"'
+    svg = f'<svg xmlns="http://www.w3.org/2000/svg" {size}>{texts}</svg>'
+    rows = _scanlines(_rasterize(svg, 1, system_fonts=system_fonts))
+    length = len(rows) // len(column)
+    _, box, *cells = (rows[start : start + length] for start in range(0, len(rows), length))
+    return [character for character, cell in zip(characters, cells, strict=True) if cell == box]
+
+
+def _scanlines(png: bytes) -> bytes:
+    """Return the decompressed image data of a PNG."""
+    data, position = b"", 8  # after the signature
+    while position < len(png):
+        length, kind = struct.unpack_from(">I4s", png, position)
+        if kind == b"IDAT":
+            data += png[position + 8 : position + 8 + length]
+        position += length + 12  # with the length, the kind and the checksum
+    return zlib.decompress(data)
+
+
+def _rasterize(svg: str, scale: float, *, system_fonts: bool) -> bytes:
     import resvg_py
 
     png = resvg_py.svg_to_bytes(
-        svg_string=_unpin_mixed_texts(svg),
+        svg_string=svg,
         zoom=scale,
         dpi=96,
-        skip_system_fonts=True,
+        skip_system_fonts=not system_fonts,
         font_dirs=[str(FONT_FOLDER)],
         font_family=_FAMILY,
         sans_serif_family=_FAMILY,
@@ -105,10 +179,8 @@ def svg_to_pdf(svg: str) -> bytes:
         page.encode(),
         format="pdf",
         font_paths=[str(FONT_FOLDER)],
-        ignore_system_fonts=True,
-        sys_inputs={
-            "svg": re.sub(r'font-family="[^"]*"', f'font-family="{_FAMILY}"', _unpin_mixed_texts(svg))
-        },
+        ignore_system_fonts=not _needs_system_fonts(svg),
+        sys_inputs={"svg": _in_bundled_font(svg)},
     )
     return pdf
 
@@ -145,5 +217,5 @@ def _package(name: str, module: str, purpose: str) -> tuple[str, bool, str]:
 def _dot(source: str) -> str:
     done = subprocess.run(["dot", "-Tsvg"], input=source.encode(), capture_output=True, check=False)
     if done.returncode:
-        raise UsageError(f"Graphviz could not draw the graph: {done.stderr.decode(errors='replace').strip()}")
+        raise _graphviz_error(done.stderr.decode(errors="replace"))
     return done.stdout.decode()

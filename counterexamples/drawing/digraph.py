@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from everyway.counterexamples.trace import Trace
 from everyway.support.printable import printable
 
+from .annotations import step_notes
 from .layout import PAD, STORY_WIDTH, lay_out
 from .theme import THEMES, ThemeName
 
@@ -37,7 +38,7 @@ def to_graphviz(trace: Trace, theme: ThemeName = "light") -> graphviz.Digraph:
     for number, lifeline in enumerate(trace.lifelines, 1):
         words = f"{lifeline.node}, {lifeline.role}: {trace.initial[lifeline.node]}"
         node(f"start {number}", words, layout.columns[lifeline.node], -0.2, "idle")
-    blamed = {number for number, _ in trace.rings}
+    blamed = step_notes(trace)
     for step in trace.steps:
         words = f"{step.number}. {step.label or step.note or step.description}"
         words += f" ({', '.join(step.writes)})" if step.writes else ""

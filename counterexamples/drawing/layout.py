@@ -17,20 +17,21 @@ from typing import Literal
 
 from attrs import evolve, field, frozen
 
-from everyway.counterexamples.explanation import HEADINGS, cause_sections, describe_way_out
+from everyway.counterexamples.continuation import continued
 from everyway.counterexamples.folding import folds
 from everyway.counterexamples.labels import describe_change
 from everyway.counterexamples.parts import parts_of
-from everyway.counterexamples.stopped import Stopped, stopped_messages
+from everyway.counterexamples.stopped import Stopped, dangling_messages, stopped_messages
 from everyway.counterexamples.story import calm
 from everyway.counterexamples.trace import Fate, Tone, Trace, TraceMessage, TraceStep
 from everyway.support.duration import fitting_unit, format_time
 from everyway.support.naming import enumerated
 
-from .legend import LegendEntry, legend_entries
-from .metrics import common_prefix, shorten, text_width, without_fields, wrapped
+from .annotations import describe_ending, step_notes
+from .frame import PAD as PAD
+from .frame import Frame
+from .metrics import clipped, common_prefix, shorten, text_width, without_fields, wrapped
 
-PAD = 24.0
 ROW_HEIGHT = 44.0
 """The height of a row, unless its text needs more."""
 STORY_WIDTH = 286.0
@@ -54,7 +55,8 @@ MIN_WIDTH = 560.0
 """The minimum width of a picture, which leaves room for its headings."""
 STOPPED_HEIGHT, STOPPED_LENGTH = 24.0, 34.0
 """The height of the line for messages that never arrive, and the length of their arrow."""
-LEGEND_LINE_HEIGHT = 20.0
+DIVIDER_HEIGHT = 28.0
+"""The height of the line between a run and its continuation."""
 LINE_HEIGHT = 14.0
 """The height of a line of small text."""
 _MAX_ROW_LINES = 6
@@ -153,9 +155,6 @@ class Layout:
     """The time of each step; empty if it is unknown or equal to that of the previous step."""
     changes: tuple[tuple[str, ...], ...]
     """In a system without nodes: the initial state, then the changes of each step, in lines."""
-    sentence: tuple[str, ...]
-    promise: tuple[str, ...]
-    summary: tuple[str, ...]
     undelivered: tuple[str, ...]
     """The messages still in flight at the end, in lines."""
     folds: tuple[range, ...] = ()
@@ -164,11 +163,13 @@ class Layout:
     """The source line of each step of production code, in lines."""
     writes: tuple[tuple[str, ...], ...] = ()
     """The fields that each step changed and the shared variables that it wrote, in lines."""
-    notes: tuple[str, ...] = ()
-    """The causes and the trace's notes, in lines."""
     stopped: tuple[Stopped, ...] = ()
     """The messages that are drawn although they never arrive; each group has a line below its step's row."""
-    legend: tuple[LegendEntry, ...] = ()
+    frame: Frame = field(factory=Frame)
+    notes: Mapping[int, Sequence[str]] = field(factory=dict)
+    """The note below each marked step, in lines."""
+    continued_after: int | None = None
+    """The length of the counterexample, if further steps show what happens next."""
     rows: tuple[int, ...] = field(init=False)
     """The row of each step, by step number."""
 
@@ -182,6 +183,8 @@ class Layout:
     def _edges(self) -> tuple[float, ...]:
         """The distance from the top to the upper edge of each row, from the start's to the one after the last."""
         heights = [max(ROW_HEIGHT, LINE_HEIGHT * len(self.changes[0]) + 16 if self.changes else 0)]
+        first = 0.0 if self.has_start else -ROW_HEIGHT
+        heights[0] += self._room_below(0)
         is_spacious = any(self.sources) or any(step.edits for step in self.trace.steps)
         for step in self.shown():
             at = 0 if isinstance(step, range) else step.number
@@ -194,9 +197,14 @@ class Layout:
                 )
                 lines = max(map(len, texts))
             height = max(ROW_HEIGHT, LINE_HEIGHT * lines + (10 if is_spacious else 2))
-            heights.append(height + STOPPED_HEIGHT * len(self.stopped_after(at)))
-        first = 0.0 if self.has_start else -ROW_HEIGHT
+            heights.append(height + (self._room_below(at) if at else 0))
         return tuple(itertools.accumulate([*heights, ROW_HEIGHT], initial=first))
+
+    def _room_below(self, number: int) -> float:
+        """Return the height of what stands below a step: its note, messages that never arrive, and the divider."""
+        note = LINE_HEIGHT * (len(self.notes[number]) + 1) if number in self.notes else 0
+        divider = DIVIDER_HEIGHT if number == self.continued_after else 0
+        return max(note, STOPPED_HEIGHT * len(self.stopped_after(number))) + divider
 
     def stopped_after(self, number: int) -> list[Stopped]:
         """Return the messages that never arrive and are drawn below a step."""
@@ -218,9 +226,8 @@ class Layout:
     @property
     def top(self) -> float:
         """The y coordinate of the top of the first row, below the column headings."""
-        head = 24 * len(self.sentence) + 17 * len(self.promise + self.notes) + 16 * len(self.summary)
         names = 48.0 if self.columns or self.trace.shadow else 0.0
-        return PAD + 10 + head + names
+        return self.frame.top + names
 
     @property
     def has_start(self) -> bool:
@@ -231,8 +238,12 @@ class Layout:
         """Return the y coordinate of the middle of a step's row. The start is step 0; fractions lie between rows."""
         near = round(row)
         upper, lower = self._edges[self.rows[near] : self.rows[near] + 2]
-        lower -= STOPPED_HEIGHT * len(self.stopped_after(near))
+        lower -= self._room_below(near)
         return self.top + upper + (lower - upper) * (row - near + 0.5)
+
+    def below(self, number: int) -> float:
+        """Return the y coordinate at which the lines below a step begin."""
+        return self.bottom(number) - self._room_below(number)
 
     def bottom(self, number: int) -> float:
         """Return the y coordinate of the lower edge of a step's row, with the lines below it."""
@@ -244,14 +255,9 @@ class Layout:
         return self.bottom(len(self.trace.steps))
 
     @property
-    def legend_top(self) -> float:
-        """The y coordinate of the top of the legend, below the messages still in flight."""
-        return self.end + (14 + LINE_HEIGHT * len(self.undelivered) if self.undelivered else 0)
-
-    @property
     def height(self) -> float:
         """The height of the picture."""
-        return self.legend_top + LEGEND_LINE_HEIGHT * len(self.legend) + PAD
+        return self.end + self.frame.footer_height
 
     @property
     def lanes(self) -> tuple[float, float]:
@@ -284,7 +290,6 @@ def lay_out(trace: Trace, *, is_folded: bool = True) -> Layout:
     width = max(width + _writes_width(writes), MIN_WIDTH)
     stopped = tuple(group for group in stopped_messages(trace) if group.step not in hidden)
     left = _undelivered(trace, {number for group in stopped for number in group.messages})
-    has_ringed_start = any(mark.is_blamed and not mark.row for mark in marks)
     return Layout(
         trace,
         width,
@@ -296,9 +301,6 @@ def lay_out(trace: Trace, *, is_folded: bool = True) -> Layout:
         tuple(_lines(step.description, STORY_WIDTH - 46) for step in trace.steps),
         tuple(_times(trace)),
         () if nodes else tuple(_changes(trace)),
-        tuple(wrapped(trace.title, 19, width - 2 * PAD - 30, bold=True)),
-        tuple(wrapped(trace.promise, 12.5, width - 2 * PAD)),
-        tuple(wrapped(f"{trace.subject} · {trace.summary}", 12, width - 2 * PAD)),
         tuple(wrapped(left, SMALL_SIZE, width - 2 * PAD)) if left else (),
         folded,
         tuple(
@@ -306,31 +308,41 @@ def lay_out(trace: Trace, *, is_folded: bool = True) -> Layout:
             for step in trace.steps
         ),
         writes,
-        tuple(
-            line
-            for note in (*_describe_causes(trace, hidden), *trace.notes)
-            for line in wrapped(note, 12.5, width - 2 * PAD)
-        ),
         stopped,
-        tuple(legend_entries(trace, hidden, has_ringed_start=has_ringed_start)),
     )
 
 
-def _describe_causes(trace: Trace, hidden: Container[int]) -> Iterator[str]:
-    """Yield sentences with the causes and the last writes of the wrong values, unless the rings say as much."""
-    if (
-        trace.explaining
-        or any(cause.field for cause in trace.blame)
-        or any(step.edits for step in trace.steps)
-    ):
-        for name, lines in cause_sections(trace):
-            for text in lines if name == "what broke it" else ["; ".join(lines)]:
-                colon = ":" * (name == "initial values")
-                yield f"{HEADINGS[name].capitalize()}{colon} {text}."
-    if trace.way_out is not None:
-        number, way = trace.way_out
-        mark = "" if number in hidden else "green ring"
-        yield f"{HEADINGS['last way out'].capitalize()} {describe_way_out(number, way, mark)}."
+def lay_out_picture(trace: Trace) -> Layout:
+    """Return the layout of a trace with all that a picture adds: its continuation, notes, heading and footer."""
+    notes = step_notes(trace)
+    whole = evolve(continued(trace), marked=tuple(sorted(notes)))
+    layout = lay_out(whole)
+    hidden = {number for fold in layout.folds for number in fold}
+    stopped = tuple(group for group in dangling_messages(whole) if group.step not in hidden)
+    note_width = STORY_WIDTH - 56 if trace.lifelines else STORY_WIDTH + CHANGES_WIDTH - 56
+    marks = (evolve(mark, is_blamed=mark.row in notes) for mark in layout.marks)
+    width = max([layout.width, *(_dangling_end(layout, group) + PAD for group in stopped)])
+    return evolve(
+        layout,
+        width=width,
+        marks=tuple(marks),
+        stopped=stopped,
+        frame=Frame.of(trace, width, describe_ending(trace)),
+        notes={number: wrapped(note, LABEL_SIZE, note_width) for number, note in notes.items()},
+        continued_after=len(trace.steps) if len(whole.steps) > len(trace.steps) else None,
+    )
+
+
+def dangling_label(group: Stopped) -> str:
+    """Return the text beside messages that never arrive. A long one loses fields of the message, not its fate."""
+    label, to, fate = group.text.rpartition(" to ")
+    return shorten(label, LABEL_SIZE, MAX_LABEL_WIDTH) + to + fate
+
+
+def _dangling_end(layout: Layout, group: Stopped) -> float:
+    """Return the x coordinate at which that text ends if it stands to the right of its sender."""
+    arrow = STOPPED_LENGTH if layout.side_of(group) > 0 else 0
+    return layout.columns[group.sender] + arrow + PAD + text_width(dangling_label(group), LABEL_SIZE)
 
 
 def write_lines(text: str) -> list[str]:
@@ -564,13 +576,9 @@ def _changes(trace: Trace) -> Iterator[tuple[str, ...]]:
         yield tuple(lines)
 
 
-def _lines(words: str, width: float, count: int = _MAX_ROW_LINES) -> tuple[str, ...]:
+def _lines(words: str, width: float) -> tuple[str, ...]:
     """Wrap text into the lines of one row, truncating the rest."""
-    lines = wrapped(words, STORY_SIZE, width)
-    if len(lines) <= count:
-        return tuple(lines)
-    rest = " ".join(lines[count - 1 :])
-    return (*lines[: count - 1], shorten(rest, STORY_SIZE, width))
+    return tuple(clipped(words, STORY_SIZE, width, _MAX_ROW_LINES))
 
 
 def _undelivered(trace: Trace, drawn: Container[int]) -> str:

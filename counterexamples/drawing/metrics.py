@@ -27,6 +27,7 @@ _SYMBOL_WIDTHS = {"…": 1000, "→": 1000, "·": 278, "’": 222, "\N{NO-BREAK 
 _DEFAULT_WIDTH = 600
 _EAST_ASIAN_WIDTH = 1000
 MAX_WORD_LINES = 3
+_MAX_LINE_CHARS = 600
 
 
 def text_width(text: str, size: float, *, bold: bool = False) -> float:
@@ -62,6 +63,7 @@ def cut(text: str, fits: Callable[[str], bool], beside: str = "", ellipsis: str 
     """
     if fits(text):
         return text
+    text = text[:_MAX_LINE_CHARS]  # the loops below take quadratic time
     same = common_prefix(text, beside)
     is_seen = fits(text[: len(same) + 3] + ellipsis)
     for end in () if is_seen else (same.rstrip().rfind(" ") + 1, len(same)):
@@ -107,6 +109,15 @@ def wrapped(text: str, size: float, width: float, *, bold: bool = False) -> list
         else:
             lines[-1] = longer
     return [shorten(line, size, width, bold=bold) for line in lines]
+
+
+def clipped(text: str, size: float, width: float, max_lines: int, *, bold: bool = False) -> list[str]:
+    """Return the text broken into at most ``max_lines`` lines; an ellipsis replaces the rest."""
+    lines = wrapped(text, size, width, bold=bold)
+    if len(lines) <= max_lines:
+        return lines
+    rest = " ".join(lines[max_lines - 1 : max_lines + 1])
+    return [*lines[: max_lines - 1], shorten(rest, size, width, bold=bold)]
 
 
 def pieces(word: str, fits: Callable[[str], bool]) -> list[str]:

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 import itertools
 
-from everyway.counterexamples.explanation import innocent_writers
 from everyway.counterexamples.folding import describe_fold
 from everyway.counterexamples.trace import Trace
 
+from .annotations import CONTINUATION_HEADING
 from .canvas import Anchor, Canvas, escaped
 from .layout import (
     CHIP_HEIGHT,
     CHIP_SIZE,
+    DIVIDER_HEIGHT,
     DOT_RADIUS,
     LABEL_SIZE,
-    LEGEND_LINE_HEIGHT,
     LINE_HEIGHT,
     PAD,
     ROW_HEIGHT,
@@ -24,10 +24,12 @@ from .layout import (
     STOPPED_LENGTH,
     STORY_SIZE,
     STORY_WIDTH,
+    TRACK_SPACING,
     Layout,
     Mark,
     Route,
-    lay_out,
+    dangling_label,
+    lay_out_picture,
     write_lines,
     writes_heading,
 )
@@ -51,7 +53,7 @@ def to_svg(trace: Trace, theme: ThemeName = "light") -> str:
     """
     if trace.painter is not None:
         return trace.painter(trace, theme)
-    return _Painter(lay_out(trace), theme).paint()
+    return _Painter(lay_out_picture(trace), theme).paint()
 
 
 class _Painter:
@@ -63,12 +65,12 @@ class _Painter:
         self.theme_name: ThemeName = theme
         self.theme = THEMES[theme]
         self.canvas = Canvas(self.theme)
-        self.innocent = innocent_writers(self.trace)
         self.half_width = {mark.row: mark.half_width for mark in layout.marks if mark.row}
 
     def paint(self) -> str:
         """Return the SVG document. Later elements cover earlier ones."""
-        self._heading()
+        self.layout.frame.paint(self.canvas, self.layout.end)
+        self._column_headings()
         self._partition_sides()
         self._loop()
         self._lifelines()
@@ -83,8 +85,7 @@ class _Painter:
         self._story()
         self._variables()
         self._specification()
-        self._undelivered()
-        self._legend()
+        self._continuation()
         trace = self.trace
         return self.canvas.page(
             f"{trace.headline}: {trace.subject}",
@@ -97,55 +98,31 @@ class _Painter:
 
     # Text around the diagram.
 
-    def _heading(self) -> None:
+    def _column_headings(self) -> None:
         canvas, theme, layout = self.canvas, self.theme, self.layout
-        if self.trace.is_violation:
-            canvas.cross(PAD + 8, PAD + 9, 6, theme.fault, 3.4)
-        else:
-            canvas.tick(PAD + 8, PAD + 9, 7, theme.success, 3.4)
-        y = PAD + 16
-        for line in layout.sentence:
-            canvas.text(PAD + 28, y, line, 19, theme.ink, "start", bold=True)
-            y += 24
-        y -= 4
-        for line in layout.promise:
-            canvas.text(PAD, y, line, 12.5, theme.soft, "start")
-            y += 17
-        for line in layout.notes:
-            canvas.text(PAD, y, line, 12.5, theme.ink, "start")
-            y += 17
-        for line in layout.summary:
-            canvas.text(PAD, y, line, 12, theme.soft, "start")
-            y += 16
         for lifeline in self.trace.lifelines:
             x = layout.columns[lifeline.node]
             canvas.text(x, layout.top - 27, lifeline.node, 15, bold=True)
-            canvas.text(x, layout.top - 12, lifeline.role, SMALL_SIZE, theme.soft)
+            if lifeline.role != lifeline.node:
+                canvas.text(x, layout.top - 12, lifeline.role, SMALL_SIZE, theme.soft)
         if self.trace.lifelines or self.trace.shadow:
             canvas.line(PAD, layout.top - 3, layout.width - PAD, layout.top - 3, theme.line, 1)
 
-    def _undelivered(self) -> None:
-        for number, line in enumerate(self.layout.undelivered):
-            y = self.layout.end + 18 + LINE_HEIGHT * number
-            self.canvas.text(PAD, y, line, SMALL_SIZE, self.theme.soft, "start")
-
-    def _legend(self) -> None:
-        canvas, theme, x = self.canvas, self.theme, PAD + 12
-        for number, entry in enumerate(self.layout.legend, 1):
-            y = self.layout.legend_top + LEGEND_LINE_HEIGHT * number
-            if entry.symbol == "amber":
-                amber = theme.tones["near"]
-                canvas.text(x, y + 4, "x", SMALL_SIZE, amber.ink, bold=True, plate=amber.fill)
-            else:
-                colour = theme.fault if entry.symbol == "red ring" else theme.success
-                canvas.add(
-                    f'<circle cx="{x:.1f}" cy="{y:.1f}" r="6" fill="none" stroke="{colour}" stroke-width="2"/>'
-                )
-            canvas.text(PAD + 34, y + 4, entry.text, SMALL_SIZE, theme.soft, "start")
+    def _continuation(self) -> None:
+        """Fade the steps after the counterexample, and paint a divider above them."""
+        canvas, theme, layout = self.canvas, self.theme, self.layout
+        if layout.continued_after is None:
+            return
+        y = layout.bottom(layout.continued_after) - DIVIDER_HEIGHT + 4
+        canvas.add(
+            f'<rect y="{y:.1f}" width="{layout.width:.1f}" height="{layout.end - y:.1f}" '
+            f'fill="{theme.background}" opacity=".35"/>'
+        )
+        canvas.line(PAD, y, layout.width - PAD, y, theme.soft, 1, ' stroke-dasharray="2 4"')
+        canvas.text(PAD, y + 17, CONTINUATION_HEADING, STORY_SIZE, theme.soft, "start", italic=True)
 
     def _story(self) -> None:
         canvas, theme, layout = self.canvas, self.theme, self.layout
-        ringed = {number for number, _ in self.trace.rings}
         if layout.changes:
             self._lines(PAD + 34, layout.y(0), ("Start",), theme.soft)
             self._lines(PAD + STORY_WIDTH, layout.y(0), layout.changes[0], theme.soft)
@@ -155,8 +132,8 @@ class _Painter:
                 self._lines(PAD + 34, layout.y(step[0]), tuple(words[:3]), theme.soft)
                 continue
             lines, time = layout.story[step.number - 1], layout.times[step.number - 1]
-            is_ringed = step.number in ringed
-            y, colour = layout.y(step.number), theme.fault if step.is_fault or is_ringed else theme.soft
+            is_ringed = step.number in layout.notes
+            y, colour = layout.y(step.number), theme.fault if is_ringed else theme.soft
             outline = f'stroke="{theme.fault}" stroke-width="2.2"' if is_ringed else f'stroke="{theme.line}"'
             lift = 6 if time else 0
             canvas.add(
@@ -164,11 +141,8 @@ class _Painter:
                 f"{outline}/>"
             )
             canvas.text(PAD + 12, y + 3.8 - lift, str(step.number), SMALL_SIZE, colour, bold=True)
-            if self.trace.way_out and self.trace.way_out[0] == step.number:
-                canvas.add(
-                    f'<circle cx="{PAD + 12:.1f}" cy="{y - lift:.1f}" r="14" fill="none" stroke="{theme.success}" '
-                    f'stroke-width="2"/>'
-                )
+            if is_ringed:
+                canvas.note(PAD + 34, layout.below(step.number), layout.notes[step.number], LABEL_SIZE)
             if time:
                 canvas.text(PAD + 12, y + 15, time, 9.5, theme.soft)
             source = layout.sources[step.number - 1]
@@ -180,24 +154,20 @@ class _Painter:
                 self._changes(step.number)
 
     def _changes(self, number: int) -> None:
-        """Paint the changes of a step in a system without nodes; in red the lines with a blamed one."""
+        """Paint the changes of a step in a system without nodes; in bold the lines with a blamed one."""
         lines, blamed = self.layout.changes[number], self.trace.blamed_edits(number)
         starts = {one.partition(" ")[0] for one in self.trace.steps[number - 1].edits}
         for at, line in enumerate(lines):
             has_blamed = not blamed or any(line in one or one in line for one in blamed)
-            ink = (
-                self._blame_colours(number)[0]
-                if number in self.trace.blamed and has_blamed
-                else self.theme.ink
-            )
+            is_blamed = number in self.trace.blamed and has_blamed
+            ink = self._blame_colours(number)[0] if is_blamed else self.theme.ink
             y = self.layout.y(number) + LINE_HEIGHT * (at - (len(lines) - 1) / 2)
             indent = _HANGING_INDENT if at and starts and line.partition(" ")[0] not in starts else 0
-            self._lines(PAD + STORY_WIDTH + indent, y, (line,), ink, bold=True)
+            self._lines(PAD + STORY_WIDTH + indent, y, (line,), ink, bold=is_blamed)
 
-    def _blame_colours(self, number: int) -> tuple[str, str]:
-        """Return the ink and the background of a step's blamed changes: red if it is marked or a fault, else amber."""
-        amber = self.theme.tones["near"]
-        return (amber.ink, amber.fill) if number in self.innocent else (self.theme.fault, self.theme.glow)
+    def _blame_colours(self, number: int) -> tuple[str, str | None]:
+        """Return the ink and the background of a step's blamed changes, which are red only in a marked step."""
+        return (self.theme.fault, self.theme.glow) if number in self.layout.notes else (self.theme.ink, None)
 
     def _lines(
         self, x: float, y: float, lines: tuple[str, ...], colour: str, *, who: str = "", bold: bool = False
@@ -256,7 +226,7 @@ class _Painter:
             lines = wrapped(words, SMALL_SIZE, SPECIFICATION_WIDTH - 14)[:3]
             half = LINE_HEIGHT * len(lines) / 2 + 3
             fill, edge = (theme.glow, theme.fault) if is_wrong else (theme.card, theme.line)
-            self._box(middle, layout.y(row), SPECIFICATION_WIDTH / 2, half, 6, fill, edge, 1.4)
+            canvas.rounded_box(middle, layout.y(row), SPECIFICATION_WIDTH / 2, half, 6, fill, edge, 1.4)
             for number, line in enumerate(lines):
                 y = layout.y(row) + 3.8 + LINE_HEIGHT * (number - (len(lines) - 1) / 2)
                 canvas.text(middle, y, line, SMALL_SIZE, theme.fault if is_wrong else theme.ink)
@@ -290,7 +260,7 @@ class _Painter:
         left, right = layout.lanes
         if not layout.columns:  # the rows are lines of text
             left = PAD - 6
-        top, bottom = layout.y(self.trace.repeated[0] - 0.5) + 2, layout.end - 2
+        top, bottom = layout.bottom(self.trace.repeated[0] - 1) + 2, layout.end - 2
         self.canvas.add(
             f'<rect x="{left:.1f}" y="{top:.1f}" width="{right - left:.1f}" height="{bottom - top:.1f}" rx="10" '
             f'fill="{theme.band}" stroke="{theme.wall}" stroke-dasharray="4 4"/>'
@@ -298,10 +268,6 @@ class _Painter:
             f'stroke="{theme.wall}" stroke-width="2"/>'
             f'<path d="M{right:.1f} {top + 16:.1f}l8 -5v10z" fill="{theme.wall}"/>'
         )
-        if not layout.columns:
-            self.canvas.text(
-                right - 12, top + 20, "repeats for ever", SMALL_SIZE, theme.wall, "end", bold=True
-            )
 
     def _lifelines(self) -> None:
         layout, theme = self.layout, self.theme
@@ -364,13 +330,20 @@ class _Painter:
         self.canvas.add("</g>")
 
     def _stopped(self) -> None:
-        """Paint each group of messages that never arrive as a short dashed arrow that ends in a cross."""
+        """Paint each group of messages that never arrive as a short dashed arrow that ends in mid-air."""
         canvas, layout, colour = self.canvas, self.layout, self.theme.fault
         for group in layout.stopped:
             below = layout.stopped_after(group.step)
-            y = layout.bottom(group.step) - STOPPED_HEIGHT * (len(below) - below.index(group) - 0.4)
+            y = layout.below(group.step) + STOPPED_HEIGHT * (below.index(group) + 0.4)
             side, sent = layout.side_of(group), group.sent
-            x = layout.columns[group.sender] + side * 7
+            busy = [
+                route.track
+                for route in layout.routes
+                if (route.message.sender, route.side) == (group.sender, side)
+                and route.sent <= group.step
+                and route.end > sent
+            ]
+            x = layout.columns[group.sender] + side * (7 + TRACK_SPACING * (max(busy, default=-1) + 1))
             top = layout.y(sent) + (CHIP_HEIGHT / 2 if self.half_width.get(sent, 0) > 10 else DOT_RADIUS)
             stop = x + side * STOPPED_LENGTH
             canvas.add(
@@ -378,13 +351,15 @@ class _Painter:
                 f'{side * _BEND_RADIUS:.1f} {_BEND_RADIUS:.1f}H{stop - side * 5:.1f}" fill="none" '
                 f'stroke="{colour}" stroke-width="1.6" stroke-dasharray="5 4"/>'
             )
-            canvas.cross(stop, y, 5, colour)
-            width = text_width(group.text, LABEL_SIZE, bold=True)
-            left = stop + 10 if side > 0 else stop - 10 - width
-            left = max(PAD, min(left, layout.width - PAD - width))
-            canvas.text(
-                left, y + 4, group.text, LABEL_SIZE, colour, "start", bold=True, plate=self.theme.glow
-            )
+            if group.is_late:
+                canvas.add(f'<path d="M{stop + side * 4:.1f} {y:.1f}l{-side * 9} -4.5v9z" fill="{colour}"/>')
+            else:
+                canvas.cross(stop, y, 5, colour)
+            label = dangling_label(group)
+            left = stop + 10 if side > 0 else stop - 10 - text_width(label, LABEL_SIZE)
+            if left < layout.lanes[0]:  # it would cover the step's note
+                left = layout.columns[group.sender] + 12
+            canvas.text(left, y + 4, label, LABEL_SIZE, colour, "start", plate=self.theme.background)
 
     def _stop(self, route: Route) -> tuple[float, int]:
         """Return the x coordinate at which an arrow ends, and its direction: 1 is rightwards, -1 leftwards."""
@@ -455,29 +430,12 @@ class _Painter:
         if mark.is_crash:
             fill, edge, ink = theme.glow, theme.fault, theme.fault
         if mark.is_blamed:
-            self._box(x, y, half + 4, CHIP_HEIGHT / 2 + 4, 10, theme.background, theme.fault, 2.6)
-        self._box(x, y, half, CHIP_HEIGHT / 2, 7, fill, edge, 1.4)
+            canvas.rounded_box(x, y, half + 4, CHIP_HEIGHT / 2 + 4, 10, theme.background, theme.fault, 2.6)
+        canvas.rounded_box(x, y, half, CHIP_HEIGHT / 2, 7, fill, edge, 1.4)
         if mark.is_crash:
             canvas.cross(x - text_width(mark.text, CHIP_SIZE, bold=True) / 2 - 1, y, 3.6, ink, 2.2)
         canvas.text(x + 6.5 * mark.is_crash, y + 4.2, mark.text, CHIP_SIZE, ink, bold=True)
         canvas.add("</g>")
-
-    def _box(
-        self,
-        x: float,
-        y: float,
-        half: float,
-        height: float,
-        radius: float,
-        fill: str,
-        edge: str,
-        width: float,
-    ) -> None:
-        """Draw a rounded box around a point."""
-        self.canvas.add(
-            f'<rect x="{x - half:.1f}" y="{y - height:.1f}" width="{2 * half:.1f}" height="{2 * height:.1f}" '
-            f'rx="{radius}" fill="{fill}" stroke="{edge}" stroke-width="{width}"/>'
-        )
 
 
 assert ROW_HEIGHT > CHIP_HEIGHT + LABEL_SIZE  # a label fits between the chips of two rows

@@ -26,7 +26,7 @@ from everyway.support.printable import printable
 from everyway.support.quantity import parse_duration
 
 from .options import ModelOptions, PictureOptions, ReportOptions
-from .pictures import NOTHING_TO_DRAW, save_as_page, save_trace_pictures
+from .pictures import save_as_page, save_trace_pictures
 from .preparation import WORDS, memory_of, request_of, words_of
 from .program import SUGGESTIONS, load
 from .terminal import results
@@ -351,12 +351,11 @@ def _save_pictures(
             trace = trace_of(main)
             if trace is not None and explanation is not None:
                 trace = evolve(trace, way_out=explanation.last_way_out)
-            return None if trace is None else save_trace_pictures(main.check, main.verdict, trace, options)
+            return None if trace is None else save_trace_pictures(main.check, trace, options)
         report = find_witnesses()
         if report is None or (verdict := report.shown()) is None:
-            typer.echo(NOTHING_TO_DRAW, err=True)
-            return []
-        return save_trace_pictures(report.check, verdict, report.trace(verdict), options)
+            return save_trace_pictures(found.check, None, options)
+        return save_trace_pictures(report.check, report.trace(verdict), options)
 
     lines = try_until(math.inf, save, must_abort)
     if lines is None:

@@ -208,7 +208,8 @@ DiagramOption = Annotated[
     Path | None, option("Save the counterexample as .svg, .png, .pdf or .gv.", panel=_OUTPUT)
 ]
 GraphOption = Annotated[
-    Path | None, option("Save the state graph around the counterexample, in the same formats.", panel=_OUTPUT)
+    Path | None,
+    option("Save the state graph: all states (up to 100), or else those of the run.", panel=_OUTPUT),
 ]
 PageOption = Annotated[
     Path | None,

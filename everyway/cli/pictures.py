@@ -15,8 +15,9 @@ import typer
 from attrs import evolve
 
 from everyway.api.report import Report
-from everyway.explorer import Check, Outcome, Verdict
+from everyway.explorer import Check, Outcome
 from everyway.language import UsageError
+from everyway.support.naming import counted
 from everyway.support.output_files import write_file, write_python
 from everyway.support.printable import printable
 
@@ -24,6 +25,7 @@ from .options import PictureOptions
 from .terminal import results
 
 if TYPE_CHECKING:
+    from everyway.counterexamples.drawing.theme import ThemeName
     from everyway.counterexamples.trace import Trace
 
 NOTHING_TO_DRAW = "nothing to draw: no counterexample was found."
@@ -99,45 +101,47 @@ def save_pictures(report: Report, options: PictureOptions, *, silent: bool) -> N
     if options.diagram is None and options.graph is None:
         return
     verdict = report.shown()
-    if verdict is None:
-        typer.echo(NOTHING_TO_DRAW, err=True)
-        return
-    trace = report.trace(verdict)
-    if trace.is_violation and options.diagram is not None and report.check.timing is None:
+    trace = None if verdict is None else report.trace(verdict)
+    if verdict is not None and trace is not None and trace.is_violation and options.graph is not None:
         trace = evolve(trace, way_out=report.explanation(verdict, trace).last_way_out)
-    for line in save_trace_pictures(report.check, verdict, trace, options):
+    for line in save_trace_pictures(report.check, trace, options):
         if not silent:
             typer.echo(printable(line), file=results())
 
 
-def save_trace_pictures(check: Check, verdict: Verdict, trace: Trace, options: PictureOptions) -> list[str]:
-    """Save the requested pictures of one run; return the lines that announce them."""
-    from everyway.counterexamples.drawing.stategraph import around, parts_with_network, save_graph
+def save_trace_pictures(check: Check, trace: Trace | None, options: PictureOptions) -> list[str]:
+    """Save the requested pictures of a check and its run, if it has one; return the lines that announce them."""
     from everyway.counterexamples.render import save
-    from everyway.counterexamples.story import told
-    from everyway.explorer.timed.run_neighbours import RunNeighbours
 
-    system = check.system
+    lines = []
     if options.diagram is not None:
-        save(trace, options.diagram, _theme(options))
+        if trace is None:
+            typer.echo(NOTHING_TO_DRAW, err=True)
+        else:
+            save(trace, options.diagram, _theme(options))
+            lines.append(f"saved {options.diagram}: {trace.headline}")
     if options.graph is not None:
-        path = list(zip([None, *(step.action for step in trace.steps)], trace.states, strict=True))
-        title = f"{trace.headline}: {trace.subject}" + (f" · {verdict.why}" if verdict.why else "")
-        allowed: Any = system if check.timing is None else RunNeighbours(system, check.timing, path)
-        picture = around(
-            allowed,
-            path,
-            parts_with_network,
-            lambda action: told(action, system),
-            title=title,
-            trapped=verdict.trapped,
-            is_violation=trace.is_violation and trace.loop is None,
-            loop=trace.loop,
-        )
-        save_graph(picture, options.graph, _theme(options))
-    return [
-        f"saved {path}: {trace.headline}" for path in (options.diagram, options.graph) if path is not None
-    ]
+        lines += _save_graph(check, trace, options.graph, _theme(options))
+    return lines
+
+
+def _save_graph(check: Check, trace: Trace | None, path: Path, theme: ThemeName) -> list[str]:
+    """Save the whole state space if it is small, and otherwise the states of the run."""
+    from everyway.counterexamples.drawing.run_graph_svg import save_run_graph
+    from everyway.counterexamples.drawing.stategraph import MAX_PIXELS, NotDrawable, save_graph
+    from everyway.reports.state_space import whole_space
+
+    try:
+        graph = whole_space(check, trace)
+        has_counterexample = trace is not None and trace.is_violation
+        save_graph(graph, path, theme, max_pixels=MAX_PIXELS if has_counterexample else math.inf)
+    except NotDrawable as reason:
+        if trace is None:
+            typer.echo(printable(f"nothing to draw: there is no counterexample, and {reason}."), err=True)
+            return []
+        save_run_graph(trace, path, theme)
+        return [f"saved {path}: one run, because {reason}"]
+    return [f"saved {path}: all {counted(len(graph.states), 'state')}"]
 
 
 def _theme(options: PictureOptions) -> Any:

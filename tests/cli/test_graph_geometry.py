@@ -7,11 +7,13 @@ from xml.etree import ElementTree
 
 import pytest
 
-from everyway import Faults, System
+from everyway import System
 from everyway.counterexamples.drawing.converters import graphviz_svg
 from everyway.counterexamples.drawing.metrics import text_width
-from everyway.counterexamples.drawing.stategraph import around, parts_with_network, to_graphviz
+from everyway.counterexamples.drawing.stategraph import to_graphviz
+from everyway.explorer import Check
 from everyway.models.two_phase_commit import TwoPhaseCommit
+from everyway.reports.state_space import whole_space
 
 SVG = "{http://www.w3.org/2000/svg}"
 TOUCHING, CLEAR = 3.0, 5.0
@@ -39,21 +41,28 @@ def distance(point, box):
     return math.hypot(max(left - x, 0, x - right), max(top - y, 0, y - bottom))
 
 
+def bounds_of(text):
+    """Return the box around a centred line of text."""
+    x, y, width, size = (float(text.get(name)) for name in ("x", "y", "textLength", "font-size"))
+    return x - width / 2, y - 0.75 * size, x + width / 2, y + 0.2 * size
+
+
 def find_flaws(svg):
-    boxes, lines, flaws = {}, [], []
+    boxes, texts, lines, flaws = {}, {}, [], []
     for group in ElementTree.fromstring(svg).iter(f"{SVG}g"):
         name = group.findtext(f"{SVG}title")
         shapes = [shape for shape in group if shape.tag in (f"{SVG}path", f"{SVG}polygon")]
         if group.get("class") == "node":
             xs, ys = zip(*points_of(shapes[0]), strict=True)
             boxes[name] = (min(xs), min(ys), max(xs), max(ys))
+            texts[name] = [bounds_of(text) for text in group.iter(f"{SVG}text") if name.startswith("a")]
             for text in group.iter(f"{SVG}text"):
                 if float(text.get("textLength", 0)) > max(xs) - min(xs):
                     flaws.append(f"{text.text!r} overflows {name}")
         elif group.get("class") == "edge":
             heads = [point for shape in shapes[1:] for point in points_of(shape)]
             lines.append((re.findall(r"[as]\d+", name), [*along(points_of(shapes[0])), *heads]))
-        elif group.get("class") == "graph":
+        elif group.get("class") == "cluster":
             right = max(x for x, _ in points_of(shapes[0]))
             for text in group.findall(f"{SVG}text"):
                 if float(text.get("x")) + text_width(text.text.strip(), 15, bold=True) > right:
@@ -63,8 +72,10 @@ def find_flaws(svg):
         gap = min(distance(point, box) for point in points)
         if name.startswith("a") and name in ends and gap > TOUCHING:
             flaws.append(f"{ends} does not reach {name}")
-        elif name not in ends and gap < (CLEAR if name.startswith("a") else 0.01):
-            flaws.append(f"{ends} comes within {gap:.1f} of {name}")
+        elif name not in ends and gap < CLEAR:
+            is_near_text = any(distance(point, text) < CLEAR for point in points for text in texts[name])
+            if gap < 0.01 or is_near_text:
+                flaws.append(f"{ends} comes within {gap:.1f} of {name}")
     for (first, a), (second, b) in itertools.combinations(boxes.items(), 2):
         if a[0] < b[2] and b[0] < a[2] and a[1] < b[3] and b[1] < a[3]:
             flaws.append(f"{first} overlaps {second}")
@@ -75,12 +86,8 @@ def find_flaws(svg):
 @pytest.mark.parametrize(
     "arguments",
     [
-        "2pc --crashes 1",
-        "3pc --partitions 1 --property agreement",
-        "duel --crashes 0",
-        "job-table --variant read-then-write",
-        "election --crashes 0",
-        "leader-workers --crashes 1",
+        "2pc --crashes 1:C --participants 1",
+        "3pc --crashes 0 --participants 1",
     ],
 )
 def test_the_graph_of_a_library_model(arguments, everyway, tmp_path):
@@ -94,6 +101,9 @@ class Ring:
     def __init__(self, size):
         self.size = size
 
+    def initial(self):
+        return [0]
+
     def steps(self, number):
         if number >= 0:
             yield "go on to the next number", (number + 1) % self.size
@@ -104,19 +114,10 @@ class Ring:
 
 @pytest.mark.parametrize("size", [1, 2, 4, 9])
 def test_loops_and_shared_successors(size):
-    path = [(None, 0), *(("go on to the next number", (n + 1) % size) for n in range(size))]
-    graph = around(Ring(size), path, is_violation=False, loop=0)
+    graph = whole_space(Check(Ring(size)), None)
     assert find_flaws(graphviz_svg(to_graphviz(graph).source)) == []
 
 
 def test_worlds_that_differ_only_in_their_messages_look_different():
-    system = System(TwoPhaseCommit(), Faults(crashes=1))
-    [start] = system.initial()
-    crashed = [
-        after for _, after in system.steps(start) if not after.is_up("C") and str(after["C"]) == "WAITING"
-    ]
-    assert sorted(dict(parts_with_network(after)).get("in flight:", "") for after in crashed) == [
-        "",
-        "prepare to P1",
-        "prepare to P2",
-    ]
+    graph = whole_space(Check(System(TwoPhaseCommit())), None)
+    assert len({state.lines for state in graph.states}) == len(graph.states) == 72

@@ -3,7 +3,7 @@
 import re
 
 import pytest
-from attrs import evolve, frozen
+from attrs import frozen
 from test_root_causes import counterexample
 
 from everyway import (
@@ -21,7 +21,6 @@ from everyway import (
     timeout,
 )
 from everyway.counterexamples.drawing.layout import lay_out
-from everyway.counterexamples.drawing.stategraph import around, parts_with_network, to_graphviz
 from everyway.counterexamples.drawing.svg import to_svg
 from everyway.counterexamples.explanation import Need, cause_sections
 from everyway.counterexamples.replay import replayed
@@ -265,17 +264,3 @@ def test_a_fault_that_only_this_run_needs_is_worded_as_such():
         "this run has a lost message, but the model has other failing runs: "
         "without one the promise is violated too, in 4 steps"
     )
-
-
-def test_the_green_ring_is_explained():
-    trace = evolve(counterexample(Replicas(), agreement), way_out=(2, "B waits"))
-    assert "Avoidable until step 2 (green ring), if instead: B waits." in lay_out(trace).notes
-
-
-def test_a_state_graph_explains_its_dots_and_default_values():
-    system = System(Locking())
-    (start,) = system.initial()
-    graph = around(system, [(None, start), next(iter(system.steps(start)))], parts_with_network)
-    assert graph.states[0].parts == tuple((node, "(default values)") for node in "SAB")
-    assert "● marks what the step" in to_graphviz(graph).source
-    assert "●" not in to_graphviz(around(system, [(None, start)], neighbours=0)).source

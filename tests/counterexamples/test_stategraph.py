@@ -1,29 +1,36 @@
-"""State graphs of small systems: their states, edges and labels, with both builds of Graphviz."""
+"""State graphs: the whole space of a small system, and the folded states of a long run."""
 
 import html
 import re
 import shutil
 
 import pytest
-from attrs import evolve
+from attrs import evolve, frozen
 
+from everyway import UsageError, always, check, recoverable
+from everyway.counterexamples.drawing.converters import graphviz_svg
+from everyway.counterexamples.drawing.run_graph import as_state_graph, select_columns
+from everyway.counterexamples.drawing.run_graph_svg import run_graph_svg, save_run_graph
 from everyway.counterexamples.drawing.stategraph import (
     GraphEdge,
     GraphState,
+    NotDrawable,
     StateGraph,
-    around,
+    Status,
     save_graph,
     to_graphviz,
 )
+from everyway.explorer import Check
+from everyway.reports.state_space import whole_space
 
 DOOR = {
     "open": [("close", "closed")],
     "closed": [("open", "open"), ("lock", "locked")],
-    "locked": [("unlock", "closed"), ("lose the key", "key lost"), ("look", "locked")],
-    "key lost": [("wait", "rusty"), ("rain", "rusty")],
+    "locked": [("unlock", "closed"), ("lose the key", "keyless"), ("look", "locked")],
+    "keyless": [("wait", "rusty"), ("rain", "rusty")],
     "rusty": [],
 }
-"""A door that can be opened again until its key is lost."""
+NO_RUST = always(lambda door: door != "rusty", name="no rust")
 
 
 class Door:
@@ -34,179 +41,153 @@ class Door:
         return DOOR[state]
 
 
-TRAPS = {"key lost", "rusty"}
-PATH = [(None, "open"), ("close", "closed"), ("lock", "locked"), ("lose the key", "key lost")]
+def door_graph(promise=NO_RUST):
+    report = check(Door(), promise)
+    verdict = report.shown()
+    return whole_space(report.check, None if verdict is None else report.trace(verdict))
 
 
-def parts(state):
-    return (("door", state), ("key", "lost" if state in TRAPS else "here"))
+def texts_of(svg):
+    return [html.unescape(text).strip() for text in re.findall(r"<text[^>]*>(.*?)</text>", svg)]
 
 
-def door(**options):
-    return around(Door(), PATH, parts, str.upper, TRAPS, title="A door", **options)
-
-
-def state(key, name, changed=(), **more):
-    return GraphState(key, parts(name), frozenset(changed), **more)
-
-
-def test_the_surroundings_of_a_path():
-    assert door() == StateGraph(
-        title="A door",
-        states=(
-            state(0, "open", position=0),
-            state(1, "closed", {"door"}, position=1),
-            state(2, "locked", {"door"}, position=2),
-            state(3, "key lost", {"door", "key"}, position=3, is_broken=True, is_trapped=True),
-            state(4, "rusty", {"door"}, is_trapped=True),
+@pytest.mark.parametrize(
+    ("promise", "coloured"),
+    [
+        (NO_RUST, {"keyless": Status.DOOMED, "rusty": Status.BAD}),
+        (
+            recoverable(lambda door: door == "open", name="opens"),
+            {"keyless": Status.BAD, "rusty": Status.BAD},
         ),
-        edges=(
-            GraphEdge(0, 1, "CLOSE", 1),
-            GraphEdge(1, 2, "LOCK", 2),
-            GraphEdge(2, 3, "LOSE THE KEY", 3),
-            GraphEdge(1, 0, "OPEN"),
-            GraphEdge(2, 1, "UNLOCK"),
-            GraphEdge(3, 4, "WAIT"),
-            GraphEdge(3, 4, "RAIN"),
-        ),
-        more={},
-    )
+        (always(lambda door: door in DOOR, name="holds"), {}),
+    ],
+)
+def test_all_states_are_drawn_and_the_bad_and_doomed_ones_coloured(promise, coloured):
+    statuses = {state.lines[-1]: state.status for state in door_graph(promise).states}
+    assert statuses == dict.fromkeys(DOOR, Status.ORDINARY) | coloured
 
 
-def test_trapped_states_can_be_given_as_a_predicate():
-    asked = around(Door(), PATH, parts, str.upper, lambda state: state in TRAPS, title="A door")
-    assert asked == door()
-
-
-def test_without_a_goal_nothing_is_a_trap():
-    drawn = around(Door(), PATH)
-    assert not any(state.is_trapped for state in drawn.states)
-    assert [state.is_broken for state in drawn.states] == [False, False, False, True, False]
-
-
-def test_steps_that_are_not_drawn_are_counted_on_the_path_and_beside_it():
-    assert door(neighbours=0).more == {1: 1, 2: 1, 3: 2}
-    shorter = around(Door(), PATH[:3], parts, neighbours=1)
-    assert shorter.more == {2: 1}  # at "locked", besides "unlock"
-    beside = around(Door(), PATH[:1], parts)
-    assert beside.more == {1: 2}  # at "closed", where the path does not lead
-
-
-def test_a_path_that_comes_back_passes_the_same_box():
-    lap = [(None, "open"), ("close", "closed"), ("open", "open")]
-    drawn = around(Door(), lap, parts)
-    assert [(state.position, state.is_broken) for state in drawn.states[:2]] == [(0, True), (1, False)]
-    assert drawn.edges[:2] == (GraphEdge(0, 1, "close", 1), GraphEdge(1, 0, "open", 2))
-
-
-def test_the_end_of_a_witness_is_not_broken():
-    drawn = door(is_violation=False)
-    assert not any(state.is_broken for state in drawn.states)
-
-
-def test_the_path_has_thick_numbered_edges():
-    source = to_graphviz(door()).source
-    assert "rankdir=LR" in source
-    assert source.count("group=path") == 4 + 3
-    assert re.findall(r'label="(\d\. [A-Z ]+?)"', source) == ["1. CLOSE", "2. LOCK", "3. LOSE THE KEY"]
-    assert source.count("weight=50") == 2 * 3
-
-
-def test_another_way_to_a_state_of_the_path_refers_to_its_number():
-    assert re.findall(r'label="(\w+)\\nleads to \((\d)\)"', to_graphviz(door()).source) == [
-        ("OPEN", "0"),
-        ("UNLOCK", "1"),
+def test_the_counterexample_is_highlighted_among_all_steps():
+    assert [(edge.source, edge.target, *edge.lines, edge.is_on_run) for edge in door_graph().edges] == [
+        (0, 1, "1. Close", True),
+        (1, 2, "2. Lock", True),
+        (2, 3, "3. Lose the key", True),
+        (3, 4, "4. Wait", True),
+        (1, 0, "Open", False),
+        (2, 1, "Unlock", False),
+        (3, 4, "Rain", False),
     ]
 
 
-def test_a_loop_and_a_final_state_are_marked():
-    lap = [*PATH[:3], ("unlock", "closed")]
-    source = to_graphviz(around(Door(), lap, parts, is_violation=False, loop=1)).source
-    assert re.findall(r"\d\. \w+ \(loop\)", source) == ["2. lock (loop)", "3. unlock (loop)"]
-    assert 's1 [label="(1)\\n● door closed\\nkey here\\nthe loop begins here"' in source
-    source = to_graphviz(around(Door(), PATH, parts, is_violation=False, loop=3)).source
-    assert ("(loop)" in source, "● key lost\\nmay stay here forever" in source) == (False, True)
+def test_steps_between_the_same_states_share_an_arrow():
+    assert whole_space(Check(Door()), None).edges[-1] == GraphEdge(3, 4, ("Wait", "or Rain"))
 
 
-def test_a_long_path_runs_down():
-    class Count:
-        def steps(self, number):
-            yield "up", number + 1
-
-    path = [(None if number == 0 else "up", number) for number in range(5)]
-    assert "rankdir=LR" in to_graphviz(around(Count(), path[:4])).source
-    assert "rankdir=TB" in to_graphviz(around(Count(), path)).source
-
-
-def test_steps_from_one_state_to_another_one_share_an_arrow():
-    source = to_graphviz(door()).source
-    assert ('[label="WAIT\\nor RAIN"' in source, source.count("-> s4")) == (True, 1)
-
-
-def test_changes_and_trapped_states_are_marked_in_the_labels():
-    source = to_graphviz(door()).source
-    assert 's3 [label="(3)\\n● door key lost\\n● key lost\\ngoal unreachable"' in source
-    assert 's4 [label="● door rusty\\nkey lost\\ngoal unreachable"' in source
-    assert 's0 [label="(0)\\ndoor open\\nkey here"' in source
-    assert "violated here" in to_graphviz(around(Door(), PATH, parts)).source
-
-
-def test_the_step_that_breaks_the_promise_is_red():
-    lines = to_graphviz(around(Door(), PATH, parts)).source.splitlines()
-    red = [line.strip().partition(" [")[0] for line in lines if "->" in line and "#c4001a" in line]
-    assert red == ["s2 -> a2", "a2 -> s3"]
-
-
-ODD = ["<b>bold</b>", "<only angles>", 'say "hi"', "back\\slash", "a & b", "&lt;", "x|{y}", "\\N", "ünïcödé"]
-
-
-@pytest.mark.parametrize("engine", ["dot", "WebAssembly"])
-def test_special_characters_are_drawn_literally(engine, tmp_path, monkeypatch):
-    if engine == "dot" and not shutil.which("dot"):
-        pytest.skip("there is no dot on this machine")
-    if engine == "WebAssembly":
-        monkeypatch.setenv("PATH", str(tmp_path))
-    states = tuple(GraphState(key, (("", word),)) for key, word in enumerate(ODD))
-    edges = tuple(GraphEdge(key, key + 1, word) for key, word in enumerate(ODD[1:]))
-    graph = StateGraph("A <title> & more", states, edges, {})
-    svg = save_graph(graph, tmp_path / "odd.svg").read_text()
-    drawn = [
-        html.unescape(words).replace("\N{NO-BREAK SPACE}", " ").strip()
-        for words in re.findall(r"<text[^>]*>(.*?)</text>", svg)
-    ]
-    assert sorted(filter(None, drawn)) == sorted(["A <title> & more", *ODD, *ODD[1:]])
-
-
-def test_long_values_are_cut_and_long_labels_wrapped():
-    graph = StateGraph(
-        "a title that is told " * 9,
-        (GraphState(0, (("field", "value " * 40),)),),
-        (GraphEdge(0, 0, "a step that takes rather a lot of words to be told"),),
-        {},
-    )
-    source = to_graphviz(graph).source
-    lines = ["field" + " value" * 5, *["value" + " value" * 5] * 3, "…"]
-    assert 's0 [label="{}"'.format("\\n".join(lines)) in source
-    assert '"a step that takes rather\\na lot of words to be told"' in source
-    assert len(re.findall("a( | +.{2})title", source)) == 9
-    assert source.count("\\l") == 4
+def test_a_graph_that_is_too_large_is_not_saved(tmp_path):
+    with pytest.raises(NotDrawable, match="exceeds 100 states"):
+        whole_space(Check(Clock(1)), None)
+    with pytest.raises(NotDrawable, match="exceeds 200 pixels"):
+        save_graph(door_graph(), tmp_path / "door.svg", max_pixels=200)
+    assert not list(tmp_path.iterdir())
 
 
 @pytest.mark.parametrize(
     ("theme", "ground"), [("light", "#ffffff"), ("dark", "#0d1117"), ("auto", "#ffffff")]
 )
 def test_the_theme_sets_the_background(theme, ground):
-    assert f'bgcolor="{ground}"' in to_graphviz(door(), theme).source
+    assert f'bgcolor="{ground}"' in to_graphviz(door_graph(), theme).source
 
 
-def test_a_state_counts_its_omitted_steps_in_its_label():
-    source = to_graphviz(around(Door(), PATH[:1], parts)).source
-    assert 's1 [label="● door closed\\nkey here\\n… 2 more steps"' in source
-    assert (
-        's1 [label="(1)\\n● door closed\\nkey here\\n… 1 more step"' in to_graphviz(door(neighbours=0)).source
-    )
+@pytest.fixture(params=["dot", "WebAssembly"])
+def each_graphviz(request, tmp_path, monkeypatch):
+    if request.param == "WebAssembly":
+        monkeypatch.setenv("PATH", str(tmp_path))
+    elif not shutil.which("dot"):
+        pytest.skip("dot is not installed")
 
 
-def test_a_graph_without_a_title_has_no_room_for_one():
-    source = to_graphviz(evolve(door(), title="")).source
-    assert "\\l" not in source
+ODD = ["<b>bold</b>", "<only angles>", 'say "hi"', "back\\slash", "a & b", "&lt;", "x|{y}", "\\N", "ünïcödé"]
+
+
+def test_special_characters_are_drawn_literally(each_graphviz, tmp_path):
+    states = tuple(GraphState((word,)) for word in ODD)
+    edges = tuple(GraphEdge(index, index + 1, (word,)) for index, word in enumerate(ODD[1:]))
+    saved = save_graph(StateGraph("A <title> & more", (), states, edges), tmp_path / "odd.svg")
+    drawn = texts_of(saved.read_text(encoding="utf-8"))
+    assert sorted(filter(None, drawn)) == sorted(["A <title> & more", *ODD, *ODD[1:]])
+
+
+@pytest.mark.parametrize("text", ["", "x" * 20_000, "word " * 4_000], ids=["empty", "word", "words"])
+def test_empty_and_very_long_texts_are_drawn(each_graphviz, tmp_path, text):
+    graph = StateGraph(text, (text,), (GraphState((text,)),), (GraphEdge(0, 0, (text,)),))
+    saved = save_graph(graph, tmp_path / "long.svg", max_pixels=1500)
+    assert saved.read_text(encoding="utf-8").count("…") == (4 if text else 0)
+
+
+def test_a_failure_of_graphviz_is_a_clean_error(each_graphviz):
+    with pytest.raises(UsageError, match="Graphviz could not draw the graph"):
+        graphviz_svg("digraph { a -> }")
+
+
+@frozen
+class Time:
+    ticks: int = 0
+    hours: int = 0
+    deadline: int = 2
+
+
+@frozen
+class Clock:
+    ticks_per_hour: int
+    deadline: int = 2
+
+    def initial(self):
+        yield Time(deadline=self.deadline)
+
+    def steps(self, time):
+        yield "tick", evolve(time, ticks=time.ticks + 1, hours=(time.ticks + 1) // self.ticks_per_hour)
+
+
+@always
+def in_time(time):
+    return time.hours < time.deadline
+
+
+def late_run(clock):
+    report = check(clock, in_time, stop_when_decided=True)
+    return report.trace(report.shown())
+
+
+def test_a_run_shows_the_fields_that_the_promise_reads_and_folds_other_steps():
+    trace = late_run(Clock(20))
+    assert [column.title for column in select_columns(trace)] == ["hours"]
+    assert [state.lines[0] for state in as_state_graph(trace).states] == [
+        "hours = 0",
+        "hours = 1",
+        "hours = 2",
+    ]
+    assert texts_of(run_graph_svg(trace)).count("… 12 more steps") == 2
+
+
+def test_a_long_eventful_run_stays_within_4000_pixels():
+    svg = run_graph_svg(late_run(Clock(5, deadline=50)))
+    assert int(re.search(r'height="(\d+)"', svg)[1]) <= 4000
+    assert "This step breaks the promise." in texts_of(svg)
+
+
+def test_a_run_branches_at_its_last_safe_alternative():
+    trace = evolve(late_run(Clock(2)), way_out=(2, "stop"))
+    assert [edge for edge in as_state_graph(trace).edges if not edge.is_on_run] == [
+        GraphEdge(1, 4, ("instead: stop",))
+    ]
+    assert "Instead of step 2: stop." in texts_of(run_graph_svg(trace))
+
+
+@pytest.mark.parametrize(
+    ("suffix", "start"), [("svg", b"<"), ("png", b"\x89PNG"), ("pdf", b"%PDF"), ("gv", b"digraph")]
+)
+def test_both_graphs_are_saved_without_any_program(tmp_path, monkeypatch, suffix, start):
+    monkeypatch.setenv("PATH", str(tmp_path))
+    path = tmp_path / "deep" / f"states.{suffix}"
+    assert save_graph(door_graph(), path).read_bytes().startswith(start)
+    assert save_run_graph(late_run(Clock(1)), path).read_bytes().startswith(start)

@@ -1,6 +1,6 @@
 """An explanation names no message that is never sent, no swap of equal steps, and no writer that wrote nothing."""
 
-from attrs import evolve, frozen
+from attrs import frozen
 from test_root_causes import Bank, causes, counterexample
 
 from everyway import (
@@ -16,7 +16,6 @@ from everyway import (
     timeout,
     volatile,
 )
-from everyway.counterexamples.drawing.layout import lay_out
 from everyway.counterexamples.explanation import cause_sections
 
 
@@ -112,16 +111,6 @@ def test_the_steps_that_an_observer_recorded_show_its_changes_and_are_no_writers
     assert sections["observed steps"] == ["step 1: buyer orders (tally.orders 0 → 1)"]
     assert sections["last writes"] == ["step 4: observer('tally').is_too_many = yes"]
     assert trace.blamed_edits(4) == ("tally.orders 1 → 2", "tally.is_too_many no → yes")
-
-
-def test_the_legend_explains_the_marks_that_the_picture_has():
-    trace = counterexample(Trade(), "earned", duplicates=1)
-    legend = lay_out(evolve(trace, way_out=(5, "something else"))).legend
-    assert [(entry.symbol, entry.text) for entry in legend] == [
-        ("red ring", "Look here first: steps 2, 5 and 6"),
-        ("amber", "Another write that is named above"),
-        ("green ring", "The last step with a safe alternative"),
-    ]
 
 
 @frozen

@@ -1,0 +1,77 @@
+"""What a diagram adds to a run: notes, messages that never arrive, and what happens in a trap."""
+
+import itertools
+
+import pytest
+
+from everyway import check, recoverable
+from everyway.counterexamples.continuation import MAX_STEPS, continued
+from everyway.counterexamples.drawing.annotations import describe_ending
+from everyway.counterexamples.drawing.layout import lay_out_picture
+from everyway.models.paxos import Paxos
+from everyway.models.three_phase_commit import ThreePhaseCommit
+from everyway.models.two_phase_commit import TwoPhaseCommit
+
+
+def run_of(model, promise, **options):
+    report = check(model, promise, **options)
+    return report.system, report.trace(report.shown())
+
+
+def test_the_blocked_participant_asks_the_crashed_coordinator():
+    system, trace = run_of(TwoPhaseCommit(), "non-blocking", crashes=1)
+    layout = lay_out_picture(trace)
+    assert layout.continued_after == len(trace.steps) == 2
+    assert [group.text for group in layout.stopped] == [
+        "prepare to P2 is never sent",
+        "yes to C never arrives",
+        "inquire to C never arrives",
+    ]
+    whole = continued(trace)
+    for step, (before, after) in zip(whole.steps, itertools.pairwise(whole.states), strict=True):
+        assert (step.action, after) in system.steps(before)
+
+
+def test_a_trap_at_the_start_shows_the_requests_that_are_ignored():
+    _, trace = run_of(Paxos.variants()["as-noted"](proposers=1), "can finish")
+    (ignored,) = lay_out_picture(trace).stopped
+    assert trace.steps == ()
+    assert ignored.text.startswith("accept")
+    assert ignored.text.endswith("to A1, A2 and A3 is never handled")
+
+
+def test_only_the_cause_and_the_breaking_step_are_marked():
+    _, trace = run_of(ThreePhaseCommit(), "agreement", partitions=1)
+    layout = lay_out_picture(trace)
+    assert layout.notes == {6: ["Cause: this partition."], 10: ["This step breaks the promise."]}
+    assert [mark.row for mark in layout.marks if mark.is_blamed] == [10]
+
+
+def test_the_message_that_a_timeout_overtook_is_drawn():
+    _, trace = run_of(ThreePhaseCommit.variants()["as-noted"](), "agreement", premature=1)
+    (late,) = lay_out_picture(trace).stopped
+    assert (late.step, late.sender, late.receivers, late.is_late) == (8, "P2", ("C",), True)
+
+
+class Chain:
+    def __init__(self, successors):
+        self.successors = successors
+
+    def initial(self):
+        return [0]
+
+    def steps(self, number):
+        return [("go", self.successors[number])] if number < len(self.successors) else []
+
+
+@pytest.mark.parametrize(
+    ("successors", "length", "ending"),
+    [
+        ([1, 2], 2, "Nothing more happens: the wait never ends."),
+        ([1, 2, 1], 3, "Steps 2 to 3 repeat for ever. No other order of steps reaches the goal."),
+        (range(1, 40), MAX_STEPS, "The run goes on, but no order of steps reaches the goal."),
+    ],
+)
+def test_a_continuation_stops_loops_or_is_cut(successors, length, ending):
+    _, trace = run_of(Chain(successors), recoverable(lambda number: number < 0, name="negative"))
+    assert (len(trace.continuation.steps), describe_ending(trace)) == (length, ending)
