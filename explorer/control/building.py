@@ -24,16 +24,21 @@ UNMEASURED_CPU_SECONDS = 0.02
 """Memory is measured only after this time, because the first measurement takes longer than building most systems."""
 
 
+class BuildLimitError(UsageError):
+    """Building has exceeded the limit on time or memory."""
+
+    code = "build-limit"
+
+
 def build_within(limits: Limits, build: Callable[[], T]) -> T:
-    """Return the result of ``build``. Raises ``UsageError`` if it exceeds the limit on time or memory."""
+    """Return the result of ``build``. Raises ``BuildLimitError`` if it exceeds the limit on time or memory."""
     meter = _Meter(limits)
     try:
         return run_until(math.inf, build, meter.is_over_limit)
     except (AbortedError, MemoryError):
-        raise UsageError(
+        raise BuildLimitError(
             f"building the model exceeded {meter.exceeded or 'the available memory'}, so nothing was searched. Use "
-            "smaller parameters or a higher limit, and check that nodes() and the model's other declarations return.",
-            code="build-limit",
+            "smaller parameters or a higher limit, and check that nodes() and the model's other declarations return."
         ) from None
 
 

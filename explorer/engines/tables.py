@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from attrs import frozen
 
 from everyway.explorer.check import Check
+from everyway.explorer.control.building import BuildLimitError, build_within
 from everyway.explorer.engine import Allowance, SearchEngine
 from everyway.invariants.property import PropertyKind
 
@@ -63,7 +64,8 @@ class TableEngine(SearchEngine["TableSearch"]):
         while True:
             begun = time.monotonic()
             try:
-                search = new_search(symmetry=symmetry, on_progress=allowance.on_progress)
+                construct = partial(new_search, symmetry=symmetry, on_progress=allowance.on_progress)
+                search = self._set_up_symmetry(check, construct) if symmetry else construct()
                 search.statistics.asymmetry = asymmetry
                 search.statistics.reduction_obstacle = reduction_obstacle
                 # Other ranks, or the process before a resume, may not have evaluated the properties on whole orbits.
@@ -88,6 +90,22 @@ class TableEngine(SearchEngine["TableSearch"]):
             search.statistics.sample = search.symmetry.sample if search.symmetry is not None else ""
             search.statistics.checkpoint_error = keeper.problem if keeper is not None else ""
             return search
+
+    def _set_up_symmetry(self, check: Check, construct: Callable[[], TableSearch]) -> TableSearch:
+        """Construct a search with symmetry. Raises ``NotSymmetricError`` also if that exceeds the check's limits.
+
+        It renames every initial state once for each node, before the search's own time limit runs.
+        """
+        from everyway.explorer.tables.symmetry.symmetry import NotSymmetricError, interchangeable
+
+        # Files and other ranks depend on the choice of symmetry, and an abort could leave them half set up.
+        is_discardable = self.checkpoints is None and self.ranks is None and check.spill is None
+        if not (is_discardable and any(interchangeable(check.system))):
+            return construct()
+        try:
+            return build_within(check.limits, construct)
+        except BuildLimitError:
+            raise NotSymmetricError("setting it up exceeded the limit on time or memory") from None
 
     def _constructor(
         self, check: Check, keeper: Checkpoints | None, *, removes_messages: bool

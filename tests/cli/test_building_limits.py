@@ -9,6 +9,7 @@ from everyway import Limits, Protocol, UsageError, check
 from everyway.api.check import run
 from everyway.explorer import Check
 from everyway.explorer.control import building
+from everyway.explorer.tables.symmetry.symmetry import Symmetry
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 
@@ -53,6 +54,15 @@ def test_the_memory_limit_ends_building(monkeypatch):
     with pytest.raises(UsageError, match=r"exceeded the memory limit of 1\.0 GiB") as raised:
         check(EndlessNodes(), limits=Limits(max_memory="1G"))
     assert raised.value.code == "build-limit"
+
+
+def test_the_time_limit_ends_the_setup_of_symmetry(monkeypatch):
+    asked = Check.of(TwoPhaseCommit(), "agreement", limits=Limits(max_seconds=0.01))
+    monkeypatch.setattr(building, "FREE_CPU_SECONDS", 0.05)
+    monkeypatch.setattr(Symmetry, "check_starts", lambda _: spin())
+    report = run(asked)
+    assert report.stopped_by == "max_seconds"
+    assert report.statistics.asymmetry == "setting it up exceeded the limit on time or memory"
 
 
 def test_an_ordinary_model_gets_a_report_under_a_tiny_limit():

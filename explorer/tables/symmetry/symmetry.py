@@ -49,6 +49,8 @@ PROPERTY_SAMPLES = 3
 """Permutations per evaluation of a property whose budget is used up; swaps and random ones in turn."""
 HANDLER_SAMPLES = 2
 """Permutations per call of a handler or an observer once the budget is used up."""
+MAX_RANDOM_PERMUTATIONS = 500
+"""They are drawn before the limits of the search apply, and one for each swap would take cubic time."""
 WORDING_FIELDS = ("label", "note", "outcome")
 """The fields of an action that only describe it. They may depend on names, so reading them disables symmetry."""
 WORDING = "the labels or the order of steps, which may depend on names"
@@ -124,13 +126,13 @@ class Symmetry(Permutations):
             self._sampled.add("the promises")
 
     def _tried_orders(self) -> Iterator[dict[str, str]]:
-        """Yield the permutations from which samples are taken: all swaps, and as many random ones."""
+        """Yield the permutations from which samples are taken: all swaps, and up to as many random ones."""
         names = self.tables.names
         swaps = [pair for group in self.groups for pair in itertools.combinations(group, 2)]
         for i, j in swaps:
             yield {names[i]: names[j], names[j]: names[i]}
         rng = random.Random(0)
-        for _ in range(len(swaps)):
+        for _ in range(min(len(swaps), MAX_RANDOM_PERMUTATIONS)):
             shuffled = [names[i] for group in self.groups for i in rng.sample(group, len(group))]
             yield dict(zip((names[i] for i in self.columns), shuffled, strict=True))
 
