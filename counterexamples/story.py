@@ -17,6 +17,7 @@ from .labels import is_built_in, with_labels
 from .trace import Cause
 
 UNCHANGED = " (no step changed it)"
+WITHHELD = "copy withheld: already in flight"
 _NO_VERBS = re.compile(
     r"(an?|all|as|at|by|for|from|in|is|it|no|nobody|not|nothing|of|on|the|they|to|was|with"
     r"|first|second|third|last|next|[a-z]{3,}tion)\b"
@@ -47,6 +48,8 @@ def told(action: Any, system: TransitionSystem | None = None, *, with_writes: bo
     if action.outcome and action.sent and action.label == spaced(action.handler):
         # The handler's alternative steps share one label, so distinguish them by what they send.
         details.append(f"sends {enumerated(list(dict.fromkeys(one.message for one in action.sent)))}")
+    if action.is_repeated:
+        details.append(WITHHELD)
     if details:
         words += f" ({'; '.join(details)})"
     if action.crashed:

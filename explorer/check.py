@@ -35,7 +35,7 @@ from everyway.language.declaration import call_declaration, check_arguments, che
 from everyway.language.fairness import check_exemptions, describe_fairness
 from everyway.language.faults import FaultKeywords, Scope
 from everyway.language.shared import State, inherited_action_names
-from everyway.language.time.timing import Bounds, Timing
+from everyway.language.time.timing import Bounds, Timing, with_timing
 from everyway.language.transition_system import TransitionSystem, has_parts, model_of
 from everyway.models import catalogue
 from everyway.support.deprecation import warn
@@ -162,7 +162,7 @@ class Check:
     def __attrs_post_init__(self) -> None:
         """Reject unknown values and incompatible options, and choose the timed or untimed form of the system."""
         if isinstance(self.system, System):
-            object.__setattr__(self, "system", self.system.replace(is_timed=self.timing is not None))
+            object.__setattr__(self, "system", with_timing(self.system, self.timing))
         for what, value, known in [("search", self.search, Search), ("engine", self.engine, Engine)]:
             if value not in get_args(known):
                 names = [name for name in get_args(known) if name != "walks"]

@@ -319,6 +319,8 @@ def _assumptions(system: TransitionSystem, statistics: Statistics) -> Iterator[F
                 f"timeouts wait for {name}: the model makes it optional, but the given fairness lacks exempt={name}",
                 is_assumption=True,
             )
+    if isinstance(system, System):
+        yield from sorted(system.applied_rules, key=lambda finding: finding.text)
     if statistics.sample:
         yield Finding(
             "symmetry-sampled",

@@ -28,10 +28,11 @@ from .calls import after_step, received
 from .code_timers import Wait
 from .copying import with_fields
 from .declaration import check_declared
+from .finding import Finding, request_waited
 from .handler import Handler, Occasion, handlers_for, message_handlers
 from .handler_outcome import HandlerOutcome
 from .message import Call, Envelope, NodeId
-from .node import Node, Process, Server
+from .node import Node, Process, Server, role_of
 from .purity.determinism import PURITY_RULE, SetOrder, rebuild, set_order_was_used
 from .purity.equality import SeenValues, field_names
 from .purity.model_code import ModelCode
@@ -107,6 +108,7 @@ class Behaviour:
         processes: the names of the nodes that can be called.
         crashes: whether a node may crash during a step.
         layout: the protocol's variables.
+        applied_rules: records that a request has waited for a busy node.
     """
 
     def __init__(
@@ -120,7 +122,9 @@ class Behaviour:
         processes: Collection[NodeId],
         crashes: bool,
         layout: VariableLayout,
+        applied_rules: set[Finding],
     ) -> None:
+        self._applied_rules = applied_rules
         self._names = names
         self._layout = layout
         self._timeouts_are_late = timeouts_are_late
@@ -146,6 +150,7 @@ class Behaviour:
         """
         receiver = received(state, envelope)
         if receiver is None:
+            self._applied_rules.add(request_waited(role_of(type(state))))
             return ()
         invocation = Invocation(_DELIVERY, receiver, envelope, None, False, "", seen, state)
         result = self._outcomes(invocation, message_handlers(type(state), type(envelope.message)))

@@ -9,7 +9,7 @@ from attrs import evolve, frozen
 from .action import Action, Kind
 from .call_changes import Change
 from .code_timers import TimerUpdate
-from .message import Call, Envelope, NodeId
+from .message import Envelope, NodeId
 from .node import Node
 
 
@@ -39,14 +39,14 @@ class HandlerOutcome:
         """Whether the step waits for time to pass: for a timer, or for an arbitrary delay."""
         return self.timers is not None and self.timers.trigger is not None
 
-    def without(self, in_flight: Collection[Envelope], *, is_timed: bool = False) -> HandlerOutcome | None:
-        """Return this retransmission without the messages that are still in flight. Answers are always sent.
+    def without(self, withheld: Collection[Envelope], *, is_timed: bool = False) -> HandlerOutcome | None:
+        """Return this retransmission without some of its messages.
 
         Returns None if a choice or a timeout then has no effect, unless time bounds apply: it then resets a timer.
         """
 
         def fresh(envelopes: tuple[Envelope, ...]) -> tuple[Envelope, ...]:
-            return tuple(one for one in envelopes if one.call is Call.ANSWER or one not in in_flight)
+            return tuple(envelope for envelope in envelopes if envelope not in withheld)
 
         sent = fresh(self.action.sent)
         if sent == self.action.sent:

@@ -50,6 +50,12 @@ class Protocol(Model):
     Every check runs under them, unless its ``timing`` or ``timeouts`` option replaces them. Use a property for bounds
     that depend on parameters.
     """
+    merges_copies: ClassVar[bool] = False
+    """Whether every step that leaves its node unchanged withholds the messages that are still in flight.
+
+    By default only polls and retries do. This saves states if a second copy of a reply never matters, but a gateway
+    then loses the second of two equal requests. The report says if a copy was withheld.
+    """
     assumes: ClassVar[tuple[Assumption, ...]] = ()
     """The protocol's fault assumptions, e.g. ``(assume(losses=0),)``. A violation outside them is not a bug."""
     may_be_unused: ClassVar[tuple[type | str, ...]] = ()

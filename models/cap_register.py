@@ -441,6 +441,7 @@ class Cap(Protocol):
     """
 
     name: ClassVar[str] = "cap"
+    merges_copies = True
     timeouts: ClassVar[Timeouts] = Timeouts.EARLY
     fairness: ClassVar[Fairness] = Fairness(exempt={"write", "read"})
     tones: ClassVar[dict[str, str]] = {

@@ -18,9 +18,11 @@ from everyway.invariants.property import Property, PropertyKind
 from everyway.language.faults import Faults
 from everyway.language.handler import Occasion, handlers_for, message_types
 from everyway.language.map import Map
+from everyway.language.message import Call
 from everyway.language.network import Network
 from everyway.language.node import Process
 from everyway.language.purity.model_code import ModelCode
+from everyway.language.semantics.resending import copy_limit
 from everyway.language.shared import Shared, layout_of
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem, fault_budgets, time_bounds
@@ -171,6 +173,19 @@ def _had_liveness_excused_by_faults(subject: Subject) -> bool:
     return _uses("everyway.models")(subject) and any(prop.name in names for prop in subject.properties)
 
 
+def _relays_separate_requests(subject: Subject) -> bool:
+    system = subject.system
+    if not isinstance(system, System) or system.protocol.merges_copies:
+        return False
+    actions = [outcome.action for _, outcome in system.polls.steps if outcome.only_resends]
+    sending = [action for action in actions if any(sent.call is not Call.ANSWER for sent in action.sent)]
+    return any(copy_limit(system, action) != 1 for action in sending)
+
+
+def _is_timed(subject: Subject) -> bool:
+    return _declares_timing(subject) or (isinstance(subject.system, System) and subject.system.is_timed)
+
+
 CORRECTIONS = (
     Correction(2, "messages to a crashed node held back late timeouts", _has_late_timeouts_and_restarts),
     Correction(2, "the model's bound on its states was ignored", _has_boundary),
@@ -197,6 +212,8 @@ CORRECTIONS = (
     Correction(
         5, "a crash itself satisfied the model's liveness promise", _had_liveness_excused_by_faults, False
     ),
+    Correction(5, "an unchanged node sent one message for two separate requests", _relays_separate_requests),
+    Correction(5, "under time bounds, timers withheld messages and survived wipes", _is_timed),
 )
 
 

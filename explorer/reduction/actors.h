@@ -123,9 +123,10 @@ static void add_step(Attempt *attempt, Member from, const Move *move, Label labe
   bool sends_to_others = false;
   for (int i = 0; i < sent.count; i++) {
     const Message *about = message_of(model, sent.items[i]);
-    bool is_withheld = move->flags & RESENDS && contains(rest, sent.items[i]);
+    bool is_withheld = move->flags & RESENDS && count_of(rest, sent.items[i]) >= move->copy_limit;
     if (about->to != about->sender) sends_to_others = true;
     else if (!is_withheld) APPEND(&attempt->pool, *inbox, sent.items[i]);
+    else if (about->link != SET) attempt->has_withheld = true;
   }
   add_edge(model, actor_of(attempt, from.actor).local, move->after);
   Step step = {intern_actor(attempt, move->after, span_of(inbox)), left, move, label};
@@ -147,7 +148,7 @@ static void add_moves(Attempt *attempt, Member from, int trigger, Span rest) {
 
 /* Adds a step of the network, which leaves the local as it is. */
 static void add_network_step(Attempt *attempt, Member from, NetworkMove kind, Label label, Span inbox) {
-  Move move = {NONE, actor_of(attempt, from.actor).local, kind.cost, kind.event, kind.flags, NONE, false, 0};
+  Move move = {NONE, actor_of(attempt, from.actor).local, kind.cost, kind.event, kind.flags, NONE, false, 0, 0};
   add_step(attempt, from, keep(&attempt->pool, &move, sizeof move), label, inbox);
 }
 

@@ -101,6 +101,7 @@ typedef struct {
   /* closures.h */
   State now;        /* the state whose closures are computed */
   Map loud_kinds;   /* the model's `withheld_kinds` when the attempt began */
+  bool has_withheld; /* whether a step has withheld a copy of a message */
   bool is_outdated; /* whether there are more by now */
   List asked, sent;
   Marks asked_questions;

@@ -10,16 +10,18 @@
 enum Question {
   CHANGES_MEMORY,   /* of an event. Once false it stays false, unless the move is LOUD. */
   CHANGES_RECEIVER, /* of a message. Once false it stays false: the message is dead, or in a set. */
-  IS_IN_FLIGHT,     /* of a message */
   IS_NODE_UP,       /* of a node. If any move asks this, all moves that change it are LOUD. */
-  QUESTION_TYPES,
+  IS_IN_FLIGHT,     /* of a message. IS_IN_FLIGHT + n asks whether more than n copies are. */
+  QUESTION_TYPES = IS_IN_FLIGHT + MAX_COPIES,
 };
 
 /* A node withholds a resent message while that is in flight, so it notices when the message is consumed. Consuming is
    then not silent. The search guesses that this never matters for a class of messages, until it finds one in flight
    when it is resent. Silent steps never add a message that is absent, so none is in flight in the states that `now`
-   stands for unless it is in `now`. */
+   stands for unless it is in `now`. They may duplicate one up to the copy limit; on a bag, sending it and keeping the
+   budget covers that. */
 static void note_withheld(Attempt *attempt, const Message *message) {
+  attempt->has_withheld = true;
   if (look_up(&attempt->loud_kinds, message->kind) != NONE) return;
   store(&attempt->model->pool, &attempt->model->withheld_kinds, message->kind, true);
   attempt->is_outdated = true;
@@ -41,7 +43,7 @@ static bool answer(Attempt *attempt, int question) {
   const Message *message = message_of(model, subject);
   int receiver = now->actors[message->to];
   if (type == CHANGES_RECEIVER) return put(attempt, receiver, subject) != receiver;
-  bool is_in_flight = contains(actor_of(attempt, receiver).inbox, subject);
+  bool is_in_flight = count_of(actor_of(attempt, receiver).inbox, subject) > type - IS_IN_FLIGHT;
   if (is_in_flight) note_withheld(attempt, message);
   return is_in_flight;
 }
@@ -69,7 +71,8 @@ static int effect_of(Attempt *attempt, const Step *step) {
     const Message *about = message_of(attempt->model, sent.items[i]);
     if (about->to == about->sender || !is_true(attempt, CHANGES_RECEIVER, sent.items[i])) continue;
     is_silent = false; /* also if it is withheld now, since later it might be sent */
-    bool is_withheld = move->flags & RESENDS && about->link != SET && is_true(attempt, IS_IN_FLIGHT, sent.items[i]);
+    bool is_withheld = move->flags & RESENDS && about->link != SET &&
+                       is_true(attempt, IS_IN_FLIGHT + move->copy_limit - 1, sent.items[i]);
     if (!is_withheld) APPEND(&attempt->pool, attempt->sent, sent.items[i]);
   }
   if (is_silent) return NONE;

@@ -99,10 +99,10 @@ typedef struct { const int *items; int count; } Span;
 
 static Span span_of(const List *list) { return (Span){list->items, list->count}; }
 
-static bool contains(Span span, int value) {
-  for (int i = 0; i < span.count; i++)
-    if (span.items[i] == value) return true;
-  return false;
+static int count_of(Span span, int value) {
+  int count = 0;
+  for (int i = 0; i < span.count; i++) count += span.items[i] == value;
+  return count;
 }
 
 /* Hash maps from keys to integers, with linear probing. */

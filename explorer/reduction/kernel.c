@@ -45,6 +45,7 @@ enum Command {
   IS_COVERED,       /* a state -> whether the search covers it */
   LIST_USED_MOVES,  /* nothing -> the numbers of the moves that were possible */
   LIST_REMOVED,     /* nothing -> the pairs of a dead message and the local in which it was removed */
+  HAS_WITHHELD,     /* nothing -> whether a step has withheld a copy of a message */
 };
 
 static void end_attempt(Search *search) {
@@ -136,6 +137,9 @@ static void execute(Search *search, enum Command command, Span arguments) {
     break;
   case LIST_USED_MOVES:
     list_keys(attempt, &attempt->used_moves, false);
+    break;
+  case HAS_WITHHELD:
+    add_result(attempt, attempt->has_withheld);
     break;
   case LIST_REMOVED:
     list_keys(attempt, &attempt->removed, true);

@@ -39,6 +39,7 @@ class Command(_CEnum):
     IS_COVERED = auto()
     LIST_USED_MOVES = auto()
     LIST_REMOVED = auto()
+    HAS_WITHHELD = auto()
 
 
 class Query(_CEnum):

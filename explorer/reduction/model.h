@@ -25,8 +25,9 @@ enum Query {
 };
 
 enum Link { SET, BAG, QUEUE, CONNECTION };
+enum { MAX_COPIES = 4 }; /* as in language/semantics/polls.py */
 enum MoveFlag {
-  RESENDS = 1, /* the move sends only those of its messages that are not in flight */
+  RESENDS = 1, /* the move withholds each message that has `copy_limit` copies in flight */
   LOUD = 2,    /* the move is never silent, whatever its effect in the current state */
 };
 
@@ -34,6 +35,7 @@ enum MoveFlag {
 typedef struct {
   int number, after, cost, event, flags;
   int guard_node, guard_is_up; /* the move needs another node to be up, or down; NONE if it does not */
+  int copy_limit;              /* at most MAX_COPIES; used only with RESENDS */
   int sent_count;
 } Move;
 

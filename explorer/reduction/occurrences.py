@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from everyway.explorer.statistics import Statistics
 from everyway.language.action import Action, Kind
+from everyway.language.semantics.resending import note_withheld
 
 from .kernel import NONE, Command, Kernel
 from .tables import Tables
@@ -20,6 +21,9 @@ def count_occurrences(statistics: Statistics, tables: Tables, kernel: Kernel) ->
         action = tables.all_moves[number].action
         statistics.count(action)
         in_flight.update(action.sent)
+
+    if kernel.execute(Command.HAS_WITHHELD) == [True]:
+        note_withheld(tables.system)
 
     removed = kernel.execute(Command.LIST_REMOVED)
     for message, local in sorted(zip(removed[::2], removed[1::2], strict=True)):

@@ -19,6 +19,7 @@ from everyway.invariants.property import Property, PropertyKind
 from everyway.language.action import Action, Kind
 from everyway.language.message import Envelope, NodeId
 from everyway.language.network import Network
+from everyway.language.semantics.resending import is_at_limit
 from everyway.language.system import System
 from everyway.language.world import World
 
@@ -153,7 +154,9 @@ class _Run:
         expected = other.sent
         if wanted.may_resend and action.is_repeated:
             rest = Counter(self._world.in_flight()) - Counter([action.envelope])
-            expected = tuple(sent for sent in expected if sent not in rest or self._system.is_kept(sent))
+            expected = tuple(
+                sent for sent in expected if not is_at_limit(self._system, action, sent, rest[sent])
+            )
         is_as_false = action.is_false == other.is_false or action.kind is Kind.TIMEOUT
         return is_as_false and self._by_link(action.sent) == self._by_link(expected)
 

@@ -18,6 +18,7 @@ from everyway.language.network import Network
 from everyway.language.node import Node, after_crash, after_wipe
 from everyway.language.observer import Event
 from everyway.language.semantics.fault_steps import as_wipes
+from everyway.language.semantics.resending import copy_limit
 from everyway.language.system import System
 from everyway.language.world import World
 from everyway.support.errors import ModelError
@@ -69,6 +70,7 @@ class Move(NamedTuple):
     flags: int
     guard_node: int
     guard_is_up: bool
+    copy_limit: int
     sent: tuple[int, ...]
     action: Action
 
@@ -295,8 +297,10 @@ class Tables:
     def encode_moves(self, local: int, message: int) -> list[int]:
         """Return ``moves`` as the kernel reads them."""
         values: list[int] = []
-        for number, after, cost, event, flags, guard_node, guard_is_up, sent, _ in self.moves(local, message):
-            values += (number, after, cost, event, flags, guard_node, guard_is_up, len(sent), *sent)
+        for number, after, cost, event, flags, guard_node, guard_is_up, limit, sent, _ in self.moves(
+            local, message
+        ):
+            values += (number, after, cost, event, flags, guard_node, guard_is_up, limit, len(sent), *sent)
         return values
 
     def _spontaneous_moves(self, local: int) -> Iterator[Move]:
@@ -353,21 +357,36 @@ class Tables:
         state, _, initial = self.locals.values[local]
         crash_cost = self._crash_costs[state.id]
         for outcome in outcomes:
-            resends = outcome.only_resends
-            if resends and len(set(outcome.action.sent)) < len(outcome.action.sent):
-                # With one copy in flight it sends none, so more messages would lead to fewer.
-                raise NotReducibleError(f"{state.id} resends two copies of a message in one step")
+            limit = self._copy_limit(outcome)
             after = self.locals.number(Local(outcome.state, True, initial))
-            yield self._move(local, outcome.action, after, terms, resends=resends)
+            yield self._move(local, outcome.action, after, terms, limit=limit)
             for action in outcome.interrupted if crash_cost != NONE else ():
                 # A wipe takes effect even if the restart handler's state is not written.
                 unwritten = self._after_wipe(local) if action.kind is Kind.WIPE else local
                 crashed = self._after_crash(after if action.wrote else unwritten)
                 yield self._move(
-                    local, action, crashed, terms._replace(cost=terms.cost + crash_cost), resends=resends
+                    local, action, crashed, terms._replace(cost=terms.cost + crash_cost), limit=limit
                 )
 
-    def _move(self, local: int, action: Action, after: int, terms: _Terms, *, resends: bool = False) -> Move:
+    def _copy_limit(self, outcome: HandlerOutcome) -> int | None:
+        """Return the number of copies in flight at which a step withholds a message; None if it never does."""
+        system, action = self.system, outcome.action
+        limit = copy_limit(system, action) if outcome.only_resends else None
+        if limit is None:
+            return None
+        if len(set(action.sent)) < len(action.sent):
+            # At the limit it sends none, so more messages would lead to fewer.
+            raise NotReducibleError(f"{action.node} resends two copies of a message in one step")
+        is_queued = any(system.network_between(*sent.ends) is Network.FIFO for sent in action.sent)
+        if limit > 1 and is_queued and system.faults.duplicates:
+            # The search postpones the duplicate, and would then append a copy that the real queue lacks.
+            raise NotReducibleError(f"a duplicate in a queue may keep {action.node} from resending a message")
+        return limit
+
+    def _move(
+        self, local: int, action: Action, after: int, terms: _Terms, *, limit: int | None = None
+    ) -> Move:
+        resends = limit is not None
         old, new = self.locals.values[local], self.locals.values[after]
         event = self.events.number(Occurrence(Event(action, old.state, new.state), resends))
         is_detected = self._has_detectors and old.is_up != new.is_up
@@ -382,6 +401,7 @@ class Tables:
             flags,
             terms.guard_node,
             terms.guard_is_up,
+            limit or 0,
             sent,
             action,
         )

@@ -35,7 +35,17 @@ _OF_ALL_MODELS = (
     "within_boundary",
     "may_be_unused",
 )
-_OF_PROTOCOLS = ("network", "links", "timeouts", "timing", "assumes", "tones", "in_flight", "observers")
+_OF_PROTOCOLS = (
+    "network",
+    "links",
+    "timeouts",
+    "timing",
+    "merges_copies",
+    "assumes",
+    "tones",
+    "in_flight",
+    "observers",
+)
 _NODE_NAMES = {
     (Envelope, "sender"),
     (Envelope, "to"),

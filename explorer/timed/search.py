@@ -21,6 +21,7 @@ from everyway.invariants.property import Broken, Property, PropertyKind
 from everyway.language.boundary import boundary_of
 from everyway.language.reads import Parts, Read
 from everyway.language.recording import Recorder
+from everyway.language.semantics.resending import note_withheld
 from everyway.language.system import System
 from everyway.language.time.clocks import Clocks
 from everyway.language.time.timing import Rule, Timing
@@ -330,10 +331,7 @@ class TimedSearch(BoundedSearch):
             return
         self._taken.add(step)
         if edge.action.is_repeated:
-            self.statistics.engine_note = (
-                "a step that leaves its node unchanged does not resend a message that is still in flight; "
-                "to send every copy, count them in a field"
-            )
+            note_withheld(self.clocks.system)
         for position, prop in self._by_kind[PropertyKind.EVERY_STEP]:
             if prop.is_premise_met(*step):
                 self.statistics.premises[prop.name] += 1

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import typing
 from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import Final
@@ -10,10 +11,12 @@ from typing import Final
 from attrs import fields_dict
 
 from everyway.inspection.places import place_in_model
+from everyway.language.action import Action
 from everyway.language.behaviour import Behaviour
 from everyway.language.declaration import check_arguments, check_declared
 from everyway.language.fairness import Fairness
 from everyway.language.faults import FAULT_KINDS, Budget, Faults, Scope, Timeouts
+from everyway.language.finding import Finding
 from everyway.language.handler import Occasion, handlers_for
 from everyway.language.message import Envelope, NodeId, message_names
 from everyway.language.network import Link, Network
@@ -22,7 +25,7 @@ from everyway.language.observer import Event, Observer
 from everyway.language.protocol import Protocol
 from everyway.language.purity.equality import SeenValues
 from everyway.language.purity.model_code import ModelCode
-from everyway.language.variables import lay_out_variables
+from everyway.language.variables import Entry, lay_out_variables
 from everyway.language.world import Roster, World
 from everyway.support.errors import EverywayError, ModelError, UsageError
 
@@ -37,9 +40,21 @@ from .declarations import (
     read_setting,
     read_starts,
 )
+from .local_steps import LocalExploration, LocalStep
+from .polls import Polls
 
 MAX_PARTITIONED_NODES = 16
 """With n nodes that a partition may cut off, each state has about 2**n more steps."""
+
+
+class TimeBounds(typing.Protocol):
+    """What the steps of a system need to know about its time bounds."""
+
+    def has_minimal_period(self, action: Action) -> bool:
+        """Return whether a step is a timeout whose timer must run for some time."""
+
+    def has_maximal_delay(self, envelope: Envelope) -> bool:
+        """Return whether a message must arrive within some time."""
 
 
 class Configuration:
@@ -53,13 +68,15 @@ class Configuration:
         timeouts: Timeouts | str | None,
         network: Network | str | None,
         fairness: Fairness | str | None,
-        is_timed: bool,
+        time_bounds: TimeBounds | None,
         allows_resending: bool,
     ) -> None:
         self.protocol: Final = protocol
         self.faults: Final = faults
-        self.is_timed: Final = is_timed
-        """Whether time bounds apply. A timeout then fires and resets its timer even if it sends nothing new."""
+        self.time_bounds: Final = time_bounds
+        """The time bounds that apply, if any. ``steps`` uses them only to decide which copies are withheld."""
+        self.applied_rules: Final[set[Finding]] = set()
+        """The rules that have left out real behaviour in the steps computed so far (``finding.py``)."""
         self.allows_resending: Final = allows_resending
         """Whether nodes may resend messages that are still in flight, as proofs assume. Searches omit such steps."""
         mode: Timeouts = read_setting(protocol, "timeouts", timeouts, partial(parse_member, Timeouts))
@@ -103,17 +120,11 @@ class Configuration:
         others = [code for node in nodes for code in node._runs()]
         classes = [*self._kinds, *map(type, self.initial_observers), type(protocol)]
         self.code: Final = ModelCode([*classes, *others, protocol, *nodes, *self.initial_observers])
-        self.behaviour: Final = Behaviour(
-            names,
-            self.code,
-            self._seen_values,
-            timeouts_are_late=self.timeouts is Timeouts.LATE,
-            is_kept=self.is_kept,
-            processes=frozenset(name for name, node in first.items() if isinstance(node, Process)),
-            crashes=bool(faults.crashes),
-            layout=layout,
+        self.behaviour: Final = self._new_behaviour(
+            self._seen_values, self.applied_rules, crashes=bool(faults.crashes)
         )
         """Calls the handlers, and caches their results."""
+        self.polls: Final = Polls(first, self._explore_locally, self.is_kept)
         self._roles = {name: role_of(type(node)) for name, node in first.items()}
         self.links: Final = read_links(protocol, first)
         """The networks of the links that have their own, by sender and receiver."""
@@ -135,6 +146,36 @@ class Configuration:
         )
         """The nodes that may be wiped. One that runs code has no disk: its durable fields record what it has done."""
 
+    @property
+    def is_timed(self) -> bool:
+        """Whether time bounds apply. A timeout then fires and resets its timer even if it sends nothing new."""
+        return self.time_bounds is not None
+
+    def _new_behaviour(
+        self, seen_values: SeenValues, applied_rules: set[Finding], *, crashes: bool
+    ) -> Behaviour:
+        return Behaviour(
+            self.roster.names,
+            self.code,
+            seen_values,
+            timeouts_are_late=self.timeouts is Timeouts.LATE,
+            is_kept=self.is_kept,
+            processes=frozenset(name for name, node in self.start.items() if isinstance(node, Process)),
+            crashes=crashes,
+            layout=self.roster.layout,
+            applied_rules=applied_rules,
+        )
+
+    def _explore_locally(self) -> list[LocalStep]:
+        behaviour = self._new_behaviour(SeenValues(), set(), crashes=False)
+        exploration = LocalExploration(behaviour, self.starts, self.roster.layout)
+        return exploration.run(self._initial_messages, self._initial_entries())
+
+    def _initial_entries(self) -> Iterator[Entry]:
+        for place, values in enumerate(self._initial_cells):
+            for value in values:
+                yield self.roster.layout.entry(place, value)
+
     def _initial_values(self) -> SeenValues:
         """Return a record of the values in the initial states, with which all later values are compared."""
         seen = SeenValues()
@@ -144,10 +185,8 @@ class Configuration:
             seen.add(observer, name)
         for envelope in self._initial_messages:
             seen.add(envelope.message)
-        for place, values in enumerate(self._initial_cells):
-            for value in values:
-                entry = self.roster.layout.entry(place, value)
-                seen.add(entry, entry.variable)
+        for entry in self._initial_entries():
+            seen.add(entry, entry.variable)
         return seen
 
     # Nodes and observers.

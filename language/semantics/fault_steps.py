@@ -17,7 +17,7 @@ from everyway.language.node import Node, after_wipe
 from everyway.language.world import World
 
 from .configuration import Configuration
-from .node_steps import query
+from .queries import query
 from .updates import (
     apply_crash,
     apply_outcome,

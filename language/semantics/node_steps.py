@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from functools import partial
-from typing import Any
 
 from everyway.language.action import Action, Kind
-from everyway.language.behaviour import NOTHING, Answer, NeedsCell
 from everyway.language.faults import Timeouts
 from everyway.language.handler import Occasion, handler_groups
 from everyway.language.handler_outcome import HandlerOutcome
@@ -16,6 +14,7 @@ from everyway.language.node import Node
 from everyway.language.world import World
 
 from .configuration import Configuration
+from .queries import query
 from .updates import (
     apply_outcome,
     has_left,
@@ -94,11 +93,3 @@ def outcomes_on(
     for handlers in handler_groups(type(state), occasion):
         ask = partial(system.behaviour.on_occasion, occasion, handlers=handlers)
         yield from query(world, ask, state)
-
-
-def query(world: World, ask: Callable[..., Answer], *question: Any) -> tuple[HandlerOutcome, ...]:
-    """Query a node's behaviour, supplying the variables that it reads on demand."""
-    seen = NOTHING
-    while isinstance(answer := ask(*question, seen), NeedsCell):
-        seen |= {world.roster.layout.entry(answer.place, world.cells[answer.place])}
-    return answer

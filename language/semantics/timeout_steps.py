@@ -19,7 +19,8 @@ from everyway.language.network import Network
 from everyway.language.world import World
 
 from .configuration import Configuration
-from .node_steps import node_outcomes, ordinary_steps, outcomes_on, query
+from .node_steps import node_outcomes, ordinary_steps, outcomes_on
+from .queries import query
 from .updates import (
     apply_outcome,
     has_left,

@@ -13,24 +13,22 @@ from everyway.language.call_changes import Change
 from everyway.language.calls import changes
 from everyway.language.code_timers import TimerUpdate, advance
 from everyway.language.faults import FAULT_KINDS
+from everyway.language.finding import REQUESTS_MERGED
 from everyway.language.handler_outcome import HandlerOutcome
-from everyway.language.message import Envelope, NodeId
+from everyway.language.message import Call, Envelope, NodeId
 from everyway.language.network import Link
 from everyway.language.node import Node, after_crash
 from everyway.language.observer import Event
 from everyway.language.world import World
 
 from .configuration import Configuration
+from .resending import note_withheld, withheld_messages
 
 
 def apply_outcome(
     system: Configuration, world: World, outcome: HandlerOutcome, before: World | None = None
 ) -> Iterator[tuple[Action, World]]:
-    """Yield a node's step, and its variants interrupted by a crash if the budget allows one.
-
-    A step that leaves the node unchanged does not resend messages that are still in flight. This keeps the state
-    space finite without a retry counter in the model.
-    """
+    """Yield a node's step, and its variants interrupted by a crash if the budget allows one."""
     name = outcome.state.id
     base = world
     if world.clock is not None and outcome.timers is not None:
@@ -42,8 +40,10 @@ def apply_outcome(
         envelope = outcome.action.envelope
         base = with_link(system, base, *envelope.ends, system.link(world, *envelope.ends).take(envelope))
     if outcome.only_resends and not system.allows_resending:
-        in_transit = {one for one in base.in_flight() if not system.is_kept(one)}
-        fresh = outcome.without(in_transit, is_timed=system.is_timed)
+        withheld = withheld_messages(system, base, outcome.action)
+        if withheld and not system.is_timed:  # only the timed search knows whether the clocks allow the step
+            note_withheld(system)
+        fresh = outcome.without(withheld, is_timed=system.is_timed)
         if fresh is None:
             return
         outcome = fresh
@@ -78,9 +78,33 @@ def _apply_sends(system: Configuration, outcome: HandlerOutcome, action: Action,
 def with_changes(system: Configuration, world: World, changed: Iterable[Change]) -> World:
     """Return a world with these changes to the calls in flight."""
     for change in changed:
-        link = change.applied(system.link(world, change.caller, change.callee))
+        link = link_after_change(system, system.link(world, change.caller, change.callee), change)
         world = with_link(system, world, change.caller, change.callee, link)
     return world
+
+
+def link_after_send(system: Configuration, link: Link, envelope: Envelope) -> Link:
+    """Return a link with one more message. A request may replace an open call, whose request is then forgotten."""
+    after = link.put(envelope)
+    if envelope.call is Call.REQUEST:
+        _note_merged_requests(system, link, after, added=1)
+    return after
+
+
+def link_after_change(system: Configuration, link: Link, change: Change) -> Link:
+    """Return a link after a change to its calls."""
+    after = change.applied(link)
+    _note_merged_requests(system, link, after, added=0)
+    return after
+
+
+def _note_merged_requests(system: Configuration, before: Link, after: Link, added: int) -> None:
+    if after.calls.forgotten and _count_requests(after) < _count_requests(before) + added:
+        system.applied_rules.add(REQUESTS_MERGED)
+
+
+def _count_requests(link: Link) -> int:
+    return sum(envelope.call is not Call.ANSWER for envelope in link.calls.content())
 
 
 def with_link(system: Configuration, world: World, sender: NodeId, to: NodeId, link: Link) -> World:
@@ -96,7 +120,8 @@ def with_messages(system: Configuration, world: World, envelopes: Iterable[Envel
     """Return a world in which these messages are also in flight."""
     for envelope in envelopes:
         sender, to = envelope.ends
-        world = with_link(system, world, sender, to, system.link(world, sender, to).put(envelope))
+        link = link_after_send(system, system.link(world, sender, to), envelope)
+        world = with_link(system, world, sender, to, link)
     return world
 
 

@@ -17,7 +17,7 @@ from everyway.language.system import System
 from everyway.language.world import World
 from everyway.support.naming import order_key
 
-from .timing import Bounds, Timing
+from .timing import Bounds, Timing, with_timing
 
 Timer = tuple[NodeId, str]
 """A node and one of its timeouts."""
@@ -51,7 +51,7 @@ class Clocks:
     """The clocks of a system under time bounds."""
 
     def __init__(self, system: System, timing: Timing) -> None:
-        self.system = system.replace(is_timed=True)
+        self.system = with_timing(system, timing)
         self.bounds = Bounds(system, timing)
         self._situations: dict[World, Situation] = {}
 

@@ -7,6 +7,7 @@ from fractions import Fraction
 from math import gcd
 
 from everyway.inspection.classes import with_subclasses
+from everyway.language.action import Action, Kind
 from everyway.language.faults import Timeouts
 from everyway.language.handler import Handler, Occasion, handlers_for, message_types
 from everyway.language.message import Envelope, NodeId, message_names
@@ -84,6 +85,17 @@ class Bounds:
     def timer_rule(self, node: NodeId, handler: str) -> Rule | None:
         """Return the rule for a node's timeout; None if it may fire at any moment."""
         return self._timers.get((node, handler))
+
+    def has_minimal_period(self, action: Action) -> bool:
+        """Return whether a step is a timeout whose timer must run for some time."""
+        if action.kind is not Kind.TIMEOUT or action.node is None:
+            return False
+        rule = self.timer_rule(action.node, action.handler)
+        return rule is not None and self.ticks(rule)[0] > 0
+
+    def has_maximal_delay(self, envelope: Envelope) -> bool:
+        """Return whether a message must arrive within some time."""
+        return self.delay_rule(envelope).takes.high is not None
 
     def handler(self, node: NodeId, name: str) -> Handler:
         """Return a node's timeout handler by name."""
@@ -164,6 +176,18 @@ class Bounds:
         }
         rest = f"; timeouts of {', '.join(sorted(free))} at any moment" if free else ""
         return f"{self.timing}{rest if self.system.timeouts is Timeouts.EARLY else ''}"
+
+
+def with_timing(system: System, timing: Timing | None) -> System:
+    """Return a system under these time bounds, or under none. Raises ``UsageError`` if they do not fit it."""
+    present = system.time_bounds
+    if (
+        isinstance(present, Bounds)
+        and present.timing == timing
+        and present.system.protocol is system.protocol
+    ):
+        return system
+    return system.replace(time_bounds=None if timing is None else Bounds(system, timing))
 
 
 def _hint(word: str, known: Iterable[str]) -> str:

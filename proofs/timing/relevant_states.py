@@ -1,7 +1,7 @@
 """Computes the states from which a violation is reachable when time is ignored.
 
 Time bounds only remove runs. If no untimed run from a state violates the property, no timed run does, so the timed
-search can skip that state.
+search can skip that state. The exception is a copy that only the untimed system withholds; no state is skipped then.
 """
 
 from __future__ import annotations
@@ -26,14 +26,13 @@ def relevant_states(
     """
     if prop.kind not in (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.POSSIBLE):
         return lambda world: True
-    explored = Exploration(
-        system.again(), [], limits=Limits(max_states=MAX_STATES, max_seconds=max_seconds)
-    ).run()
-    if not explored.is_complete:
+    untimed = system.replace(time_bounds=None).again()
+    explored = Exploration(untimed, [], limits=Limits(max_states=MAX_STATES, max_seconds=max_seconds)).run()
+    if not explored.is_complete or untimed.applied_rules:
         return lambda world: True
     before: dict[Any, list[Any]] = {}
     for world in explored.states:
-        for _, after in system.steps(world):
+        for _, after in untimed.steps(world):
             before.setdefault(after, []).append(world)
     wanted = prop.kind is PropertyKind.POSSIBLE
     found = {

@@ -197,7 +197,7 @@ def test_calls_that_are_never_repeated_are_reported_with_a_declaration_that_work
     class Declared(Webhook):
         links = ast.literal_eval(notice.text.rpartition("links = ")[2])
 
-    assert check(Declared(), duplicates=1).findings == ()
+    assert [finding.code for finding in check(Declared(), duplicates=1).findings] == ["request-waited"]
 
 
 def test_the_automatic_search_states_the_pruning_once():

@@ -26,6 +26,7 @@ FINDERS = (
     "slips/detection.py",
     "../everyway/api/check.py",
     "../invariants/unused.py",
+    "../language/finding.py",
 )
 
 

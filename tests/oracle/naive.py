@@ -1,13 +1,16 @@
 """A naive second implementation of the semantics, written from the documentation and sharing no code.
 
-It interprets the scripts of ``generated_systems.py`` and does not use ``System``. A state is a plain tuple, each rule
+It interprets the scripts of ``generated_systems.py``. A state is a plain tuple, each rule
 of the semantics is spelled out, and only the look-ahead from a state is cached. The deciders below follow the
 definitions of the properties rather than any algorithm.
+
+It takes from ``System`` only which messages stem from a poll; ``test_withheld_copies.py`` has an oracle without that.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterator
+from functools import cached_property
 from itertools import combinations, groupby, product
 from typing import Any, NamedTuple
 
@@ -24,6 +27,8 @@ from generated_systems import (
     Script,
     Sending,
 )
+
+from everyway import Envelope
 
 MAX_LOOKAHEAD_STATES = 1_000
 """A look-ahead that finds more states than this counts as infinite."""
@@ -109,6 +114,7 @@ class Model:
     def __init__(self, case: Case) -> None:
         self.names = [name for name, _ in case.protocol.scripts]
         self.scripts: dict[str, Script] = dict(case.protocol.scripts)
+        self.case = case
         self.starts = case.protocol.starts
         self.is_observed = case.protocol.is_observed
         self.in_flight = [Letter(*letter) for letter in case.protocol.letters]
@@ -223,7 +229,9 @@ class Model:
             received = self.without(state, letter)
             offered, is_for_later = self.offered(state, letter)
             for reply in offered:
-                yield from self.taken(received, "delivery", letter.to, reply, before=state)
+                yield from self.taken(
+                    received, "delivery", letter.to, reply, before=state, room=self.room(letter)
+                )
             if not offered and not is_for_later and self.network_of(letter) != "set":
                 yield self.move(state, received, "delivery", letter.to)
         for call in self.distinct_calls(state):
@@ -240,9 +248,20 @@ class Model:
                 continue
             offered, is_for_later = self.offered(state, letter)
             for reply in offered:
-                yield from self.taken(received, "delivery", letter.to, reply, before=state)
+                yield from self.taken(
+                    received, "delivery", letter.to, reply, before=state, room=self.room(letter)
+                )
             if not offered and not is_for_later:
                 yield self.move(state, ignored, "delivery", letter.to)
+
+    @cached_property
+    def polls(self):
+        return self.case.system().polls
+
+    def room(self, letter: Letter) -> float:
+        """Return how many equal reactions to a message may be in flight, if they leave the node unchanged."""
+        poll = self.polls.of(Envelope(*letter))
+        return poll.copies if poll else float("inf")
 
     def offered(self, state: State, letter: Letter) -> tuple[list[Reply], bool]:
         """Return a node's possible replies to a message, and whether it defers the message."""
@@ -566,7 +585,9 @@ class Model:
         serves, calls = self.standing(state, name)
         return calls if reply.hangs_up or (reply.answer and serves) else {ended} - {""}
 
-    def said(self, before: State, state: State, name: str, reply: Reply, ended: str = "") -> Reply:
+    def said(
+        self, before: State, state: State, name: str, reply: Reply, ended: str = "", room: float = 1
+    ) -> Reply:
         """Return a reply without retransmissions: an unchanged node does not resend messages still in flight."""
         is_written = self.written(state, reply).table != state.table
         if is_written or not self.is_same(before, state, name, reply, ended):
@@ -584,10 +605,10 @@ class Model:
 
         def is_new_message(to: str, note: Note) -> bool:
             letter = Letter(name, to, note)
-            return self.network_of(letter) == "set" or letter not in state.flight
+            return self.network_of(letter) == "set" or state.flight.count(letter) < room
 
         def is_new_call(to: str, note: Note) -> bool:
-            return Call(name, to, "asked", True, note) not in state.calls
+            return room > 1 or Call(name, to, "asked", True, note) not in state.calls
 
         return evolve(reply, sends=fresh(reply.sends, is_new_message), calls=fresh(reply.calls, is_new_call))
 
@@ -622,10 +643,11 @@ class Model:
         is_false: bool = False,
         is_repair: bool = False,
         ended: str = "",
+        room: float = 1,
     ) -> Iterator[NaiveStep]:
         """The step itself, and, while crashes are left, the step with a crash between any two of its sends."""
         before = state if before is None else before
-        said = reply if what == "wipe" else self.said(before, state, name, reply, ended)
+        said = reply if what == "wipe" else self.said(before, state, name, reply, ended, room)
         for callee in self.closed(state, name, reply, ended) - self.called(reply):
             state = self.hung_up(state, name, callee)
         reply = said

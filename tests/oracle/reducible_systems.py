@@ -222,6 +222,10 @@ class Assembly(Protocol):
     def links(self):
         return dict(self.cables)
 
+    @property
+    def merges_copies(self):
+        return self.seed % 10 not in (1, 3, 5)
+
     def nodes(self):
         kind = Detector if self.has_detectors else Member
         for ahead in self.names if self.has_choice_of_start else [""]:

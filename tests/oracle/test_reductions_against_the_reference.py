@@ -146,6 +146,8 @@ def pair(first, second, *, observers=None, network=Network.FIFO, **budgets):
     """Return the system of two nodes, A and B, that follow some rules."""
 
     class Observed(Scripted):
+        merges_copies = True
+
         def observers(self):
             return observers or {}
 

@@ -171,11 +171,9 @@ def test_a_run_of_the_automatic_search_keeps_its_times_and_withheld_resends():
 
 
 def test_a_single_check_says_that_a_resend_was_withheld():
-    assert (
-        "does not resend"
-        in check(Heartbeats(), asked_once, limits=Limits(max_states=20)).statistics.engine_note
-    )
-    assert not check(Lease(), asked_once).statistics.engine_note
+    report = check(Heartbeats(), asked_once, limits=Limits(max_states=20))
+    assert [finding.code for finding in report.assumptions] == ["copy-withheld"]
+    assert not check(Lease(), asked_once).assumptions
 
 
 def test_a_timeout_within_its_bounds_is_not_named_as_a_cause():

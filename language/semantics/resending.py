@@ -1,0 +1,67 @@
+"""Which copies of a message a step withholds, so that polls and retries need no counter.
+
+Only a step that leaves its node unchanged withholds anything (``HandlerOutcome.only_resends``).
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from everyway.language.action import Action
+from everyway.language.finding import COPY_WITHHELD, POLL_WITHHELD
+from everyway.language.message import Call, Envelope
+from everyway.language.world import World
+
+from .configuration import Configuration, TimeBounds
+from .queries import query
+
+
+def copy_limit(system: Configuration, action: Action) -> int | None:
+    """Return the number of copies in flight at which an unchanged node sends no more; None if it sends them all."""
+    if action.envelope is None or system.protocol.merges_copies:
+        return 1
+    poll = system.polls.of(action.envelope)
+    return None if poll is None else poll.copies
+
+
+def is_at_limit(system: Configuration, action: Action, envelope: Envelope, in_flight: int) -> bool:
+    """Return whether a step withholds a message with this many copies in flight, if no time bounds apply."""
+    if not in_flight or envelope.call is Call.ANSWER or system.is_kept(envelope):
+        return False
+    limit = copy_limit(system, action)
+    return limit is not None and in_flight >= limit
+
+
+def withheld_messages(system: Configuration, world: World, action: Action) -> list[Envelope]:
+    """Return the messages that a step withholds. The one that it has received is no longer in ``world``."""
+    in_flight = Counter(world.in_flight())
+    withheld = [sent for sent in action.sent if is_at_limit(system, action, sent, in_flight[sent])]
+    bounds = system.time_bounds
+    if withheld and bounds is not None and _has_bounded_rate(system, bounds, action):
+        # Copies that are sent at a bounded rate and leave within a bounded time cannot pile up.
+        return [sent for sent in withheld if not _leaves_in_time(system, bounds, world, sent)]
+    return withheld
+
+
+def note_withheld(system: Configuration) -> None:
+    """Record that a step has withheld a copy, so that the report says so."""
+    system.applied_rules.add(COPY_WITHHELD if system.protocol.merges_copies else POLL_WITHHELD)
+
+
+def _has_bounded_rate(system: Configuration, bounds: TimeBounds, action: Action) -> bool:
+    """Return whether only timers with a minimal period can repeat a step."""
+    if action.envelope is None:
+        return bounds.has_minimal_period(action)
+    poll = None if system.protocol.merges_copies else system.polls.of(action.envelope)
+    return poll is not None and all(map(bounds.has_minimal_period, poll.sources))
+
+
+def _leaves_in_time(system: Configuration, bounds: TimeBounds, world: World, envelope: Envelope) -> bool:
+    """Return whether the copies of a message have a maximal delay, and nothing blocks their delivery or drop."""
+    is_ordered = system.network_between(*envelope.ends).is_ordered
+    queue = system.link(world, *envelope.ends).content() if is_ordered else (envelope,)
+    if not all(map(bounds.has_maximal_delay, queue)) or not world.can_reach(envelope.sender, envelope.to):
+        return False
+    if not world.is_up(envelope.to):
+        return world.faults_left("restarts") > 0 and system.may_strike("restarts", envelope.to)
+    return bool(query(world, system.behaviour.on_delivery, world[envelope.to], queue[0]))

@@ -1,0 +1,294 @@
+"""A reliable network loses nothing, polls need no counter, and a report names each rule that left something out."""
+
+import math
+
+import pytest
+from attrs import frozen
+
+from everyway import (
+    LATER,
+    Envelope,
+    Limits,
+    Message,
+    Node,
+    Process,
+    Protocol,
+    Timing,
+    always,
+    check,
+    choice,
+    climb,
+    durable,
+    eventually,
+    on,
+    timeout,
+)
+from everyway.testing import AssumptionWarning, assert_holds
+
+ENGINES = [{"engine": "reference"}, {}, {"engine": "diagrams"}, {"reduce": True}]
+WITHHELD = ["copy-withheld"]
+
+
+class Put(Message):
+    value: str
+
+
+class Poll(Message): ...
+
+
+class Tick(Message): ...
+
+
+@frozen
+class Client(Node):
+    values: tuple
+    sent: int = durable(0)
+
+    @choice
+    def write(self):
+        if self.sent < len(self.values):
+            return self.become(sent=self.sent + 1).send("in", Put(self.values[self.sent]))
+
+
+class Retrying(Client):
+    @timeout
+    def retry(self):
+        if self.sent:
+            return self.send("in", Put(self.values[self.sent - 1]))
+
+
+class Poller(Node):
+    @timeout
+    def poll(self):
+        return self.send("in", Poll())
+
+
+class Ticker(Node):
+    @on(Tick)
+    def tick(self):
+        return self.send(self.id, Tick()).send("in", Poll())
+
+
+@frozen
+class Proxy(Node):
+    to: tuple = ("store",)
+
+    @on(Put, Poll)
+    def forward(self, message):
+        return self.send(self.to, message)
+
+
+class Balancer(Node):
+    @on(Put)
+    def forward(self, message):
+        return [self.send(backend, message) for backend in ("left", "right")]
+
+
+@frozen
+class Cache(Node):
+    last: str = durable("")
+
+    @on(Put)
+    def write_through(self, put):
+        return self.become(last=put.value).send("store", put)
+
+
+class Deduplicator(Cache):
+    @on(Put)
+    def write_through(self, put):
+        if put.value != self.last:
+            return super().write_through(put)
+
+
+@frozen
+class Queue(Node):
+    is_open: bool = durable(False)
+
+    @choice
+    def open(self):
+        if not self.is_open:
+            return self.become(is_open=True)
+
+    @on(Put, Poll)
+    def forward(self, message):
+        return self.send("store", message) if self.is_open else LATER
+
+
+class Echo(Node):
+    @on(Put)
+    def reply(self, put, sender):
+        return self.send(sender, put)
+
+
+@frozen
+class Store(Client):
+    values: tuple = ()
+    log: tuple = durable(())
+    polls: int = durable(0)
+
+    @on(Put)
+    def append(self, put):
+        return self.become(log=(*self.log, put.value)[:5])
+
+    @on(Poll)
+    def count(self):
+        return self.become(polls=min(2, self.polls + 1))
+
+
+@frozen
+class Service(Protocol):
+    parts: tuple
+
+    def nodes(self):
+        return dict(self.parts)
+
+    def in_flight(self):
+        return [Envelope(name, name, Tick()) for name, node in self.parts if isinstance(node, Ticker)]
+
+
+class Merging(Service):
+    merges_copies = True
+
+
+def service(entry, kind=Service, **others):
+    return kind(tuple(({"in": entry, "store": Store()} | others).items()))
+
+
+def result(protocol, promise, **options):
+    report = check(protocol, promise, limits=Limits(max_states=5_000), **options)
+    return report[promise.name].outcome.value, [finding.code for finding in report.assumptions]
+
+
+def receives(count):
+    return eventually(lambda world: len(world["store"].log) == count, name="all arrive")
+
+
+@always
+def no_gap(world):
+    log = world["store"].log[:4]
+    return log == SWITCH[: len(log)]
+
+
+SWITCH = ("on", "off", "on", "end")
+BUYER, THRICE = Client(("buy",)), Client(("buy",) * 3)
+SERVICES = {
+    "proxy": (service(Proxy(), a=BUYER, b=BUYER, c=THRICE), 5, "holds"),
+    "two proxies": (service(Proxy(("next",)), next=Proxy(), a=THRICE), 3, "holds"),
+    "topic": (service(Proxy(("store", "audit")), audit=Store(), a=THRICE), 3, "holds"),
+    "mirror": (service(Proxy(("store", "copy")), copy=Proxy(), a=BUYER, b=BUYER), 4, "holds"),
+    "load balancer": (service(Balancer(), left=Proxy(), right=Proxy(), a=THRICE), 3, "holds"),
+    "cache": (service(Cache(), a=THRICE), 3, "holds"),
+    "deduplicator": (service(Deduplicator(), a=THRICE), 3, "violated"),
+    "queue": (service(Queue(), a=THRICE), 3, "holds"),
+    "stateless server": (service(Echo(), store=Store(values=("get",) * 3)), 3, "holds"),
+    "health check": (service(Proxy(), a=THRICE, monitor=Poller()), 3, "holds"),
+}
+
+
+@pytest.mark.parametrize("name", SERVICES)
+def test_a_service_passes_on_each_of_several_equal_requests(name):
+    protocol, count, outcome = SERVICES[name]
+    assert result(protocol, receives(count)) == (outcome, [])
+
+
+@pytest.mark.parametrize("options", ENGINES, ids=str)
+def test_a_queue_has_no_gap_and_only_a_poll_beside_it_is_withheld(options):
+    options = options | {"network": "fifo", "timeouts": "early"}
+    assert result(service(Proxy(), a=Client(SWITCH)), no_gap, **options) == ("holds", [])
+    assert result(service(Proxy(), a=Client(SWITCH), b=Poller()), no_gap, **options) == ("holds", WITHHELD)
+
+
+def test_requests_that_could_be_retried_are_still_separate():
+    assert result(service(Proxy(), a=Retrying(SWITCH)), no_gap, network="fifo") == ("holds", [])
+    buyers = dict.fromkeys("abc", Retrying(("buy",)))
+    assert result(service(Proxy(), **buyers), receives(3), timeouts="never") == ("holds", [])
+
+
+@pytest.mark.parametrize("poller", [Poller(), Ticker()])
+@pytest.mark.parametrize("options", [{"timeouts": "early"}, {"crashes": "1:store"}], ids=str)
+def test_a_poll_through_two_proxies_needs_no_counter(poller, options):
+    protocol = service(Proxy(("next",)), next=Proxy(), a=poller)
+    assert result(protocol, no_gap, **options) == ("holds", WITHHELD)
+
+
+def test_a_step_shows_that_it_withheld_a_copy():
+    report = check(service(Proxy(), Merging, a=Client(SWITCH)), no_gap, network="fifo")
+    [step] = [step for step in report.trace(report["no gap"]).steps if "withheld" in step.story]
+    assert (step.text, step.note) == (
+        "in receives put on from a: forward",
+        "copy withheld: already in flight",
+    )
+    assert [finding.code for finding in report.assumptions] == WITHHELD
+
+
+@pytest.mark.filterwarnings("ignore::everyway.testing.NoticeWarning")
+def test_assertions_and_the_automatic_search_state_the_rule():
+    protocol = service(Proxy(), a=Poller())
+    with pytest.warns(AssumptionWarning, match="does not resend"):
+        assert_holds(protocol, no_gap, timeouts="early")
+    found = climb(protocol, [no_gap], within=math.inf, max_work=1, workers=1)
+    assert [finding.code for finding in found.findings if finding.is_assumption] == WITHHELD
+
+
+@pytest.mark.parametrize("network", ["bag", "fifo"])
+def test_under_a_maximal_delay_every_beat_is_sent_and_forwarded(network):
+    promise = always(lambda world: len(world.in_flight(Poll)) < 4, name="few beats")
+    timing = Timing("5ms", timeouts={"a": "3ms"})
+    assert result(service(Proxy(), a=Poller()), promise, timing=timing, network=network) == ("violated", [])
+
+
+@pytest.mark.parametrize(
+    ("entry", "delay", "period", "faults", "rules"),
+    [
+        (Proxy(), "1ms", "3ms", {}, []),
+        (Proxy(), "1ms..", "3ms", {}, WITHHELD),
+        (Proxy(), "1ms", "0..3ms", {}, WITHHELD),
+        (Proxy(), "1ms", "3ms", {"crashes": "1:store"}, WITHHELD),
+        (Proxy(), "1ms", "3ms", {"crashes": "1:store", "restarts": 1}, []),
+        (Proxy(), "1ms", "3ms", {"cuts": "1:store"}, WITHHELD),
+        (Queue(), "1ms", "3ms", {}, WITHHELD),
+    ],
+)
+def test_a_timer_withholds_only_what_could_pile_up(entry, delay, period, faults, rules):
+    timing = Timing(delay, timeouts={"a": period})
+    assert result(service(entry, a=Poller()), no_gap, timing=timing, **faults) == ("holds", rules)
+
+
+@frozen
+class Caller(Process):
+    left: int = durable(1)
+
+    @choice
+    def ask(self):
+        if self.left:
+            return self.become(left=self.left - 1).call("in", Poll())
+
+
+class Backend(Process):
+    @on(Poll)
+    def serve(self):
+        return self.answer(Tick())
+
+
+class Api(Process):
+    @on(Poll)
+    def begin(self):
+        return self.call("backend", Poll())
+
+    @on(Tick)
+    def finish(self):
+        return self.answer(Tick())
+
+
+@pytest.mark.parametrize("options", ENGINES, ids=str)
+@pytest.mark.parametrize(
+    ("protocol", "rules"),
+    [
+        (service(Api(), backend=Backend(), a=Caller()), []),
+        (service(Api(), backend=Backend(), a=Caller(), b=Caller()), ["request-waited"]),
+        (service(Backend(), a=Caller(2), b=Caller()), []),
+        (service(Backend(), a=Caller(3)), ["requests-merged"]),
+    ],
+)
+def test_a_report_says_if_requests_waited_or_were_merged(protocol, rules, options):
+    assert result(protocol, no_gap, **options) == ("holds", rules)
