@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from everyway.counterexamples.continuation import continued
 from everyway.counterexamples.narration import format_steps
+from everyway.counterexamples.stopped import dangling_messages
 from everyway.counterexamples.trace import RootCause, Trace, TraceStep
 from everyway.language.action import Action
 from everyway.language.faults import FAULTS
@@ -54,3 +57,15 @@ def describe_ending(trace: Trace) -> str:
     if whole.loop is not None:
         return "Nothing more happens: the wait never ends." if is_trap else "The run can stay here for ever."
     return "The run goes on, but no order of steps reaches the goal." if is_trap else ""
+
+
+def describe_continuation(trace: Trace) -> Iterator[str]:
+    """Yield what happens after a run that ends in a trap, as lines of text."""
+    if trace.continuation is None or not trace.continuation.steps:
+        return
+    yield CONTINUATION_HEADING
+    dangling = dangling_messages(continued(trace))
+    for step in trace.continuation.steps:
+        fates = [group.text for group in dangling if group.step == step.number]
+        yield "; ".join([f"{step.number}. {step.description}", *fates])
+    yield describe_ending(trace)

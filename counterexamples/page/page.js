@@ -8,17 +8,17 @@ function drawPromises() {
     const [mark, tone] = MARKS[one.outcome]
     return el('button', { class: tone, 'aria-current': at === tab && 'true', onclick: () => choose(at) }, icon(mark), one.name)
   }))
+  $('promises').scrollLeft = $('promises').children[tab].offsetLeft - 60  // on phones they share one line
 }
 
 function drawHead() {
-  const { title, name, promised, outcome, summary, notes } = promise(), [mark, tone] = MARKS[outcome]
+  const { title, name, promised, outcome, summary } = promise(), [mark, tone] = MARKS[outcome]
   document.title = `${title} – everyway`
   $('head').replaceChildren(
     el('div', { class: `mark ${tone}` }, icon(mark)),
     el('div', {}, el('h1', {}, title),
       el('p', { class: 'promise' }, el('b', {}, name), promised && `: ${promised}`),
-      notes.map((note) => el('p', { class: 'note' }, note)),
-      el('p', { class: 'meta' }, [data.subject, summary].filter(Boolean).join(' · '))),
+      outcome !== 'violated' && el('p', { class: 'meta' }, [data.subject, summary].filter(Boolean).join(' · '))),
     el('button', { class: 'tool', onclick: changeTheme, title: 'Key: t' }, 'Light / dark'))
 }
 
@@ -28,6 +28,8 @@ function drawCaveats() {
   const lists = [['Assumptions', data.assumptions], [data.noticesHeading, notices]].filter(([, lines]) => lines?.length)
   $('caveats').replaceChildren(...lists.map(([heading, lines]) => el('div', { class: 'card' }, el('h2', {}, heading), lines.map((line) => el('p', {}, line)))))
   $('caveats').hidden = !lists.length
+  // What limits a verdict stands next to it, but a counterexample comes first.
+  document.querySelector(promise().outcome === 'violated' ? 'main' : 'header').after($('caveats'))
 }
 
 /** Show the explanation cards: the blamed steps, the variant, the faults needed, and the last way out. */
@@ -56,9 +58,8 @@ function drawWhy() {
 
 function drawFoot() {
   const keys = [['←', '→'], ['1', '…', '9'], ['Esc'], ['t']], meaning = ['step', 'take another step', 'back to the run that was found', 'light or dark']
-  const { marked = [] } = promise()
   $('foot').replaceChildren(...[
-    marked.length > 0 && el('p', {}, `Red rings show where to look first: ${marked.length > 1 ? 'steps' : 'step'} ${marked.join(', ')}.`),
+    promise().outcome === 'violated' && el('p', {}, `${data.subject} · ${promise().summary}`),
     data.command && el('p', {}, el('code', {}, data.command)),
     promise().test && el('details', {}, el('summary', {}, 'As a test'), el('pre', { tabindex: 0 }, promise().test)),
     data.live && el('details', {}, el('summary', { onclick: writeTest }, 'Your run as a test'), el('pre', { id: 'test', tabindex: 0 })),

@@ -21,7 +21,7 @@ function changesOf(step) {
 }
 
 function drawStory(visited, steps) {
-  const { exit, times, specification, loop, read = [], marked = [] } = promise()
+  const { exit, times, specification, loop, read = [], stepNotes = {} } = promise()
   const isFound = !isOffTrace()
   $('story').replaceChildren(...steps.map((step, at) => {
     const fold = foldAt(step.number)
@@ -30,16 +30,16 @@ function drawStory(visited, steps) {
     const changes = names.length ? [] : changesOf(step).sort((a, b) => read.includes(b[1]) - read.includes(a[1]))
     // A write of the value that was there already is listed only where it is blamed.
     const blamed = (isFound && promise().blamedWrites[at]) || []
-    const isInnocent = isFound && promise().innocentWriters?.includes(step.number)
+    const note = isFound && stepNotes[step.number]
     const writes = names.length ? [...blamed.filter((write) => !step.writes.includes(write)), ...step.writes] : []
     const isRepeated = !names.length && isFound && loop !== null && at >= loop
     const hasStopped = stoppedAfter(step.number).length > 0
-    const classes = ['row', isNow && 'now', step.number > position && 'later', step.isFault && 'fault', step.source && 'code', isRepeated && 'repeats', isFound && marked.includes(step.number) && 'marked', !names.length && isFound && promise().rings.some(([row]) => row === step.number) && 'blamed'].filter(Boolean)
+    const classes = ['row', isNow && 'now', step.number > position && 'later', step.source && 'code', isRepeated && 'repeats', note && 'marked', !names.length && isFound && promise().rings.some(([row]) => row === step.number) && 'blamed'].filter(Boolean)
     return el('li', { class: classes.join(' '), style: hasStopped && `padding-bottom:${STOPPED_HEIGHT * stoppedAfter(step.number).length}px` },
       el('button', { class: 'pick', 'aria-current': isNow && 'step', onclick: () => go(step.number) },
         el('span', { class: 'number' }, String(step.number), isFound && times[at] && el('small', {}, times[at])),
-        el('span', { class: 'text' }, el('span', { class: 'say' }, storyOf(step)), step.source !== '' && el('code', { class: 'source' }, step.source)),
-        writes.length > 0 && el('span', { class: 'writes' }, writes.map((write) => el('span', { class: blamed.includes(write) && (isInnocent ? 'written' : 'blamed') }, write))),
+        el('span', { class: 'text' }, el('span', { class: 'say' }, storyOf(step)), note && el('span', { class: 'say reason' }, note), step.source !== '' && el('code', { class: 'source' }, step.source)),
+        writes.length > 0 && el('span', { class: 'writes' }, writes.map((write) => el('span', { class: blamed.includes(write) && (note ? 'blamed' : 'written') }, write))),
         !names.length && el('span', { class: 'changes' }, changes.map(([, field, then, now]) => el('span', {}, field, ' ', el('s', {}, then), ' ', el('b', {}, now)))),
         isRepeated && at === loop && el('span', { class: 'again' }, 'repeats for ever')),
       ways > 0 && el('button', {
@@ -48,7 +48,13 @@ function drawStory(visited, steps) {
       }, el('span', {}, String(ways))),
       isFound && specification[step.number] && el('span', { class: 'specification' }, specification[step.number]))
   }))
-  $('end').replaceChildren(verdictOn(visited.at(-1)))
+  $('end').replaceChildren(verdictOn(visited.at(-1)), ...(isFound ? conclusion() : []))
+}
+
+/** Return the values that break the promise, and what happens after the run if it ends in a trap. */
+function conclusion() {
+  const { notes, continuation = [] } = promise()
+  return [...notes.map((note) => el('p', { class: 'note' }, note)), ...continuation.map((line) => el('p', { class: 'small' }, line))]
 }
 
 /** Return the row of a fold, which opens on a click. */

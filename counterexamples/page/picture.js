@@ -249,14 +249,16 @@ const stoppedAfter = (number) => (isOffTrace() ? [] : (promise().stopped ?? []).
 
 /** Return a short dashed arrow that ends in a cross for each group of messages that never arrive. */
 function stoppedOf(steps, grid) {
-  return steps.flatMap(({ number }) => stoppedAfter(number).flatMap(([, sent, from, to, text], at, all) => {
+  return steps.flatMap(({ number }) => stoppedAfter(number).flatMap(([, sent, from, to, text, isLate], at, all) => {
     const side = place[to] >= place[from] ? 1 : -1, x = grid.x(place[from]) + side * 7, stop = x + side * 34
     const y = grid.below(number) - STOPPED_HEIGHT * (all.length - at - 0.4)
     const words = shorten(text, grid.width - grid.right - grid.text, 12, 600), width = widthOf(words, 12, 600)
+    const hasRoom = side > 0 || stop - 10 - width >= grid.text
+    const middle = hasRoom ? stop + side * (10 + width / 2) : x + 16 + width / 2
     return [
       el('path', { class: 'track lost', d: `M${x} ${sent ? grid.y(sent) + 12 : 0}V${y - 7}q0 7 ${side * 7} 7H${stop}` }),
-      el('path', { class: 'stop', d: `M${stop - 5} ${y - 5}l10 10m0-10l-10 10` }),
-      el('text', { class: 'label lost', x: within(grid, stop + side * (10 + width / 2), width), y: y + 4, 'text-anchor': 'middle' }, words),
+      el('path', { class: 'stop', d: isLate ? `M${stop - side * 5} ${y - 5}l${side * 6} 5l${-side * 6} 5` : `M${stop - 5} ${y - 5}l10 10m0-10l-10 10` }),
+      el('text', { class: 'label lost', x: within(grid, middle, width), y: y + 4, 'text-anchor': 'middle' }, words),
     ]
   }))
 }

@@ -15,18 +15,18 @@ from attrs import frozen
 from everyway.api.explanation import fault_margins
 from everyway.api.report import Report
 from everyway.counterexamples.abbreviations import abbreviate
+from everyway.counterexamples.drawing.annotations import describe_continuation, step_notes
 from everyway.counterexamples.drawing.layout import writes_heading
 from everyway.counterexamples.explanation import (
     Explanation,
     Need,
     causes_and_writes,
-    innocent_writers,
     observed_steps,
 )
 from everyway.counterexamples.folding import describe_fold, folds
 from everyway.counterexamples.page import Space, as_html
 from everyway.counterexamples.recording import messages_of
-from everyway.counterexamples.stopped import stopped_messages
+from everyway.counterexamples.stopped import dangling_messages
 from everyway.counterexamples.story import capitalized, told
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Outcome, Verdict
@@ -226,19 +226,21 @@ class _Run:
         }
         if trace is None:
             return values
+        notes = step_notes(trace)
         values |= {
             "start": space.add(trace.states[0]),
             "taken": [_edge(space, trace, number) for number in range(len(trace.steps))],
             "loop": trace.loop,
             "notes": trace.notes,
-            "rings": [list(ring) for ring in sorted(trace.rings - trace.variable_rings)],
+            "stepNotes": notes,
+            "continuation": list(describe_continuation(trace)),
+            "rings": [[number, trace.steps[number - 1].node or ""] for number in sorted(notes)],
             "blamedWrites": [
                 trace.blamed_edits(step.number) + trace.blamed_writes(step.number) for step in trace.steps
             ],
-            "innocentWriters": sorted(innocent_writers(trace)),
             "stopped": [
-                [group.step, group.sent, group.sender, group.receivers[0], group.text]
-                for group in stopped_messages(trace)
+                [group.step, group.sent, group.sender, group.receivers[0], group.text, group.is_late]
+                for group in dangling_messages(trace)
             ],
             "roles": trace.initial_roles,
             "read": sorted(trace.read),
@@ -266,7 +268,6 @@ class _Run:
             "origins": [[origin.step, origin.text] for origin in trace.origins],
             "lastWrites": [list(one) for one in writes],
             "observed": [list(step) for step in observed_steps(trace)],
-            "marked": list(trace.marked),
             "mistake": [heading, explanation.mistake] if explanation.mistake else None,
             "needs": [[need.outcome == "holds", *_split_at_colon(str(need))] for need in explanation.needs],
             "exit": self._exit(report, space, explanation),
