@@ -2,7 +2,7 @@
 
 The cases are the wrong variants in docs/library.md, and mutants of correct library models. A hash of its name puts each
 case into the half on which the rules were tuned, or into the half that is reported. A case is a hit if one of the
-steps that pictures ring, at most three, is such a step. "last three" is what marking the last three steps would score.
+marked steps is such a step. "last three" is what marking the last three steps would score.
 """
 
 from __future__ import annotations
@@ -25,7 +25,6 @@ from everyway import EverywayError, Limits, Outcome, System
 from everyway.api.check import run
 from everyway.api.schedules import follow, spell
 from everyway.automatic.mutation.mutants import mutants_of
-from everyway.counterexamples.causes.ranking import MAX_MARKS
 from everyway.counterexamples.parts import values_of, with_value
 from everyway.counterexamples.replay import replayed
 from everyway.counterexamples.trace import Trace
@@ -214,7 +213,7 @@ def main() -> None:
             score = scores.setdefault(group, Counter())
             score["cases"] += 1
             score["hits"] += not differing.isdisjoint(marked)
-            score["last three"] += max(differing) > last - MAX_MARKS
+            score["last three"] += max(differing) > last - 3
     for group, score in sorted(scores.items()):
         print(f"{group}: {score['hits']} of {score['cases']} (last three: {score['last three']})")
 

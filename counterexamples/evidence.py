@@ -12,7 +12,7 @@ from attrs import evolve, frozen
 
 from everyway.invariants.fair_runs import deciding_atoms
 from everyway.invariants.property import Broken, Property, PropertyKind
-from everyway.invariants.state_constraint import stated_premise
+from everyway.invariants.state_constraint import stated_formula, stated_premise
 from everyway.invariants.temporal import held_predicate
 from everyway.language.world import World
 from everyway.support.naming import enumerated, truncate
@@ -82,7 +82,7 @@ def find_evidence(
     stated = stated_premise(prop)
     premises = [(stated, arguments, position)] if stated else []
     if prop.kind is PropertyKind.TEMPORAL:
-        atoms = deciding_atoms(prop.formula, states, len(steps) if loop is None else loop)
+        atoms = deciding_atoms(stated_formula(prop), states, len(steps) if loop is None else loop)
         if not atoms:
             return Evidence()
         *premises, (predicate, arguments, position) = (

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 
 from attrs import frozen
@@ -38,7 +39,7 @@ class Need:
     without: str
     """The phrase for its absence, e.g. "without one"."""
     outcome: str
-    """The outcome without it: "holds", "violated", or "unknown" if the check ran out of time."""
+    """The outcome without it: "holds", "violated", or "unknown" if the check reached a limit."""
     states: int
     """The number of states that this check visited."""
     length: int | None = None
@@ -110,6 +111,20 @@ def cause_sections(trace: Trace) -> Iterator[tuple[str, list[str]]]:
         "initial values": [text.replace(UNCHANGED, "") for number, text in writes if not number],
     }
     yield from ((name, lines) for name, lines in sections.items() if lines)
+
+
+def describe_cause(trace: Trace) -> str:
+    """Return the tested causes as one sentence: the last fault and the last race or write, and any others by number."""
+    last_of_kind = {cause.is_fault: cause for cause in trace.root_causes}
+    told = sorted(last_of_kind.values(), key=lambda cause: cause.step)
+    sentence = "; then ".join(f"step {cause.step}: {cause.text}" for cause in told)
+    others = [str(cause.step) for cause in trace.root_causes if cause not in told]
+    unmentioned = [number for number in others if not re.search(rf"\bstep {number}\b", sentence)]
+    if not unmentioned:
+        return sentence
+    return (
+        f"{sentence}; it also takes {'step' if len(unmentioned) == 1 else 'steps'} {enumerated(unmentioned)}"
+    )
 
 
 def observed_steps(trace: Trace) -> Iterator[tuple[int, str]]:

@@ -23,7 +23,7 @@ from everyway.support.printable import printable
 
 from .drawing.layout import WRITES_HEADING, Mark, Route, lay_out, start_values
 from .drawing.metrics import cut, pieces
-from .explanation import HEADINGS, Explanation, cause_sections, describe_marked, innocent_writers
+from .explanation import HEADINGS, Explanation, cause_sections, describe_cause
 from .folding import describe_fold
 from .labels import repeats_label
 from .narration import format_steps
@@ -51,8 +51,6 @@ _MAX_COMPACT_TRACKS = 3
 _MAX_COMPACT_SHARE = 0.4
 """The largest share of the width that the lifelines of a compact diagram take."""
 _BLAMED_STYLE = "bold reverse red"
-_WRITTEN_STYLE = "bold yellow"
-"""For the last write of a value of the promise, in a step that is not marked."""
 _MAX_LIST_INDENT = 24
 """In a list, changes go below their action if they need several lines beside a wider one."""
 _SOURCE_STYLE = "cyan"
@@ -265,7 +263,8 @@ class _Painter:
         self.trace, self.glyphs, self.explanation = trace, glyphs, explanation
         self.layout = layout = lay_out(trace)
         self.page = max(width, 20)
-        self.blame_styles = dict.fromkeys(innocent_writers(trace), _WRITTEN_STYLE)
+        # Without any marked step, the writes of the promise's values are the best hint.
+        self.highlighted = set(trace.marked or trace.blamed)
         self.is_compact = False
         times = max((cell_len(glyphs.written(time)) for time in layout.times), default=0)
         self.margin = _MARGIN + (times + 1 if times else 0)
@@ -361,9 +360,10 @@ class _Painter:
         is_analysed = self.trace.read or self.trace.root_causes
         if self.explanation is None and is_analysed:
             sections = cause_sections(self.trace)
-        facts = [(HEADINGS[name], lines) for name, lines in sections]
-        if facts and self.trace.marked:
-            facts.append(("look at", [describe_marked(self.trace.marked)]))
+        facts = [
+            (HEADINGS[name], [describe_cause(self.trace)] if name == "what broke it" else lines)
+            for name, lines in sections
+        ]
         if facts:
             yield Text("\n", end="")
         size = max((cell_len(heading) for heading, _ in facts), default=0) + 2
@@ -378,13 +378,13 @@ class _Painter:
         repeated = self.trace.repeated
         if repeated and number == repeated[0]:
             yield self._rule(f"loop: {format_steps(number, repeated[-1])}")
-        stamp = f"{number:>3}  " if number else " " * _MARGIN
+        stamp = Text(f"{number or '':>3}  ", "dim")
+        if number in self.trace.marked:
+            stamp = Text(f">{number:>2}".ljust(_MARGIN), "bold red")
         time = self.glyphs.written(self.layout.times[number - 1]) if number else ""
         for line in self._with_variables(number, lines):
-            yield _trimmed(
-                Text.assemble((f"{time:>{self.margin - _MARGIN}}", "cyan"), (stamp, "dim"), line, end="")
-            )
-            stamp, time = " " * _MARGIN, ""
+            yield _trimmed(Text.assemble((f"{time:>{self.margin - _MARGIN}}", "cyan"), stamp, line, end=""))
+            stamp, time = Text(" " * _MARGIN), ""
         for group in self.layout.stopped_after(number):
             yield from self._stopped(group)
         if specified := self.trace.shadow_after(number):
@@ -426,9 +426,9 @@ class _Painter:
         if not self.variables:
             yield from lines
             return
-        blamed, style = self.trace.blamed_writes(number), self.blame_styles.get(number, _BLAMED_STYLE)
+        blamed = self.trace.blamed_writes(number) if number in self.highlighted else ()
         writes = [
-            (line, style if one in blamed else "" if number else "dim")
+            (line, _BLAMED_STYLE if one in blamed else "" if number else "dim")
             for one in (self.trace.steps[number - 1].writes if number else [WRITES_HEADING])
             for line in self.glyphs.wrapped(one, self.variables - 2)
         ]
@@ -662,7 +662,7 @@ class _Painter:
             *step.writes,
             *([f"[{calm(step.label, self.trace.initial)}]"] if is_new else []),
         ]
-        marked = self.blame_styles.get(step.number, _BLAMED_STYLE)
+        marked = _BLAMED_STYLE if step.number in self.highlighted else "cyan"
         styled = [(one, marked if one in blamed else "dim" if is_unrelated else "cyan") for one in changes]
         whole = Text(", ").join(Text(self.glyphs.written(one), style) for one, style in styled)
         if len(texts) == 1 and texts[0].cell_len + 3 + whole.cell_len <= room:
@@ -707,9 +707,9 @@ class _Painter:
         rows = {0: ("start", ", ".join(start_values(self.trace)), "bold")} if changes else {}
         for step in self.trace.steps:
             chip = f"[{step.mark or calm(step.label, self.trace.initial)}]" if step.label else ""
-            blamed = step.number in self.trace.blamed
+            blamed = step.number in self.highlighted
             beside = changes[step.number] if changes else chip
-            style = self.blame_styles.get(step.number, _BLAMED_STYLE) if blamed and beside else "bold"
+            style = _BLAMED_STYLE if blamed and beside else "bold"
             source = f" ({step.source})" if step.source else ""
             rows[step.number] = (f"{step.description}{source}", beside, style)
         width = self.page - self.margin - self.variables

@@ -293,9 +293,9 @@ class Trace:
     origins: tuple[RootCause, ...] = field(default=(), kw_only=True)
     """The step that introduced a value which later steps copied to where the promise read it."""
     obstacles: tuple[RootCause, ...] = field(default=(), kw_only=True)
-    """If something never happens: steps that show why, but have not passed a test as causes."""
+    """If something never happens: the step after which the goal is unreachable, or by which a loop avoids it."""
     marked: tuple[int, ...] = field(default=(), kw_only=True)
-    """The numbers of the steps to inspect first, at most three; see ``causes/ranking.py``. They need not be causes."""
+    """The numbers of the tested causes and of the step that breaks the promise, in order."""
     way_out: tuple[int, str] | None = field(default=None, kw_only=True)
     """For pictures, if a search has found it: the last step with a safe alternative, and that alternative."""
     continuation: Continuation | None = field(default=None, kw_only=True, repr=False)
@@ -346,7 +346,7 @@ class Trace:
         """The steps that pictures mark, each with the node in whose column they do.
 
         These are the ``marked`` steps, and the blamed initial states unless the steps list their changes. A run without
-        a ranking has rings on all blamed steps.
+        marked steps has rings on all blamed steps.
         """
         if not self.marked:
             return self._rings([*self.blame, *map(Cause, self.explaining)])

@@ -27,6 +27,8 @@ from everyway.support.errors import ModelError
 from .property import Predicate, Property, PropertyKind
 from .temporal import Atom, Either, Formula, finally_, globally
 
+_BOUNDARY_ATOM, _CONSTRAINT_ATOM = "within boundary", "state constraint"
+
 
 def apply_constraints(properties: Iterable[Property], system: TransitionSystem) -> list[Property]:
     """Restrict temporal, ``recoverable`` and deadlock properties to the system's state constraint and boundary."""
@@ -41,14 +43,14 @@ def apply_constraints(properties: Iterable[Property], system: TransitionSystem) 
 def boundary_atom(system: TransitionSystem) -> Property | None:
     """Return the atom that is true within the system's boundary; None if it has none."""
     boundary = boundary_of(system)
-    return None if boundary is None else Property("within boundary", PropertyKind.ATOM, boundary)
+    return None if boundary is None else Property(_BOUNDARY_ATOM, PropertyKind.ATOM, boundary)
 
 
 def unless_at_a_bound(formula: Formula, system: TransitionSystem) -> Formula:
     """Weaken a formula to accept runs that end outside the state constraint, as the protocol would continue."""
     if (is_within := _constraint_of(system)) is None:
         return formula
-    constraint = Property("state constraint", PropertyKind.ATOM, is_within)
+    constraint = Property(_CONSTRAINT_ATOM, PropertyKind.ATOM, is_within)
     return Either(formula, finally_(globally(Atom(constraint, is_negated=True))))
 
 
@@ -90,6 +92,16 @@ def stated_premise(prop: Property) -> Predicate | None:
     while inspect.isfunction(premise) and premise.__code__ in _apply_constraint.__code__.co_consts:
         premise = inspect.getclosurevars(premise).nonlocals["premise"]
     return premise
+
+
+def stated_formula(prop: Property) -> Formula:
+    """Return the formula that the user gave to a temporal property, without the exemptions for runs at a bound."""
+    formula: Formula = prop.formula
+    while isinstance(formula, Either):
+        if [atom.name for atom in formula.right.atoms()] not in ([_BOUNDARY_ATOM], [_CONSTRAINT_ATOM]):
+            break
+        formula = formula.left
+    return formula
 
 
 def _apply_boundary(prop: Property, boundary: Property) -> Property:

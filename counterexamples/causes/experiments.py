@@ -17,8 +17,8 @@ from attrs import frozen
 
 from everyway.counterexamples.parts import Location, with_value
 from everyway.invariants.property import Property, PropertyKind
-from everyway.language.action import Action, Kind, is_repair
-from everyway.language.fairness import fairness_classes
+from everyway.invariants.temporal import has_goal
+from everyway.language.action import Action, Kind, is_fault
 from everyway.language.message import Envelope
 from everyway.language.node import Server
 from everyway.language.runs import (
@@ -30,8 +30,9 @@ from everyway.language.runs import (
 from everyway.language.shared import Shared, outcomes
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
-from everyway.language.world import is_progress
 from everyway.support.errors import EverywayError
+
+from .goals import GoalSearch, InconclusiveError
 
 PROGRESS_KINDS = (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK, PropertyKind.TEMPORAL)
 """The kinds of promise whose violation is that something never happens."""
@@ -41,12 +42,6 @@ EXPANSION_WORK = 2
 """Computing all steps of a state counts as this many steps."""
 MAX_FINAL_STEPS = 40
 """How many steps follow those of the run."""
-BREADTH_FIRST_STATES, MAX_GOAL_STATES = 60, 300
-"""A search for the goal expands this many states breadth first, and goes on depth first up to the second number."""
-
-
-class InconclusiveError(EverywayError):
-    """An experiment has reached a limit."""
 
 
 @frozen
@@ -79,6 +74,7 @@ class Experiments:
         nodes = self.states[0] if isinstance(system, System) else ()
         self.has_code = any(node._runs() or isinstance(node, Server) for node in nodes)
         self._work_left = MAX_WORK_WITH_CODE if self.has_code else MAX_WORK
+        self.goals = GoalSearch(system, prop, lambda: self._spend(EXPANSION_WORK))
         self._original_messages = {
             envelope for action in self.actions if isinstance(action, Action) for envelope in action.sent
         }
@@ -117,6 +113,9 @@ class Experiments:
             for wanted in actions:
                 step = self.similar_step(state, wanted, is_patient=is_patient)
                 if step is None and wanted is required:
+                    return None
+                if step is None and required is not None and self.is_stuck and is_fault(wanted):
+                    # The search for the goal takes no faults, so this would test the fault and not the order.
                     return None
                 if is_handled(wanted) and (step is None or not is_handled(step[0])):
                     missed.append(wanted)
@@ -220,16 +219,16 @@ class Experiments:
     def _ends_well(self, state: Any, postponed: list[Any], is_patient: bool) -> bool:
         """Return whether the promise is kept after the last planned step."""
         if self.is_stuck and self.is_trapped:
-            return self.path_to_goal([state]) is not None
+            return self.goals.path_from([state]) is not None
         if self.is_stuck and not self.lacks_goal:
             return False
         for action, after in self._final_steps(state, postponed, is_patient):
             if self._is_violated(state, action, after):
                 return False
-            if self.is_stuck and self.prop.judge(after) is None:
+            if self.is_stuck and self.goals.is_goal(after):
                 return True
             state = after
-        return not self.is_stuck or self.prop.judge(state) is None
+        return not self.is_stuck or self.goals.is_goal(state)
 
     def _final_steps(self, state: Any, postponed: list[Any], is_patient: bool) -> Iterator[Transition]:
         """Yield the postponed steps as soon as they are enabled, and the deliveries; timeouts come last."""
@@ -265,43 +264,9 @@ class Experiments:
         if self.prop.kind is not PropertyKind.TEMPORAL:
             return True
         try:
-            return self.lacks_goal and self.path_to_goal(self.states[-1:]) is None
+            return has_goal(self.prop) and self.goals.path_from(self.states[-1:]) is None
         except Exception:  # too many states, or the model fails beyond its boundary
             return False
-
-    def path_to_goal(self, starts: Sequence[Any]) -> tuple[Transition, ...] | None:
-        """Return a path from one of some states to the goal, on which the promise may rely; None if there is none.
-
-        The path begins with None and its first state. For a deadlock, a cycle is as good as a final state. Raises
-        ``InconclusiveError`` if there are too many states.
-        """
-        paths: deque[tuple[Transition, ...]] = deque(((None, state),) for state in starts)
-        seen, expanded = set(starts), 0
-        while paths:
-            path = paths.popleft() if expanded < BREADTH_FIRST_STATES else paths.pop()
-            if self.prop.judge(path[-1][1]) is None:
-                return path
-            expanded += 1
-            if expanded > MAX_GOAL_STATES:
-                raise InconclusiveError("the search for the goal has too many states")
-            for action, after in self._reliable_steps(path[-1][1]):
-                if self.prop.kind is PropertyKind.NO_DEADLOCK and any(after == state for _, state in path):
-                    return (*path, (action, after))
-                if after not in seen:
-                    seen.add(after)
-                    paths.append((*path, (action, after)))
-        return None
-
-    def _reliable_steps(self, state: Any) -> list[Transition]:
-        """Return the steps that make progress and are no faults, sorted by their text and so not by node."""
-        self._spend(EXPANSION_WORK)
-        steps = [step for step in self.system.steps(state) if is_progress(state, *step)]
-        if self.prop.kind is PropertyKind.TEMPORAL:
-            class_of = fairness_classes(self.system)
-            steps = [step for step in steps if (found := class_of(step[0])) and found.is_urgent]
-        elif not self.prop.repairs:
-            steps = [step for step in steps if not is_repair(step[0])]
-        return sorted(steps, key=lambda step: str(step[0]))
 
 
 def delivery_of(envelope: Envelope) -> Action:

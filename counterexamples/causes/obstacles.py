@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import ast
 import inspect
+import itertools
 import re
 from collections.abc import Iterator, Sequence
 from typing import Any
@@ -23,10 +24,9 @@ from everyway.language.runs import (
     trigger_of,
 )
 from everyway.language.shared import Act
-from everyway.language.world import World
 from everyway.support.naming import counted, truncate
 
-from .experiments import delivery_of, is_handled, reaction_of
+from .experiments import is_handled, reaction_of
 from .run import Run
 
 MAX_BLOCKERS = 3
@@ -34,24 +34,22 @@ MAX_EARLIER_VALUES = 2
 MAX_GUARD_CHARS = 70
 
 
-def obstacles(run: Run) -> tuple[list[RootCause], list[RootCause]]:
-    """Return the steps without which the goal is reachable, and facts that explain why the run makes no progress."""
-    experiments = run.experiments
-    if not experiments.is_trapped:
-        return [], list(_missed_chance(run)) or _dead_end(run)
-    causes: list[RootCause] = []
-    facts: list[RootCause] = []
-    for location in () if experiments.has_code else _lasting_writes(run):
-        if len(causes) == MAX_BLOCKERS:
-            break
-        for blocker, is_repetition in _blocker(run, location):
-            rest = run.actions(run.after(blocker.step))
-            # A flag that keeps its own step from being repeated is normal, so that step is not to blame.
-            is_cause = not is_repetition and experiments.avoidance(blocker.step - 1, rest, is_patient=True)
-            (causes if is_cause else facts).append(blocker)
-    since = [] if causes else _point_of_no_return(run) or facts[:1]
-    deferred = [] if causes or experiments.has_code else _deferred_message(run)
-    return causes, [*since, *deferred, *_dead_end(run)]
+def disabling_writes(run: Run) -> list[RootCause]:
+    """Return the writes that disable a helpful step for good, if the goal is reachable when their step is left out."""
+    if run.experiments.has_code:
+        return []
+    blockers = (blocker for location in _lasting_writes(run) if (blocker := _blocker(run, location)))
+    needed = (
+        blocker
+        for blocker in blockers
+        if run.experiments.avoidance(blocker.step - 1, run.actions(run.after(blocker.step)), is_patient=True)
+    )
+    return list(itertools.islice(needed, MAX_BLOCKERS))
+
+
+def turning_point(run: Run) -> list[RootCause]:
+    """Return the step after which the goal is unreachable, or else the one by which a loop avoids it."""
+    return _point_of_no_return(run) if run.experiments.is_trapped else list(_missed_chance(run))
 
 
 def _point_of_no_return(run: Run) -> list[RootCause]:
@@ -62,7 +60,7 @@ def _point_of_no_return(run: Run) -> list[RootCause]:
             step, before = run.step(number), experiments.states[number - 1]
             if step.is_fault:
                 break
-            if path := experiments.path_to_goal([before]):
+            if path := experiments.goals.path_from([before]):
                 if len(path) == 1:  # the step has only begun something that does not end
                     break
                 other, after = path[1]
@@ -89,61 +87,32 @@ def _lasting_writes(run: Run) -> list[Location]:
     return sorted(lasting, key=lambda location: (run.lateness(writers[location][-1]), location), reverse=True)
 
 
-def _blocker(run: Run, location: Location) -> Iterator[tuple[RootCause, bool]]:
-    """Yield the last write of a location if it disables a helpful step, and whether that step has written there."""
+def _blocker(run: Run, location: Location) -> RootCause | None:
+    """Return the last write of a location if it disables a helpful step."""
     experiments, writers = run.experiments, run.flow.writers(location)
     end, value = experiments.states[-1], run.flow.values[-1][location]
     for writer in writers[::-1][:MAX_EARLIER_VALUES]:
         earlier = run.flow.values[writer - 1].get(location)
         try:
-            path = earlier != value and experiments.path_to_goal([with_value(end, location, earlier)])
+            path = earlier != value and experiments.goals.path_from([with_value(end, location, earlier)])
             helpful = _disabled_step(run, path, location, earlier) if path else None
         except Exception:  # the altered state may be unreachable, so the model need not cope with it
             continue
         if helpful is not None:
             events = [trigger_of(run.step(number).action) for number in writers if number >= writer]
+            # A flag that keeps its own step from being repeated is normal, so that step is not to blame.
             is_repetition = trigger_of(helpful) in events
-            yield _describe_blocker(run, location, earlier, helpful, is_repetition), is_repetition
-            return
+            return None if is_repetition else _describe_blocker(run, location, earlier, helpful)
+    return None
 
 
-def _deferred_message(run: Run) -> list[RootCause]:
-    """Return the last write of a lasting value because of which a handler defers a message for ever.
-
-    This is a fact and not a cause: the goal may need more than that delivery, as when a lock's holder is stuck too.
-    """
-    experiments = run.experiments
-    end, looping = experiments.states[-1], experiments.states[experiments.loop :]
-    if not isinstance(end, World):
-        return []
-    deliveries = [delivery_of(envelope) for envelope in sorted(set(end.in_flight()), key=str)]
-    for location in _lasting_writes(run):
-        earlier = run.flow.values[run.flow.writers(location)[-1] - 1].get(location)
-        for delivery in deliveries:
-            if location[0] not in ("", delivery.node):  # a handler reads only its node and shared variables
-                continue
-            try:
-                step = experiments.similar_step(with_value(end, location, earlier), delivery)
-                if step is None or not is_handled(step[0]):
-                    continue
-                is_deferred = not any(experiments.similar_step(state, delivery) for state in looping)
-            except Exception:  # the altered state may be unreachable, so the model need not cope with it
-                continue
-            if is_deferred:
-                return [_describe_blocker(run, location, earlier, step[0], is_repetition=False)]
-    return []
-
-
-def _describe_blocker(
-    run: Run, location: Location, earlier: Any, action: Any, is_repetition: bool
-) -> RootCause:
+def _describe_blocker(run: Run, location: Location, earlier: Any, action: Any) -> RootCause:
     """Describe the last write of a location, and the action that an earlier value would enable."""
     node, name = location
     writer = run.flow.writers(location)[-1]
     lasting = describe_values(f"{node}.{name}" if node else name, run.flow.values[-1][location], earlier)
     disabled = f"“{told(action, run.experiments.system, with_writes=False)}”"
-    effect = f"so {disabled} does not happen again" if is_repetition else f"which disables {disabled}"
-    text = f"{run.step(writer).description}; from then on {lasting}, {effect}"
+    text = f"{run.step(writer).description}; from then on {lasting}, which disables {disabled}"
     return RootCause(writer, text + _describe_guard(run, action, name), fields=(name,))
 
 
@@ -193,7 +162,7 @@ def _missed_chance(run: Run) -> Iterator[RootCause]:
     experiments = run.experiments
     looping = experiments.states[experiments.loop : -1]
     try:
-        path = looping and experiments.lacks_goal and experiments.path_to_goal(looping)
+        path = looping and experiments.lacks_goal and experiments.goals.path_from(looping)
     except Exception:  # too many states, or the model fails beyond its boundary
         return
     if path:
@@ -204,52 +173,3 @@ def _missed_chance(run: Run) -> Iterator[RootCause]:
             f"{run.step(number).description}, although “{other}” could reach the goal in "
             f"{counted(len(path) - 1, 'step')}; fairness does not force that",
         )
-
-
-def _dead_end(run: Run) -> list[RootCause]:
-    """Return the last step in which a message to or from a waiting node had no effect, or else got no reply.
-
-    The nodes of the promise may wait for others. So next come the nodes that retry in the loop, and then any node.
-    """
-    promised = {cause.node for cause in run.blame if cause.node} or {node for node, _ in run.read}
-    retrying = {step.node for step in run.steps[run.experiments.loop :] if step.node and step.message is None}
-    everyone = {lifeline.node for lifeline in run.recording.lifelines}
-    for waiting in (promised, retrying):
-        if found := list(_unhandled(run, waiting)) or list(_unanswered(run, waiting)):
-            break
-    else:
-        found = list(_unhandled(run, everyone))
-    return sorted(found, key=lambda fact: run.lateness(fact.step))[-1:]
-
-
-def _unanswered(run: Run, waiting: set[str]) -> Iterator[RootCause]:
-    """Yield the steps that handled a message from a waiting node which has received nothing since, and sent none."""
-    for step in run.steps:
-        message = run.received(step.number)
-        if message is None or message.sender not in waiting or step.sent or step.is_fault or step.is_ignored:
-            continue
-        if not any(
-            other.to == message.sender and (other.delivered_by or 0) > step.number for other in run.messages
-        ):
-            yield RootCause(step.number, f"{step.description}, but sends nothing")
-
-
-def _unhandled(run: Run, waiting: set[str]) -> Iterator[RootCause]:
-    """Yield the messages to or from a waiting node that had no effect, and that nothing made up for."""
-    handled = [
-        (message, type(step.action.envelope.message))
-        for step in run.steps
-        if (message := run.received(step.number)) and not step.is_ignored
-    ]
-    for step in run.steps:
-        if step.message is None or step.is_fault or not (step.is_ignored or step.kind.effects.discards):
-            continue
-        message, kind = run.messages[step.message], type(step.action.envelope.message)
-        parties = {message.sender, message.to} & waiting
-        is_made_up = any(
-            (other.to in parties and (other.delivered_by or 0) > message.sent_by)
-            or (other.sender, other.to, other_kind) == (message.sender, message.to, kind)
-            for other, other_kind in handled
-        )
-        if parties and not is_made_up:
-            yield RootCause(step.number, step.description)

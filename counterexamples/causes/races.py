@@ -34,10 +34,9 @@ MAX_RIVALS = 3
 
 def races(run: Run, *, has_faults: bool) -> list[RootCause]:
     """Return the steps of the race that best explains a violation; none if no order matters."""
-    is_stuck = run.experiments.is_stuck
-    lost_update = [] if is_stuck else list(itertools.islice(_lost_updates(run), 1))
+    lost_update = list(itertools.islice(_lost_updates(run), 1))
     found = lost_update or _stale_read_or_overtaking(run, has_faults=has_faults)
-    return found if found or is_stuck or not run.experiments.needs_overlap else _decisive_order(run)
+    return found if found or not run.experiments.needs_overlap else _decisive_order(run)
 
 
 def _swap(run: Run, first: int, second: int) -> Avoidance | None:
@@ -68,6 +67,8 @@ def _is_cured_by_reading_later(run: Run, location: Location, reader: int, writer
     The reader must still take its step after the write, unless the new value is what stops it, as in check-then-act.
     That exception does not apply if one node takes all three steps: its own history is no stale read.
     """
+    if actor > run.experiments.loop:  # the run was stuck before its loop began
+        return False
     found = _swap(run, reader, writer)
     if found is None or run.step(reader).action not in found.missed:
         return found is not None
@@ -176,7 +177,7 @@ def _overtakings(run: Run) -> Iterator[tuple[TraceMessage, TraceMessage]]:
         for older, newer in itertools.combinations(originals, 2)
         if (older.sender, older.to) == (newer.sender, newer.to)
         and older.label != newer.label
-        and newer.delivered_by in run.past
+        and (newer.delivered_by in run.past or run.experiments.is_stuck)  # any step may have prevented a goal
         and newer.delivered_by is not None
         and newer.delivered_by < (older.delivered_by or last + 1)
     ]
@@ -249,7 +250,7 @@ def _is_ordinary(run: Run, step: TraceStep) -> bool:
 
 def _conflicts(run: Run) -> Iterator[tuple[int, int]]:
     """Yield the pairs of steps that touch the same node or variable and could be swapped, the latest first."""
-    ordinary = [step.number for step in run.steps if _is_ordinary(run, step)]
+    ordinary = [step.number for step in run.steps[: run.experiments.loop] if _is_ordinary(run, step)]
     for second in sorted(ordinary, key=run.lateness, reverse=True):
         message = run.received(second)
         needed = set(causal_past(run.steps, [message.sent_by])) if message else set()
