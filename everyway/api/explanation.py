@@ -20,9 +20,12 @@ from attrs import evolve
 from everyway.counterexamples.explanation import Explanation, Need
 from everyway.counterexamples.story import capitalized, told
 from everyway.counterexamples.trace import Trace
-from everyway.explorer import Check, Limits, Outcome, Statistics, Verdict, explore
+from everyway.explorer import Check, Limits, Outcome, Statistics, Verdict
 from everyway.explorer.control.deadline import try_until
+from everyway.explorer.decide import AuditLevel, Decision, decide
 from everyway.explorer.distance import ABORT_AFTER_SECONDS, NEVER, UNKNOWN, ViolationDistances
+from everyway.explorer.engine import Allowance, Explored
+from everyway.explorer.portfolio import PORTFOLIO
 from everyway.explorer.shrinking.violations import is_broken_by
 from everyway.explorer.vacuity import faults_that_never_struck
 from everyway.invariants.property import PropertyKind
@@ -38,6 +41,8 @@ MIN_STATES, MAX_STATES = 50_000, 2_000_000
 """A further search may visit as many states as the check that it explains, within this range."""
 MIN_SLOW_STATES = 4_000
 """Replaces ``MIN_STATES`` where each state runs Python code: without tables, with zones, or with production code."""
+MIN_WORK, STATES_PER_WORK = 2.0, 100_000
+"""For the engines that count work and not states: the least ``Allowance.max_work``, and its rate."""
 _MARGIN_FAULTS = ("losses", "crashes", "duplicates", "partitions")
 """The kinds of fault for which ``fault_margins`` always raises the budget by one, in this order."""
 
@@ -49,6 +54,13 @@ def further_limits(check: Check, searched_states: int, seconds: float) -> Limits
     minimum = MIN_STATES if has_tables and not runs_code else MIN_SLOW_STATES
     states = min(max(searched_states, minimum), MAX_STATES)
     return Limits(max_states=states, max_seconds=seconds, max_memory=check.limits.max_memory)
+
+
+def decide_further(check: Check, limits: Limits) -> Decision[Explored]:
+    """Decide a check that serves an explanation, within ``further_limits``."""
+    work = max(MIN_WORK, (limits.max_states or MAX_STATES) / STATES_PER_WORK)
+    limited = evolve(check, limits=limits, spill=None)
+    return decide(limited, PORTFOLIO, Allowance(max_work=work), audit_level=AuditLevel.SMALL)
 
 
 def explain(
@@ -86,8 +98,8 @@ def _decide(check: Check, limits: Limits, deadline: float) -> tuple[tuple[Verdic
     """Return the verdicts of a further check and its statistics; None if it had to be aborted."""
 
     def run() -> tuple[tuple[Verdict, ...], Statistics]:
-        search = explore(evolve(check, limits=limits, spill=None))
-        return tuple(search.verdicts()), search.statistics
+        decision = decide_further(check, limits)
+        return decision.verdicts, decision.search.statistics
 
     return try_until(deadline, run)
 

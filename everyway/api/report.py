@@ -19,12 +19,12 @@ from everyway.explorer import (
     Outcome,
     Statistics,
     Verdict,
-    explore,
 )
 from everyway.explorer.check import find_property
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.vacuity import assumptions, notices
 from everyway.language import UsageError
+from everyway.support.errors import ModelError
 from everyway.support.output_files import write_file
 from everyway.support.printable import printable
 from everyway.support.truth_value import true_with_warning
@@ -174,16 +174,19 @@ class Report(OldReportAttributes):
         """The distance to violation of each searched state, for each property."""
         from everyway.explorer.distance import ViolationDistances
 
-        from .explanation import further_limits
+        from .explanation import decide_further, further_limits
 
         search = self.search
         if self.stopped_by == StopReason.DECIDED and self.check.timing is None:
             # Distances also need the states after the first violation.
             limits = further_limits(self.check, 2 * self.statistics.states, self.patience)
             limits = evolve(limits, max_depth=self.check.limits.max_depth)
-            search = explore(
-                evolve(self.check.with_implicit_promises(), limits=limits, stop_when_decided=False)
-            )
+            whole = evolve(self.check.with_implicit_promises(), stop_when_decided=False)
+            try:
+                decision = decide_further(whole, limits)
+                search = None if decision.audit.difference else decision.search
+            except ModelError:  # in a state that the check did not need
+                search = None
         return ViolationDistances(search, self.patience)
 
     @property
