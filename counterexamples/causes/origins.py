@@ -9,11 +9,11 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 import attrs
-from attrs import evolve
 
 from everyway.counterexamples.expressions import format_value, shorten_value
 from everyway.counterexamples.parts import Location
 from everyway.counterexamples.trace import RootCause
+from everyway.language.copying import constructor_values, with_fields
 from everyway.language.map import Map
 from everyway.support.naming import counted, enumerated
 
@@ -174,9 +174,7 @@ def _replaced(container: Any, value: Any, other: Any) -> Any:
             container = container.put(key, item)
         return container
     if attrs.has(type(container)):
-        fields = attrs.fields(type(container))
-        return evolve(
-            container, **{f.alias: _replaced(getattr(container, f.name), value, other) for f in fields}
-        )
+        fields = constructor_values(container)
+        return with_fields(container, {name: _replaced(item, value, other) for name, item in fields.items()})
     make: Callable[..., Any] = getattr(container, "_make", type(container))
     return make(_replaced(item, value, other) for item in container)

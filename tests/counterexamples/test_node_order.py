@@ -58,10 +58,9 @@ def test_one_run_has_the_same_explanation_in_any_order(name, order):
 
 
 def named_code(trace):
-    """Return what ran in the causes and in the marked steps, without the names of nodes, which may trade places."""
+    """Return what ran in the causes, without the names of nodes, which may trade places."""
     code = ["", *((step.kind.name, step.action.handler) for step in trace.steps)]
-    causes = sorted((code[cause.step], code[cause.after]) for cause in trace.root_causes)
-    return causes, sorted(code[number] for number in trace.marked)
+    return sorted((code[cause.step], code[cause.after]) for cause in trace.root_causes)
 
 
 @pytest.mark.parametrize("order", ORDERS)

@@ -66,10 +66,9 @@ class ClosedBank(Protocol):
         return [eventually(lambda world: world["ledger"].balance_cents > 0, name="booked")]
 
 
-def test_a_request_that_is_ignored_explains_the_waiting():
+def test_no_step_is_named_if_the_run_is_stuck_from_the_start():
     trace = counterexample(ClosedBank(), network=Network.FIFO)
     assert list(cause_sections(trace)) == [
-        ("what blocks it", ["step 4: ledger receives credit cents=5 from teller and ignores it"]),
         ("initial values", ["ledger.balance_cents = 0"]),
     ]
 

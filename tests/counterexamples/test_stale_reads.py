@@ -21,7 +21,6 @@ from everyway import (
     timeout,
 )
 from everyway.counterexamples.drawing.layout import LINE_HEIGHT, lay_out
-from everyway.counterexamples.explanation import innocent_writers
 from everyway.counterexamples.terminal import to_text
 
 DOCTORS = ("cardiologist_on_nights", "anaesthetist_on_nights")
@@ -57,7 +56,7 @@ def test_write_skew_names_the_read_the_write_and_the_step_that_acted():
         "step 4: go_home(anaesthetist_on_nights), acting on duty_roster[cardiologist_on_nights] = on call as read in "
         "step 2, although step 3 has written duty_roster[cardiologist_on_nights] = home (a stale read)",
     ]
-    assert innocent_writers(trace) == {3}
+    assert trace.marked == (2, 4)
 
 
 def test_a_headline_names_the_fields_that_the_condition_hides():

@@ -1,0 +1,206 @@
+"""The causes of a liveness violation pass the same experiments as those of a safety violation."""
+
+import pytest
+from attrs import frozen
+from test_root_causes import counterexample
+
+from everyway import (
+    Message,
+    Node,
+    Protocol,
+    Shared,
+    action,
+    always_eventually,
+    choice,
+    durable,
+    eventually_always,
+    leads_to,
+    on,
+    timeout,
+)
+from everyway.counterexamples.explanation import describe_cause
+
+
+class Try(Message): ...
+
+
+class Tried(Message): ...
+
+
+class Cancel(Message): ...
+
+
+class Confirm(Message): ...
+
+
+@frozen
+class Manager(Node):
+    phase: str = durable("new")
+
+    @choice
+    def begin(self):
+        if self.phase == "new":
+            return self.become(phase="trying").send("stock", Try())
+
+    @on(Tried)
+    def confirm(self):
+        if self.phase == "trying":
+            return self.become(phase="done").send("stock", Confirm())
+
+    @timeout
+    def give_up(self):
+        if self.phase == "trying":
+            return self.become(phase="done").send("stock", Cancel())
+
+
+@frozen
+class Stock(Node):
+    reserved: bool = durable(False)
+
+    @on(Try)
+    def reserve(self):
+        return self.become(reserved=True).send("manager", Tried())
+
+    @on(Cancel, Confirm)
+    def release(self):
+        return self.become(reserved=False)
+
+
+@eventually_always
+def nothing_stays_reserved(world):
+    return not world["stock"].reserved
+
+
+class Tcc(Protocol):
+    def nodes(self):
+        return {"manager": Manager(), "stock": Stock()}
+
+    def promises(self):
+        return [nothing_stays_reserved]
+
+
+def is_free(world):
+    return not world["stock"].reserved
+
+
+@pytest.mark.parametrize(
+    "promise",
+    [
+        nothing_stays_reserved,
+        always_eventually(is_free),
+        leads_to(lambda world: world["stock"].reserved, is_free),
+    ],
+)
+def test_a_race_is_named_beside_a_fault(promise):
+    trace = counterexample(Tcc(), promise, premature=1)
+    assert describe_cause(trace) == (
+        "step 2: manager times out too soon: give_up; "
+        "then step 4: stock receives try (sent in step 1) after cancel (sent in step 2)"
+    )
+    assert (trace.marked, trace.obstacles) == ((2, 4), ())
+
+
+@frozen
+class LeakyStock(Stock):
+    def release(self):
+        return None
+
+
+class LeakyTcc(Tcc):
+    def nodes(self):
+        return {"manager": Manager(), "stock": LeakyStock()}
+
+
+def test_a_goal_that_holds_only_until_the_next_steps_makes_no_step_a_cause():
+    trace = counterexample(LeakyTcc(), premature=1)
+    assert (trace.root_causes, trace.obstacles) == ((), ())
+
+
+class Ask(Message):
+    term: int
+
+
+class Grant(Message):
+    term: int
+
+
+@frozen
+class Server(Node):
+    peer: str
+    term: int = durable(1)
+    role: str = durable("follower")
+
+    @timeout
+    def campaign(self):
+        if self.role != "leader":
+            return self.become(role="candidate").send(self.peer, Ask(self.term + 1))
+
+    @on(Ask)
+    def grant(self, ask):
+        if ask.term > self.term:
+            return self.send(self.peer, Grant(self.term))  # the bug: it should be ask.term
+
+    @on(Grant)
+    def lead(self, grant):
+        if grant.term >= self.term:
+            return self.become(role="leader")
+
+
+@always_eventually
+def somebody_leads(world):
+    return any(server.role == "leader" for server in world)
+
+
+class Election(Protocol):
+    def nodes(self):
+        return {"A": Server("C", term=2), "C": Server("A")}
+
+    def within_boundary(self, world):
+        return all(server.term <= 3 for server in world)
+
+    def promises(self):
+        return [somebody_leads]
+
+
+def test_a_correct_refusal_is_not_blamed_and_a_boundary_is_no_premise():
+    trace = counterexample(Election())
+    assert (trace.root_causes, trace.obstacles, trace.marked) == ((), (), ())
+    assert trace.lead == "“Somebody leads” is violated"
+    assert not any(note.startswith("Premise") for note in trace.notes)
+
+
+@eventually_always
+def all_are_published(now):
+    return now.table <= now.published
+
+
+class Outbox(Shared):
+    def variables(self):
+        return {"table": frozenset(), "published": frozenset(), "cursor": 0, "batch": frozenset()}
+
+    @action(row=[1, 2])
+    def commit(self, now, row):
+        if row not in now.table:
+            now.table |= {row}
+
+    @action
+    def poll(self, now):
+        if not now.batch:
+            now.batch = frozenset(row for row in now.table if row > now.cursor)
+
+    @action
+    def publish(self, now):
+        if now.batch:
+            now.published, now.cursor, now.batch = now.published | now.batch, max(now.batch), frozenset()
+
+    def promises(self):
+        return [all_are_published]
+
+
+def test_a_stale_read_is_one_sentence():
+    trace = counterexample(Outbox())
+    assert describe_cause(trace) == (
+        "step 4: publish, acting on table = {2} as read in step 2, "
+        "although step 3 has written table = {1, 2} (a stale read)"
+    )
+    assert trace.obstacles == ()
