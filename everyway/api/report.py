@@ -225,7 +225,10 @@ class Report(OldReportAttributes):
         name = verdict.property.name
         if name not in self._explained:
             runs = {one.path for one in self.verdicts if one.outcome is Outcome.VIOLATED}
-            limits = further_limits(self.check, self.statistics.states, self.patience / max(len(runs), 1))
+            seconds = self.patience
+            if self.check.limits.max_seconds is not None or self.stopped_by == StopReason.INTERRUPT:
+                seconds /= max(len(runs), 1)  # the counterexamples share what is left
+            limits = further_limits(self.check, self.statistics.states, seconds)
             trace = trace or self.trace(verdict)
             self._explained[name] = explain(self.check, verdict, trace, self.dangers, limits)
         return self._explained[name]
