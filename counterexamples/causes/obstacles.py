@@ -34,11 +34,16 @@ MAX_EARLIER_VALUES = 2
 MAX_GUARD_CHARS = 70
 
 
-def disabling_writes(run: Run) -> list[RootCause]:
-    """Return the writes that disable a helpful step for good, if the goal is reachable when their step is left out."""
+def disabling_writes(run: Run, faults: Sequence[RootCause]) -> list[RootCause]:
+    """Return the writes that disable a helpful step for good, if the goal is reachable when their step is left out.
+
+    A write before the tested ``faults`` was harmless until they struck, so it does not count.
+    """
     if run.experiments.has_code:
         return []
-    blockers = (blocker for location in _lasting_writes(run) if (blocker := _blocker(run, location)))
+    first_fault = min((fault.step for fault in faults), default=0)
+    written = (location for location in _lasting_writes(run) if run.flow.writers(location)[-1] > first_fault)
+    blockers = (blocker for location in written if (blocker := _blocker(run, location)))
     needed = (
         blocker
         for blocker in blockers

@@ -64,7 +64,7 @@ def _causes_and_facts(run: Run) -> Diagnosis:
     has_erasure = any(cause.fields for cause in causes)
     causes += racing
     if not (racing or has_erasure):
-        causes += disabling_writes(run) if is_stuck else undoing_write(run)
+        causes += disabling_writes(run, causes) if is_stuck else undoing_write(run)
     if is_stuck:
         return Diagnosis(_in_order(causes), obstacles=() if causes else tuple(turning_point(run)))
     return Diagnosis(_in_order(causes), origins=tuple(origin(run, racing)))

@@ -19,6 +19,7 @@ from everyway import (
     timeout,
 )
 from everyway.counterexamples.explanation import describe_cause
+from everyway.models.three_phase_commit import ThreePhaseCommit
 
 
 class Try(Message): ...
@@ -204,3 +205,8 @@ def test_a_stale_read_is_one_sentence():
         "although step 3 has written table = {1, 2} (a stale read)"
     )
     assert trace.obstacles == ()
+
+
+def test_a_write_that_was_harmless_until_a_fault_is_no_cause():
+    trace = counterexample(ThreePhaseCommit.variants()["as-noted"](), "non-blocking", losses=1)
+    assert describe_cause(trace) == "step 5: The network loses abort from C to P1"
