@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 from attrs import frozen
 
@@ -87,16 +87,11 @@ class Explanation:
         if self.needs:
             yield "what it took", [str(need) for need in self.needs]
         if self.last_way_out is not None:
-            yield "last way out", [describe_way_out(*self.last_way_out)]
+            number, way = self.last_way_out
+            yield "last way out", [f"until step {number}, if instead: {way}"]
         elif trace.is_violation and trace.loop is None and trace.steps:
             none = "no: a violation stays possible after every alternative step"
             yield "last way out", ["not computed" if self.ways_out is None else none]
-
-
-def describe_way_out(number: int, way: str, mark: str = "") -> str:
-    """Return the text for the last step that has a safe alternative. ``mark`` says how a picture marks that step."""
-    step = f"step {number} ({mark})" if mark else f"step {number}"
-    return f"until {step}, if instead: {way}"
 
 
 def cause_sections(trace: Trace) -> Iterator[tuple[str, list[str]]]:
@@ -153,11 +148,6 @@ def innocent_writers(trace: Trace) -> set[int]:
     """Return the blamed steps that are neither marked nor faults. Their writes are shown in amber instead of red."""
     faults = {step.number for step in trace.steps if step.is_fault}
     return set(trace.blamed - faults - set(trace.marked)) if trace.marked else set()
-
-
-def describe_marked(numbers: Sequence[int]) -> str:
-    """Return the text for the steps to inspect first, e.g. "steps 4 and 7"."""
-    return f"{'step' if len(numbers) == 1 else 'steps'} {enumerated([str(number) for number in numbers])}"
 
 
 def blamed_steps(trace: Trace) -> Iterator[tuple[int, str]]:

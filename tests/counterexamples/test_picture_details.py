@@ -249,14 +249,11 @@ class Locking(Protocol):
         return {"S": Lock(), "A": User(), "B": User()}
 
 
-def test_the_value_and_the_guard_that_defer_a_message_for_ever_are_named():
+def test_a_lock_that_is_never_released_is_blamed_on_the_loss_and_not_on_its_grant():
     served = eventually(lambda world: all(user.phase == "done" for user in world.nodes(User)), name="served")
     sections = dict(cause_sections(counterexample(Locking(), served, losses=1)))
     assert sections["what broke it"] == ["step 4: The network loses pong from S to A"]
-    assert sections["what blocks it"] == [
-        "step 3: S receives ping from A and grants; from then on S.holder = A, "
-        "which disables “S receives ping from B and grants” (if self.holder is not None)"
-    ]
+    assert "what blocks it" not in sections
 
 
 def test_a_fault_that_only_this_run_needs_is_worded_as_such():

@@ -90,10 +90,7 @@ class Trade(Protocol):
 def test_a_message_that_only_an_altered_state_sends_is_not_called_disabled():
     sections = dict(cause_sections(counterexample(Trade(), "settles", losses=1)))
     assert sections["what broke it"] == ["step 3: The network loses receipt number=1 from shop to buyer"]
-    assert sections["what blocks it"] == [
-        "step 2: shop receives order number=1 from buyer and serves; from then on shop.served = {1}, so “shop receives "
-        "order number=1 from buyer and serves” does not happen again (if order.number not in self.served)"
-    ]
+    assert "what blocks it" not in sections
     assert "initial values" not in sections
 
 
@@ -207,7 +204,7 @@ def test_the_end_of_a_lease_is_no_cause_beside_a_crash_that_erases_the_counter()
     assert [(cause.is_fault, cause.fields) for cause in trace.root_causes] == [(True, ("counter",))]
 
 
-def test_a_duplicate_is_marked_where_the_copy_is_handled():
+def test_a_duplicate_and_the_step_that_handles_the_copy_are_marked():
     trace = counterexample(Bank(), "once", duplicates=1)
     [copy] = [message for message in trace.messages if message.copy_of is not None]
-    assert trace.marked == (1, copy.delivered_by)
+    assert trace.marked == (copy.copied_by, copy.delivered_by)
