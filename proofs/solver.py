@@ -5,6 +5,7 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Sequence
+from concurrent.futures import Future, wait
 from enum import Enum
 from typing import Any
 
@@ -15,9 +16,12 @@ from everyway.support.quantity import Duration, parse_duration
 DEFAULT_TIMEOUT = 10.0
 """Seconds for one query."""
 SEED = 0
+_SECONDS_BETWEEN_INTERRUPTS = 0.05
 _MAX_TIMEOUT_MILLISECONDS = 2**32 - 1
 """The longest timeout that z3 accepts, in milliseconds."""
 _LIMIT_REACHED = "a limit was reached"
+_REASONS_FOR_LIMITS = ("timeout", "canceled", "resource limit")
+"""Parts of z3's reasons after the limit on time or on effort. They differ between engines, and do not say which."""
 
 
 def _timeout(value: Duration) -> float:
@@ -126,9 +130,13 @@ def check(solver: Any, query: str = "", assumptions: Sequence[Any] = ()) -> Repl
     if answer is Answer.UNSAT:
         core = tuple(solver.unsat_core()) if assumptions else ()
         return Reply(answer, seconds, query=query, core=core)
-    why = str(solver.reason_unknown())
-    # z3 reports "canceled" for both the timeout and the effort limit.
-    return Reply(answer, seconds, why=_LIMIT_REACHED if why in ("timeout", "canceled") else why, query=query)
+    return Reply(answer, seconds, why=reason_unknown(solver), query=query)
+
+
+def reason_unknown(solver: Any) -> str:
+    """Return why a solver's last answer is unknown, in the same words for every engine."""
+    reason = str(solver.reason_unknown())
+    return _LIMIT_REACHED if any(part in reason for part in _REASONS_FOR_LIMITS) else reason
 
 
 def answer_of(solver: Any, assumptions: Sequence[Any] = ()) -> Answer:
@@ -143,24 +151,24 @@ def _interruptible_check(solver: Any, assumptions: Sequence[Any]) -> Any:
     """
     if threading.current_thread() is not threading.main_thread():
         return solver.check(*assumptions)
-    answers: list[Any] = []
-    failures: list[Exception] = []
+    # On Python 3.11, an interrupted Thread.join() marks a running thread as stopped. A future stays accurate.
+    answer: Future[Any] = Future()
 
     def work() -> None:
-        try:
-            answers.append(solver.check(*assumptions))
-        except Exception as error:  # re-raised in the calling thread
-            failures.append(error)
+        if answer.set_running_or_notify_cancel():
+            try:
+                answer.set_result(solver.check(*assumptions))
+            except BaseException as error:  # re-raised in the calling thread
+                answer.set_exception(error)
 
     worker = threading.Thread(target=work, name="z3", daemon=True)
-    worker.start()
     try:
+        worker.start()
         worker.join()
-    except KeyboardInterrupt:
-        while worker.is_alive():  # repeat, because z3 ignores an interrupt that arrives before it starts
+    except BaseException:  # Ctrl-C, or whatever another signal handler raises
+        answer.cancel()  # in case the worker has not begun
+        while not answer.done():  # repeat, because z3 ignores an interrupt that arrives before it starts
             solver.ctx.interrupt()
-            worker.join(0.05)
+            wait([answer], _SECONDS_BETWEEN_INTERRUPTS)
         raise
-    if failures:
-        raise failures[0]
-    return answers[0]
+    return answer.result()

@@ -11,7 +11,15 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from everyway.language import EverywayError
-from everyway.proofs.solver import Answer, Engine, answer_of, new_context, new_solver, set_timeout
+from everyway.proofs.solver import (
+    Answer,
+    Engine,
+    answer_of,
+    new_context,
+    new_solver,
+    reason_unknown,
+    set_timeout,
+)
 
 
 class SolverGaveUpError(EverywayError):
@@ -114,7 +122,7 @@ class Solver:
         if answer is Answer.UNSAT:
             return None
         if answer is Answer.UNKNOWN:
-            raise SolverGaveUpError(f"z3 gave up ({self._solver.reason_unknown()})")
+            raise SolverGaveUpError(f"z3 gave up ({reason_unknown(self._solver)})")
         model = self._solver.model()
         return Solution(lambda variable: self._z3.is_true(model.eval(self._literal(variable))))
 

@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+import signal
+import threading
+import time
+from types import SimpleNamespace
+
 import pytest
+import z3
 from endless import Endless, Moment
 
 from everyway.proofs.induction import Outcome, prove
 from everyway.proofs.language import Formula, initially
-from everyway.proofs.solver import SolverLimits
+from everyway.proofs.solver import Engine, SolverLimits, answer_of, check, new_context, new_solver
 from everyway.proofs.theories.paxos import Paxos
 
 
@@ -40,3 +46,29 @@ def test_a_contradictory_initial_condition_is_detected_despite_unknown_queries()
     found = prove(Both.specification(), SolverLimits(timeout=0.2))
     assert found.outcome is Outcome.UNKNOWN
     assert found.can_start is False
+
+
+@pytest.mark.parametrize("engine", Engine)
+def test_every_engine_words_the_limit_on_effort_alike(engine):
+    context = new_context()
+    solver = new_solver(context, SolverLimits(effort=1), engine)
+    solver.add(z3.Distinct([z3.BitVec(f"pigeon{number}", 3, context) for number in range(8)]))
+    assert check(solver).why == "a limit was reached"
+
+
+def test_an_interrupt_stops_the_query():
+    is_interrupted = threading.Event()
+
+    def run_until_interrupted():
+        time.sleep(0.05)  # so that the main thread is usually waiting
+        signal.pthread_kill(threading.main_thread().ident, signal.SIGINT)
+        is_interrupted.wait(60)
+
+    solver = SimpleNamespace(check=run_until_interrupted, ctx=SimpleNamespace(interrupt=is_interrupted.set))
+    previous = signal.signal(signal.SIGINT, signal.default_int_handler)
+    try:
+        with pytest.raises(KeyboardInterrupt):
+            answer_of(solver)
+    finally:
+        signal.signal(signal.SIGINT, previous)
+    assert is_interrupted.is_set()
