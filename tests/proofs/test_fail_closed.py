@@ -340,3 +340,26 @@ def guests_exist(world):
 
 def test_a_promise_that_no_step_affects_is_proved():
     assert attempt(Party(), guests_exist).obstacle == ""
+
+
+@always
+def asserts_wholeness(world):
+    assert not world["host"].is_broken
+
+
+def asserting_closure(self):
+    def stays_whole(world):
+        assert not world["host"].is_broken
+
+    return [always(stays_whole)]
+
+
+@pytest.mark.parametrize("promises", [lambda self: [asserts_wholeness], asserting_closure])
+@pytest.mark.parametrize(
+    ("breaks", "obstacle"),
+    [(lambda self, seen, _: False, ""), (lambda self, seen, _: len(seen) > 70, "undecided")],
+)
+def test_a_promise_of_asserts_is_proved_only_if_none_fails(promises, breaks, obstacle):
+    assert (
+        attempt(party(host_class=with_host(breaks=breaks).host_class, promises=promises)).obstacle == obstacle
+    )

@@ -228,6 +228,7 @@ class Claim:
     kind: PropertyKind
     predicate: Any
     when: Any = None
+    only_asserts: bool = False
 
     def is_broken(self, *arguments: Any) -> Any:
         """Return whether the promise is broken in a state or by a step."""
@@ -237,8 +238,11 @@ class Claim:
                 return True
             if not is_due:
                 return False
+        answer = self.predicate(*arguments)
+        if self.only_asserts and answer is None:
+            answer = True
         # Only exactly True keeps a promise, or exactly False if it is a never. A reason or an error breaks it.
-        return self.predicate(*arguments) is not (self.kind is not PropertyKind.NEVER)
+        return answer is not (self.kind is not PropertyKind.NEVER)
 
 
 def _claim(kind: PropertyKind, predicate: Any = None, *, name: Any = "", when: Any = None) -> Any:

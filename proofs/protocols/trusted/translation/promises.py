@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 from functools import partial
 from typing import Any
 
@@ -13,7 +14,9 @@ from everyway.language import Node, World
 from everyway.proofs.protocols.trusted import terms
 from everyway.proofs.protocols.trusted.cells import UP, observer_owner
 from everyway.proofs.protocols.trusted.interpreter import prelude
+from everyway.proofs.protocols.trusted.interpreter.frames import Closure
 from everyway.proofs.protocols.trusted.interpreter.interpreter import Interpreter
+from everyway.proofs.protocols.trusted.interpreter.source import definition_of
 from everyway.proofs.protocols.trusted.paths import Refusal, remembered
 from everyway.proofs.protocols.trusted.terms import TRUE, Term
 from everyway.proofs.protocols.trusted.values import Generator, Record, Stored, Value, any_of
@@ -33,6 +36,16 @@ def _heading(promise: Value) -> tuple[Value, Value]:
     if isinstance(promise, Record) and promise.cls is prelude.Claim:
         return promise.fields["name"], promise.fields["kind"]
     return (promise.name, promise.kind) if isinstance(promise, Property) else (None, None)
+
+
+def _has_same_source(function: Value, real: object) -> bool:
+    """Return whether a function of the interpreter has the definition of a real function or method."""
+    code = getattr(real, "__code__", None)
+    if code is None:
+        return False
+    if isinstance(function, Closure):
+        return ast.dump(function.definition) == ast.dump(definition_of(code))
+    return getattr(function, "__code__", None) is code
 
 
 class Promises:
@@ -69,8 +82,27 @@ class Promises:
         if all(case.value is cases[0].value for case in cases):
             cases = [Generator((), TRUE, cases[0].value)]
         return [
-            case.of(self._claim(case.value)) if isinstance(case.value, Property) else case for case in cases
+            case.of(
+                self._claim(case.value)
+                if isinstance(case.value, Property)
+                else self._with_asserts(case.value)
+            )
+            for case in cases
         ]
+
+    def _with_asserts(self, claim: Record) -> Record:
+        """Return a claim that ``promises()`` makes, with ``only_asserts`` if the real promise of its code has that."""
+        predicate = claim.fields["predicate"]
+        if isinstance(predicate, partial) and predicate.args:  # a bound method
+            predicate = predicate.args[0]
+        for real in self._declarations.protocol.promises():
+            if (
+                real.only_asserts
+                and real.kind is claim.fields["kind"]
+                and _has_same_source(predicate, real.predicate)
+            ):
+                return Record(claim.cls, claim.fields | {"only_asserts": True})
+        return claim
 
     def _listed(self, name: str) -> list[Generator]:
         cases = []
@@ -100,7 +132,9 @@ class Promises:
             predicate = call(prelude.quantified, lift(test.relation), test.kind, test.count)
         else:
             predicate = lift(test)
-        return call(prelude.Claim, promise.name, promise.kind, predicate, lift(promise.when))
+        return call(
+            prelude.Claim, promise.name, promise.kind, predicate, lift(promise.when), promise.only_asserts
+        )
 
     @remembered
     def violation(self, claims: Claims, *arguments: Value) -> Term:
