@@ -7,6 +7,7 @@ not stay on runs, which seldom get to a rare branch: it fills fields and the net
 - ``encoding``: turns a world of the reference semantics into a state of the translation.
 - ``comparison``: compares one initial state, promise, step or exception.
 - ``arbitrary``: makes arbitrary worlds, and changes them at random.
+- ``dead_code``: the branches that the translation never takes, and that the real code must not take either.
 - ``tracing``: records which lines and instructions of the model run.
 - ``campaign``: chooses sizes and states, until every line that the translation can reach has been compared.
 """

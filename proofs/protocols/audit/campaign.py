@@ -3,30 +3,37 @@
 Running a real handler is cheap, and evaluating the translation is not. So this is a greybox fuzzer: it runs many
 samples, and compares and keeps those that take a new path through the real code. It goes on until every line that the
 interpreter has visited is either compared, or shown by z3 to be unreachable under the proved invariant. It also tries,
-but less hard, to run every operation within those lines, such as the second operand of an ``or``.
+but less hard, to run every operation within those lines, such as the second operand of an ``or``. Conversely,
+no sample may run a branch that the interpreter has not visited.
 """
 
 from __future__ import annotations
 
+import ast
 import itertools
 import random
 from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, Sequence
+from types import CodeType
 from typing import Any
 
 from attrs import fields_dict
 
-from everyway.inspection.references import nested_codes
+from everyway.inspection.references import names_in, nested_codes
 from everyway.invariants import Property
 from everyway.language import Action, Faults, ModelError, System, Timeouts, World
+from everyway.proofs.protocols.constants import constants_of
 from everyway.proofs.protocols.sizes import changes_nodes, resized
 from everyway.proofs.protocols.trusted import terms
+from everyway.proofs.protocols.trusted.cells import observer_owner
 from everyway.proofs.protocols.trusted.faults import COVERED
-from everyway.proofs.protocols.trusted.paths import Line, Point
+from everyway.proofs.protocols.trusted.interpreter.source import definition_of
+from everyway.proofs.protocols.trusted.paths import Line, Point, format_line
 from everyway.proofs.protocols.trusted.terms import Term
 from everyway.proofs.protocols.trusted.translation.translation import Translation
 
 from .arbitrary import ArbitraryWorlds, Sample
 from .comparison import Comparison
+from .dead_code import DeadCode
 from .encoding import Mismatch
 from .tracing import Executed, operations_of, tracing
 
@@ -42,8 +49,8 @@ _MAX_DISTANCE = 12
 """In lines, from a missing one back to one that a sample has run."""
 _MAX_NODES_PARAMETER, _MAX_OTHER_PARAMETER = 65, 100_000
 _MAX_LARGE_SIZES, _MAX_FURTHER_INSTANCES = 2, 5
-_LARGE_NUMBER = 1_000
-"""Larger numbers are used only for a line that needs them, since the model may loop over them."""
+_MAX_REPETITIONS = 10_000
+"""If the model may repeat something as often as a number says, larger numbers are used only for a missing line."""
 
 Step = tuple[Action, World, bool]
 """An action, the world after it, and whether it breaks the promise."""
@@ -81,6 +88,9 @@ class Campaign:
         self.chance = random.Random(0)
         self._conditions = _conditions_by_point(translation)
         self.files = {point[0] for point in self._conditions}
+        observers = map(observer_owner, translation.protocol.observers())
+        has_all_observers = all(owner in translation.state.watched for owner in observers)
+        self.dead_code = DeadCode(translation.visits, has_all_observers=has_all_observers)
         self.missing = set(self._conditions)
         """The points that are still to be compared."""
         self.errors: dict[Line, ModelError] = {}
@@ -89,9 +99,7 @@ class Campaign:
 
     def run(self, effort: float = 1.0) -> int:
         """Return the number of compared lines. Raises ``Mismatch``, ``UnforeseenError`` or ``Uncompared``."""
-        thresholds = self._thresholds(self._conditions)
-        numbers = [number for number in thresholds if abs(number) <= _LARGE_NUMBER]
-        instances = list(self._instances(self._usual_sizes(), numbers))
+        instances = list(self._instances(self._usual_sizes(), self._usual_numbers()))
         if not instances:
             raise Mismatch("no small instance could be built")
         for position, instance in enumerate(instances):
@@ -137,6 +145,13 @@ class Campaign:
 
     def _thresholds(self, points: Collection[Point]) -> list[int]:
         return terms.thresholds(*self._formulas(points))
+
+    def _usual_numbers(self) -> list[int]:
+        """Return the numbers at which the translation branches, and the constants of the real code."""
+        numbers = {*self._thresholds(self._conditions), *constants_of(self.translation.protocol)}
+        if any(_may_repeat(code) for visits in self.translation.visits for code in visits.codes):
+            return sorted(number for number in numbers if abs(number) <= _MAX_REPETITIONS)
+        return sorted(numbers)
 
     def _usual_sizes(self) -> list[dict[str, int]]:
         """Return the given parameters, the next larger and the least ones, and some where the code tests a size."""
@@ -265,7 +280,7 @@ class _Instance:
     def _try_promise(self, sample: Sample, world: World) -> bool:
         """Evaluate a promise about states. If that takes a new path, compare it and return True."""
         try:
-            with tracing(self._campaign.files) as executed:
+            with tracing(self._campaign.files, self._campaign.dead_code) as executed:
                 is_broken = self._comparison.is_broken_in(world)
         except ModelError as error:
             return self._try_exception(sample, world, executed, error)
@@ -283,7 +298,7 @@ class _Instance:
     def _try_steps(self, sample: Sample, world: World) -> bool:
         """Take the steps of the sample's actor. If that takes a new path, compare them and return True."""
         try:
-            with tracing(self._campaign.files) as executed:
+            with tracing(self._campaign.files, self._campaign.dead_code) as executed:
                 steps = [
                     (action, after, self._comparison.is_broken_by(world, action, after))
                     for action, after in self._steps_of(sample.actor, world)
@@ -355,6 +370,8 @@ class _Instance:
 
     def _is_worth_comparing(self, executed: Executed) -> bool:
         campaign = self._campaign
+        if executed.dead_lines:
+            return True
         if not executed.points().isdisjoint(campaign.missing) or executed.features() - campaign.features:
             return True
         is_rare = any(self._paths.get(path, 0) < _SAMPLES_PER_PATH for path in executed.paths())
@@ -364,6 +381,9 @@ class _Instance:
         return False
 
     def _count_as_compared(self, executed: Executed) -> None:
+        if executed.dead_lines:
+            place = format_line(min(executed.dead_lines))
+            raise Mismatch(f"a branch has run that the translation never takes ({place})")
         self._campaign.missing -= executed.points()
         self._campaign.features |= executed.features()
         for path in executed.paths():
@@ -393,6 +413,12 @@ def _conditions_by_point(translation: Translation) -> dict[Point, list[Term]]:
             if point in executable:
                 found.setdefault(point, []).extend(outer & guard for outer, guard in conditions)
     return found
+
+
+def _may_repeat(code: CodeType) -> bool:
+    """Return whether a function's running time may grow with a number, as in ``range(n)`` or ``[0] * n``."""
+    has_product = any(isinstance(node, (ast.Mult, ast.Pow)) for node in ast.walk(definition_of(code)))
+    return has_product or "range" in names_in(code)
 
 
 def _lines(points: Collection[Point]) -> list[Line]:

@@ -13,6 +13,8 @@ from attrs import Factory, define
 
 from everyway.proofs.protocols.trusted.paths import Line, Point
 
+from .dead_code import DeadCode
+
 
 @lru_cache(1024)
 def operations_of(code: CodeType) -> list[Point]:
@@ -30,6 +32,9 @@ class Executed:
 
     effects: set[Hashable] = Factory(set)
     """What the caller has seen come of it. The same instructions may compute very different values."""
+
+    dead_lines: set[Line] = Factory(set)
+    """The lines in which a branch has run that the translation takes for dead."""
 
     def points(self) -> set[Point]:
         """Return the lines and the operations."""
@@ -49,7 +54,7 @@ class Executed:
 
 
 @contextmanager
-def tracing(files: Collection[str]) -> Iterator[Executed]:
+def tracing(files: Collection[str], dead_code: DeadCode) -> Iterator[Executed]:
     """Record what runs in these files. A debugger or a coverage tool is suspended meanwhile."""
     executed = Executed()
 
@@ -57,10 +62,13 @@ def tracing(files: Collection[str]) -> Iterator[Executed]:
         if frame.f_code.co_filename not in files:
             return None
         offsets = executed.offsets.setdefault(frame.f_code, set())
+        dead_offsets = dead_code.offsets_in(frame.f_code)
         frame.f_trace_opcodes = True
 
         def on_event(frame: FrameType, event: str, argument: Any) -> Any:
             offsets.add(frame.f_lasti)
+            if frame.f_lasti in dead_offsets and dead_code.is_translated_call(frame):
+                executed.dead_lines.add((frame.f_code.co_filename, frame.f_lineno))
             if event != "opcode":
                 executed.lines.add((frame.f_code.co_filename, frame.f_lineno))
             return on_event

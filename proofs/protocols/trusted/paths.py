@@ -37,6 +37,21 @@ _WORK_PER_RUN, _WORK_PER_QUERY = 3, 100
 _EFFORT_PER_QUERY = 50_000
 
 
+class Span(NamedTuple):
+    """The source of a statement or an expression, from one line and column to another."""
+
+    file: str
+    start: tuple[int, int]
+    end: tuple[int, int]
+
+
+def span_of(code: CodeType, node: ast.expr | ast.stmt) -> Span:
+    """Return the source of a part of a function."""
+    return Span(
+        code.co_filename, (node.lineno, node.col_offset), (node.end_lineno or 0, node.end_col_offset or 0)
+    )
+
+
 def format_line(line: Line) -> str:
     """Return a line's position as "model.py, line 12"."""
     return f"{os.path.basename(line[0])}, line {line[1]}"
@@ -88,6 +103,7 @@ class Visits:
     conditions: dict[Point, dict[tuple[Term, Term], None]] = Factory(dict)
     """For each point, the conditions of the enclosing runs and of the path at each visit."""
     codes: set[CodeType] = Factory(set)
+    spans: set[Span] = Factory(set)
     unchecked: dict[Unchecked, dict[Term, None]] = Factory(dict)
     """For each operation that is not modelled and may raise an exception, the condition at each visit."""
 
@@ -146,6 +162,7 @@ class Paths:
         for point in points:
             self.visits.conditions.setdefault(point, {})[self.path.outer, self.path.guard] = None
         self.visits.codes.add(code)
+        self.visits.spans.add(span_of(code, node))
 
     def point_to(self, function: object) -> None:
         """Let messages name the first line of a function."""

@@ -10,12 +10,13 @@ import dataclasses
 import inspect
 import sys
 from enum import Enum
+from functools import cached_property
 from types import FunctionType
 from typing import Any
 
 import attrs
 
-from everyway.inspection.attributes import per_class
+from everyway.inspection.attributes import attributes_of, per_class
 from everyway.language import Message, Model, Node, Observer, Protocol
 from everyway.proofs.protocols.trusted.paths import refusal_at
 
@@ -102,6 +103,8 @@ def check_class(cls: Any) -> None:
     is_enum = issubclass(cls, Enum)
     if is_enum and issubclass(cls, tuple):
         raise refusal_at(cls, f"{cls.__name__}, which derives from tuple")
+    if is_enum:
+        _check_order(cls)
     for base in cls.__mro__:
         if base in _FRAMEWORK or base.__module__ == "enum":
             continue
@@ -114,6 +117,26 @@ def check_class(cls: Any) -> None:
     meta = type(cls)
     if not is_enum and meta.__call__ is not type.__call__ and not meta.__module__.startswith("everyway."):
         raise refusal_at(cls, f"{cls.__name__}, which has a metaclass")
+
+
+def _check_order(enum: type) -> None:
+    """Raise ``Refusal`` if an enum's members are integers or strings, but are not ordered like those."""
+    for base in (int, str):
+        if issubclass(enum, base) and any(getattr(enum, name) is not getattr(base, name) for name in _ORDER):
+            raise refusal_at(
+                enum, f"{enum.__name__}, which derives from {base.__name__} but has its own order"
+            )
+
+
+def field_values(record: object) -> dict[str, Any]:
+    """Return the fields of a real record. Raises ``Refusal`` if it has other attributes, which would be lost."""
+    cls = type(record)
+    fields = fields_of(cls)
+    for name, _ in attributes_of(record):
+        is_refused_when_read = isinstance(inspect.getattr_static(cls, name, None), cached_property)
+        if name not in fields and not is_refused_when_read:
+            raise refusal_at(cls, f"{cls.__name__}.{name}, an attribute that is not declared as a field")
+    return {name: getattr(record, name) for name in fields}
 
 
 def _is_plain(cls: type, field: Any) -> bool:

@@ -79,7 +79,7 @@ class Formatting:
         """Record the exceptions of converting each of some values. The path goes on as if there were none."""
         doubtful = [source for source in members if known_type(source.value) not in _PLAIN_TYPES]
         # More methods are interpreted here than Python may call, so the audit must not insist on running their lines.
-        with self.paths.recording(evolve(self.paths.visits, conditions={}, codes=set())):
+        with self.paths.recording(evolve(self.paths.visits, conditions={}, codes=set(), spans=set())):
             for source in self.paths.opened(doubtful):
                 self.paths.explore(self._convert, source.value, conversion, given=source.guard)
 

@@ -37,7 +37,7 @@ from everyway.support.naming import order_key
 
 from . import prelude
 from .bags import Bags
-from .classes import CHECKS, check_class, check_opaque_class, fields_of, is_record, type_checks
+from .classes import CHECKS, check_class, check_opaque_class, field_values, fields_of, is_record, type_checks
 from .comparisons import Comparisons
 from .formatting import Formatting
 from .frames import Closure, Frame
@@ -118,7 +118,7 @@ class Objects:
         if kind is _CACHED_FUNCTION:
             return self.lift(value.__wrapped__)
         if is_record(kind):
-            return Record(kind, {name: self.lift(getattr(value, name)) for name in fields_of(kind)})
+            return Record(kind, {name: self.lift(part) for name, part in field_values(value).items()})
         check_opaque_class(kind)
         known_type = Hashable if _can_hash(value) else None
         return self.paths.unknown(f"a value of the type {kind.__name__}", of_type=known_type)
@@ -217,10 +217,17 @@ class Objects:
                 self.paths.may_raise(value, name)  # it may be a property
             return self.paths.unknown("an attribute of such a value", value, name, of_type=bool)
         kind = kind_of(value)
-        if isinstance(inspect.getattr_static(kind, name, None), property) and self._may_raise(value, name):
-            return self.paths.unknown(f"the property .{name}, which may raise", of_type=bool)
-        is_field = isinstance(value, Record) and name in value.fields
-        return is_field or any(name in vars(base) for base in kind.__mro__)
+        if isinstance(value, Record) and name in value.fields:
+            return True
+        member = inspect.getattr_static(kind, name, None)
+        if isinstance(member, property):
+            if self._may_raise(value, name):
+                return self.paths.unknown(f"the property .{name}, which may raise", of_type=bool)
+        elif hasattr(type(member), "__get__") and not (callable(member) or isinstance(member, classmethod)):
+            self.paths.refuse(
+                f"the attribute .{name} of a {kind.__name__}"
+            )  # such as a slot, which may be empty
+        return any(name in vars(base) for base in kind.__mro__)
 
     def _may_raise(self, value: Value, name: str) -> bool:
         known_failures = len(self.paths.failures)

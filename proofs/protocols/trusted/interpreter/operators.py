@@ -69,6 +69,12 @@ _RIGHT_OPERANDS: dict[type, tuple[type, ...]] = {
 """What a collection can be combined with by an operator other than ``*``."""
 _HASHING_CONTAINERS = (*values.SETS, dict, Counter)
 _NEGATED: dict[type, type] = {ast.NotEq: ast.Eq, ast.IsNot: ast.Is, ast.NotIn: ast.In}
+_ORDERINGS: dict[type, Callable[[Any, Any], Any]] = {
+    ast.Lt: operator.lt,
+    ast.LtE: operator.le,
+    ast.Gt: operator.gt,
+    ast.GtE: operator.ge,
+}
 _ORDINARY_METACLASSES = (type, EnumType, ABCMeta)
 _GENERIC_TYPES = (frozenset, set, tuple, list, dict, Map)
 
@@ -104,6 +110,8 @@ class Operators:
             return self._is_identical(a, b)
         if op is ast.In:
             return self._is_in(a, b)
+        if is_concrete(a, b):  # an enum may define each operator in its own way
+            return self._comparisons.formula(self._calls.natively(_ORDERINGS[op], a, b))
         if op in (ast.Gt, ast.GtE):
             a, b = b, a
         return self._precedes(a, b, is_strict=op in (ast.Lt, ast.Gt))
@@ -137,8 +145,6 @@ class Operators:
         comparisons = self._comparisons
         if a is None or b is None:
             self.paths.fail("TypeError")
-        if is_concrete(a, b):
-            return comparisons.formula(self._calls.natively(operator.lt if is_strict else operator.le, a, b))
         if isinstance(a, Bag) and isinstance(b, Bag) and a.kind in values.SETS and b.kind in values.SETS:
             is_subset = comparisons.is_subset(a, b)
             return is_subset & ~comparisons.is_subset(b, a) if is_strict else is_subset

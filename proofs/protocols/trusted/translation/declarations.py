@@ -11,7 +11,7 @@ from attrs import evolve, frozen
 
 from everyway.language import Protocol
 from everyway.proofs.protocols.trusted import terms
-from everyway.proofs.protocols.trusted.interpreter.classes import fields_of
+from everyway.proofs.protocols.trusted.interpreter.classes import field_values
 from everyway.proofs.protocols.trusted.interpreter.interpreter import Interpreter
 from everyway.proofs.protocols.trusted.terms import INT, TRUE, Term
 from everyway.proofs.protocols.trusted.values import Generator, Record, Scalar, Value, any_of
@@ -74,9 +74,7 @@ class Declarations:
         self._refuse_computed_defaults(fixed)
         for values in self.ranges.values():
             self._paths.facts += values.facts()
-        fields = {
-            name: interpreter.objects.lift(getattr(protocol, name)) for name in fields_of(type(protocol))
-        }
+        fields = {name: interpreter.objects.lift(value) for name, value in field_values(protocol).items()}
         fields |= {name: Scalar(values.term) for name, values in self.ranges.items()}
         self._symbolic = Record(type(protocol), fields)
 
