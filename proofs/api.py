@@ -14,12 +14,14 @@ from everyway.api.report import Report
 from everyway.api.signals import last_signal_time
 from everyway.explorer import Limits, Outcome
 from everyway.explorer.check import find_property
-from everyway.invariants import Property
+from everyway.invariants import Property, always
 from everyway.language import FAULT_KINDS, ModelError, Protocol, System, Timeouts
 from everyway.language.assumption import check_assumptions
+from everyway.language.copying import constructor_values
 from everyway.language.faults import FAULTS
 from everyway.proofs.hints import supplied_hints
 from everyway.proofs.protocols.attempt import Attempt
+from everyway.proofs.protocols.exceptions import ExceptionSearch
 from everyway.proofs.protocols.history import with_history
 from everyway.proofs.protocols.prover import Promises, Settings, attempt, read
 from everyway.proofs.protocols.sizes import changes_nodes, resized
@@ -120,6 +122,11 @@ class ProtocolProof:
         if self.unlisted:
             found.add(ProofOutcome.UNKNOWN)
         return next(outcome for outcome in ProofOutcome if outcome in found)
+
+    @property
+    def is_conditional(self) -> bool:
+        """Whether the proof of some promise leaves open whether some lines raise an exception."""
+        return any(promise.attempt.unchecked for promise in self.promises)
 
 
 def prove_protocol(
@@ -234,6 +241,8 @@ def _answer(
     if entry is None and (found := violation(_BEFORE_THE_PROOF, _FEW_STATES)):
         return evolve(result, violation=found)
     made = attempt(protocol, promises, result.coverage, settings, entry)
+    if may_check and made.unchecked:
+        _raise_reachable_exception(protocol, made, result.coverage, settings)
     if not made.obstacle:
         return evolve(result, attempt=made)
     may_read_history = made.hints_read_history or made.obstacle == "unreadable"
@@ -251,7 +260,23 @@ def _answer(
         found = find_violation(
             protocol, hints, result.coverage, settings, checks, states // 4, has_history=True
         )
+    if not found and may_check and made.obstacle in ("raises", "unchecked"):
+        _raise_reachable_exception(protocol, made, result.coverage, settings)
     return evolve(result, attempt=made, violation=found)
+
+
+def _raise_reachable_exception(
+    protocol: Protocol, made: Attempt, coverage: Coverage, settings: Settings
+) -> None:
+    """Raise the ``ModelError`` of a run in which a handler raises an exception, if one is found."""
+    budgets = _covered_budgets(_ONE_OF_EACH, coverage)
+    found = ExceptionSearch(protocol, made.ranges, budgets, settings.on_progress).run(settings.effort)
+    if found is None:
+        return
+    # If a check gets that far, its error also has the shortest run.
+    trivial = always(lambda world: True, name="no exception")
+    _check(found.protocol, trivial, found.budgets, Limits(max_states=_MORE_STATES))
+    raise _with_bounds(found.error, found.protocol, found.budgets) from found.error
 
 
 def _checks_at(protocol: Protocol, values: Mapping[str, int], made: Attempt) -> Checks:
@@ -281,8 +306,9 @@ def find_violation(
     With ``has_history`` the promises are hints, which see the messages that were ever sent.
     """
     ranges = ranges_of(protocol, settings.fixed).values()
+    recomputed = constructor_values(protocol).keys() - settings.fixed
     for extra, wanted in checks:
-        small = resized(protocol, promises, ranges, values or {}, extra, settings.fixed)
+        small = resized(protocol, promises, ranges, values or {}, extra, recomputed)
         if small is None:
             continue
         settings.on_progress(f"checking {small.protocol}")
@@ -321,12 +347,15 @@ def _check(protocol: Protocol, promise: Property, budgets: Any, limits: Limits) 
     try:
         found = check(protocol, [promise], deadlock=False, limits=limits, **budgets)
     except ModelError as error:
-        faults = "".join(f" --{kind} {count}" for kind, count in budgets.items() if count)
-        words = f"{error}\nThe prover met this in a check of {protocol}{faults}."
-        raise ModelError(words, code=error.code) from error
+        raise _with_bounds(error, protocol, budgets) from error
     if found.stopped_by == "interrupt":
         raise KeyboardInterrupt
     return found if found.verdicts[0].outcome is Outcome.VIOLATED else None
+
+
+def _with_bounds(error: ModelError, protocol: Protocol, budgets: Budgets) -> ModelError:
+    faults = "".join(f" --{kind} {count}" for kind, count in budgets.items() if count)
+    return ModelError(f"{error}\nThe prover met this in a check of {protocol}{faults}.", code=error.code)
 
 
 def faults_in(report: Report) -> dict[str, int]:

@@ -83,6 +83,14 @@ class ProofOptions(FormatOptions):
             rich_help_panel=_PROTOCOLS,
         ),
     ] = field(factory=list)
+    strict: Annotated[
+        bool,
+        typer.Option(
+            "--strict",
+            help="Fail (exit code 1) if a proof leaves open whether some lines raise.",
+            rich_help_panel=_PROTOCOLS,
+        ),
+    ] = False
     effort: Annotated[
         float, typer.Option(help="A factor on the limit on the search's work.", rich_help_panel=_PROTOCOLS)
     ] = 1.0

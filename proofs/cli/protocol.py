@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Literal
 
 import typer
+from attrs import evolve
 
 from everyway.cli.parameters import build
 from everyway.cli.preparation import memory_of
@@ -24,8 +25,15 @@ from everyway.proofs.api import PromiseProof, ProofOutcome, ProtocolProof, is_re
 from everyway.proofs.protocols.attempt import Attempt
 from everyway.proofs.protocols.prover import TIMEOUT_FACTOR, Settings
 from everyway.proofs.protocols.saved import read_lemmas, write_lemmas
-from everyway.proofs.reports.protocol_proof import advice, as_json, headline, reason, theorem, unlisted_reason
-from everyway.reports.exit_codes import exit_code_of
+from everyway.proofs.reports.protocol_proof import (
+    advice,
+    as_json,
+    exit_code,
+    headline,
+    reason,
+    theorem,
+    unlisted_reason,
+)
 from everyway.support.naming import enumerated
 from everyway.support.output_files import write_file
 from everyway.support.printable import printable
@@ -35,6 +43,7 @@ from .options import ProofOptions
 
 _SHOWN_LEMMAS, _SHOWN_ROWS = 4, 40
 _SECONDS_BETWEEN_PROGRESS_LINES = 20.0
+_CONDITIONAL_MARK = "~"
 Queries = list[tuple[str, str]]
 
 
@@ -43,6 +52,9 @@ def prove_model(kind: type, name: str, words: list[str], options: ProofOptions, 
     if not issubclass(kind, Protocol):
         raise UsageError(f"{name} has no nodes and messages, so it cannot be proved. Use `everyway check`.")
     _validate(options)
+    if options.strict and any(parameter.name == "strict" for parameter in kind.parameters()):
+        # As in a check, a parameter of the model takes precedence.
+        words, options = [*words, "--strict"], evolve(options, strict=False)
     fixed = _fixed_parameters(kind, words)
     protocol = build(kind, words, (), known)
     queries: Queries = []
@@ -65,12 +77,12 @@ def prove_model(kind: type, name: str, words: list[str], options: ProofOptions, 
         )
     try:
         if options.json:
-            print_json(as_json(proof), ascii_only=options.ascii)
+            print_json(as_json(proof, is_strict=options.strict), ascii_only=options.ascii)
         else:
             _Printer(proof, options).print_all()
     finally:  # a closed pipe must not lose the lemmas
         _save(proof, queries, options)
-    return exit_code_of(proof.outcome, is_interrupted=proof.is_interrupted)
+    return exit_code(proof, is_strict=options.strict)
 
 
 def _validate(options: ProofOptions) -> None:
@@ -183,6 +195,8 @@ class _Printer:
             self._section("unproved", [unlisted_reason(proof)])
         if proof.skipped:
             self._section("skipped", [f"{enumerated(proof.skipped)}: only safety promises can be proved"])
+        if self._options.strict and proof.is_conditional:
+            self._section("strict", ["--strict fails, because a proof leaves open whether some lines raise"])
 
     def _print_headlines(self) -> None:
         self._line(self._proof.protocol.title(), "bold")
@@ -192,9 +206,10 @@ class _Printer:
         for result in self._proof.promises:
             outcome = Outcome.HOLDS if result.outcome is ProofOutcome.PROVED else Outcome[result.outcome.name]
             mark = (ASCII_MARKS if self._options.ascii else MARKS)[outcome]
-            self._line(
-                headline(result), STYLES[outcome], lead=f" {mark} {result.promise.name}", column=column
-            )
+            style = STYLES[outcome]
+            if result.attempt.unchecked:
+                mark, style = _CONDITIONAL_MARK, STYLES[Outcome.UNKNOWN]
+            self._line(headline(result), style, lead=f" {mark} {result.promise.name}", column=column)
 
     def _print_theorem(self, scope: dict[str, str], results: list[PromiseProof]) -> None:
         self._out.print()

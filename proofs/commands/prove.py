@@ -13,10 +13,10 @@ from everyway.api.loading import file_module, named_module
 from everyway.cli.command import command
 from everyway.cli.options import FormatOptions
 from everyway.cli.preparation import options_of
-from everyway.cli.target import find_target, target_in
+from everyway.cli.target import find_target, split_target, target_in
 from everyway.cli.terminal import console, print_json, say
 from everyway.language import Model, UsageError, did_you_mean
-from everyway.models.catalogue import PLACES
+from everyway.models.catalogue import library_name
 from everyway.proofs.catalogue import THEOREMS, theorem, theory_variant
 from everyway.proofs.cli.induction import prove_by_induction
 from everyway.proofs.cli.invariant import find_lemmas
@@ -41,7 +41,20 @@ class ProveCommand(TyperCommand):
             words = [word for place, word in enumerate(args) if place != args.index(name)]
             found = ctx.parent.command.get_command(ctx.parent, other)
             found.main(args=words, prog_name=f"everyway prove {name}", standalone_mode=True)
-        return super().parse_args(ctx, args)
+        others, parameters = _split_off_strict_parameter(args)
+        ctx.args = [*super().parse_args(ctx, others), *parameters]
+        return list(ctx.args)
+
+
+def _split_off_strict_parameter(args: list[str]) -> tuple[list[str], list[str]]:
+    """Return the other words, and those of ``--strict VALUE``. With a value, it can only be a model's parameter."""
+    for place, word in enumerate(args):
+        if word.startswith("--strict="):
+            return args[:place] + args[place + 1 :], [word]
+        is_value = word.lower() in ("yes", "no", "true", "false") or word.isdecimal()
+        if is_value and place > 0 and args[place - 1] == "--strict":
+            return args[: place - 1] + args[place + 1 :], ["--strict", word]
+    return args, []
 
 
 def _complete_theorem(incomplete: str) -> list[str]:
@@ -112,9 +125,11 @@ def prove(
         raise UsageError(f"no theorem is named: put it before '{name}', as in `everyway prove paxos {name}`.")
     name = match_case(name, THEOREMS)
     module = _module_of(name)
-    if module is not None and _is_about_a_model(module, _parts(name)[1]):
+    if module is not None and _is_about_a_model(module, split_target(name)[1]):
         _validate_options(options)
-        return _prove_model(context, target_in(module, *_parts(name), variant), name, context.args, options)
+        return _prove_model(
+            context, target_in(module, *split_target(name), variant), name, context.args, options
+        )
     if options.property or options.hint or options.without or options.lemmas or options.save_lemmas:
         raise UsageError(
             f"-p, --hint, --without, --lemmas and --save-lemmas are for protocols, and {name} is a theory. "
@@ -156,18 +171,12 @@ def _prove_model(
     return prove_model(kind, name, words, options, options_of(context.command))
 
 
-def _parts(name: str) -> tuple[str, str]:
-    """Return the file or module that an argument names, and the class in it, if any."""
-    place, colon, kind = name.rpartition(":")
-    return (name, "") if not colon or "/" in kind else (place, kind)
-
-
 def _module_of(name: str) -> ModuleType | None:
     """Import the module that an argument names; None for a theorem. Raises ``UsageError`` if it is neither."""
     if name in THEOREMS:
         return None
-    place, kind = _parts(name)
-    if name in PLACES:
+    place, kind = split_target(name)
+    if library_name(name):
         raise UsageError(
             f"there is no theorem '{name}'. To prove the protocol, write `everyway prove --model {name}`."
         )
@@ -191,7 +200,7 @@ def _find_theory(name: str, module: ModuleType | None) -> tuple[Any, str]:
     """
     if module is None:
         return THEOREMS[name].load(), THEOREMS[name].model
-    place, kind = _parts(name)
+    place, kind = split_target(name)
     theories = {
         found.__name__: found
         for found in vars(module).values()

@@ -9,7 +9,7 @@ from attrs import frozen
 
 from everyway.invariants import Property
 from everyway.language import Protocol
-from everyway.language.copying import with_parameters
+from everyway.language.copying import constructor_values, with_parameters
 
 from .trusted.translation.declarations import Range
 
@@ -41,19 +41,20 @@ def resized(
     ranges: Collection[Range],
     values: Mapping[str, int],
     extra: int = 0,
-    fixed: Collection[str] = (),
+    recomputed: Collection[str] = (),
 ) -> Resized | None:
     """Return the protocol with some ``values``, and ``extra`` added to all, each within its range.
 
-    Computed parameters follow the new values, unless they are ``fixed``.
+    Only the ``recomputed`` fields follow the new values: a translation takes all others for constants.
     Returns None if the protocol rejects these parameters, or does not list one of the promises for them.
     """
     sizes = {}
     for allowed in ranges:
         value = max(values.get(allowed.name, getattr(protocol, allowed.name)) + extra, allowed.least)
         sizes[allowed.name] = value if allowed.most is None else min(value, allowed.most)
+    kept = constructor_values(protocol).keys() - recomputed
     try:
-        other = with_parameters(protocol, sizes, kept=fixed)
+        other = with_parameters(protocol, sizes, kept)
         other.nodes()
     except Exception:  # the theorem leaves out the parameters for which the model's code fails
         return None

@@ -16,13 +16,13 @@ from everyway.proofs.protocols.trusted.faults import COVERED, UNCOVERED
 from everyway.proofs.protocols.trusted.paths import format_line
 from everyway.proofs.protocols.trusted.translation.declarations import Range
 from everyway.reports.check_json import trace_as_json
-from everyway.reports.exit_codes import exit_code_of
+from everyway.reports.exit_codes import SUCCESS, VIOLATED, exit_code_of
 from everyway.support.naming import counted, enumerated, shown
 
 SCHEMA = "everyway-prove-protocol/1"
 _HARMLESS = ("a formatted value", "the method .join", "the order of a loop")
 """What is often not modelled, but seldom matters."""
-_MAX_SHOWN_LINES, _MAX_SHOWN_UNMODELLED = 3, 2
+_MAX_SHOWN_UNMODELLED = 2
 
 
 def _faults(counts: Iterable[tuple[str, int]]) -> list[str]:
@@ -74,9 +74,11 @@ def _unless(attempt: Attempt) -> str:
     """Return the exceptions that a proof leaves open, as the end of its headline."""
     if not attempt.unchecked:
         return ""
-    (path, number), *others = attempt.unchecked
-    more = f", or {counted(len(others), 'other line')}" if others else ""
-    return f", unless line {number} raises ({os.path.basename(path)}){more}"
+    numbers: dict[str, list[str]] = {}
+    for path, number in attempt.unchecked:
+        numbers.setdefault(os.path.basename(path), []).append(str(number))
+    clauses = [f"line {enumerated(own, 'or')} raises ({file})" for file, own in numbers.items()]
+    return f", unless {' or '.join(clauses)}"
 
 
 def reason(result: PromiseProof) -> str:
@@ -121,12 +123,9 @@ def _exceptions(attempt: Attempt) -> str:
     """Return what the theorem says about exceptions."""
     if not attempt.unchecked:
         return "That no handler raises an exception is proved too."
-    places = [format_line(line) for line in attempt.unchecked[:_MAX_SHOWN_LINES]]
-    if len(attempt.unchecked) > _MAX_SHOWN_LINES:
-        places.append(f"{len(attempt.unchecked) - _MAX_SHOWN_LINES} more")
     return (
-        f"Operations on values that are too complex to follow may raise an exception ({'; '.join(places)}). The "
-        f"promise holds whatever they return instead, and no other line of a handler raises one."
+        "The lines after 'unless' work on values that are too complex to follow, and may raise an exception. The "
+        "promise holds whatever they return instead, and no other line of a handler raises one."
     )
 
 
@@ -214,13 +213,21 @@ def _next_steps(protocol: Protocol, result: PromiseProof) -> list[str]:
     return [*found, hint]
 
 
-def as_json(proof: ProtocolProof) -> dict[str, Any]:
+def exit_code(proof: ProtocolProof, *, is_strict: bool) -> int:
+    """Return the exit code. A conditional proof fails a strict run, as a notice fails a strict check."""
+    code = exit_code_of(proof.outcome, is_interrupted=proof.is_interrupted)
+    return VIOLATED if code == SUCCESS and is_strict and proof.is_conditional else code
+
+
+def as_json(proof: ProtocolProof, *, is_strict: bool = False) -> dict[str, Any]:
     """Return a proof as JSON values."""
     return {
         "schema": SCHEMA,
         "model": proof.protocol.title(),
         "outcome": proof.outcome.value,
-        "exit_code": exit_code_of(proof.outcome, is_interrupted=proof.is_interrupted),
+        "exit_code": exit_code(proof, is_strict=is_strict),
+        "conditional": proof.is_conditional,
+        "strict": is_strict,
         "interrupted": proof.is_interrupted,
         "promises": [_promise(proof.protocol, result) for result in proof.promises],
         "skipped": list(proof.skipped),

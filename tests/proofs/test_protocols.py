@@ -11,17 +11,7 @@ import pytest
 from attrs import evolve, field, frozen
 from party import Guest, Hello, Host, Party, attempt, nobody_greets, party, whole, with_host
 
-from everyway import (
-    Map,
-    always,
-    assume,
-    durable,
-    every_step,
-    on,
-    parameter,
-    restart,
-    volatile,
-)
+from everyway import Map, always, assume, durable, every_step, on, parameter, restart, volatile
 from everyway.cli.target import find_target
 from everyway.language import Network, Observer, UsageError, suspect
 from everyway.proofs.api import ProofOutcome, faults_in, prove_protocol
@@ -436,7 +426,9 @@ def test_wrong_variants_are_not_proved(variant):
 @pytest.mark.slow
 def test_rafts_election_safety_is_proved_from_saved_lemmas(monkeypatch):
     monkeypatch.setattr(prover, "STAGES", ())
-    with pytest.warns(AssumptionWarning, match=r"saved lemmas, unless line \d+ raises \(raft_server.py\)"):
+    with pytest.warns(
+        AssumptionWarning, match=r"saved lemmas, unless line [\d, ]+ or \d+ raises \(raft_server.py\)"
+    ):
         proof = assert_proved(find_target("raft"), "election safety", lemmas=HERE / "raft_lemmas.json")
     assert proof.promises[0].attempt.is_repeated
 
