@@ -5,14 +5,17 @@ from __future__ import annotations
 from functools import cache
 
 import pytest
+from attrs import Factory, field, frozen
+from party import Party
 
 from everyway import check
 from everyway.explorer import Limits, Outcome
-from everyway.language import Faults, System
+from everyway.language import Faults, Observer, System
 from everyway.models.gray_lamport import TwoPhase
 from everyway.models.paxos import Paxos
 from everyway.models.raft import Raft
 from everyway.models.two_phase_commit import TwoPhaseCommit
+from everyway.proofs.bridge.mapping import with_observers
 from everyway.proofs.bridge.refinement import NAME
 from everyway.proofs.bridge.refinement_check import RefinementResult, check_refinement
 from everyway.proofs.bridges import BRIDGES, bridge_from, bridges_to, protocol_of
@@ -204,3 +207,13 @@ def test_every_model_with_a_bridge_is_found_by_name():
         assert bridge.__doc__
     assert bridges_to(TwoPhaseCommitTheory) == (TwoPhaseCommitBridge, GrayLamportBridge)
     assert bridges_to(TwoPhaseCommitTheory.variants()["abort-after-yes"]) == ()
+
+
+def test_observers_are_added_to_a_protocol_with_private_and_derived_fields():
+    @frozen
+    class Seeded(Party):
+        _seed: int = 0
+        total: int = field(init=False, default=Factory(lambda self: self.guests + 1, takes_self=True))
+
+    watched = with_observers(Seeded(guests=3, seed=7), {"extra": Observer()})
+    assert (watched._seed, watched.total, list(watched.observers())) == (7, 4, ["extra"])
