@@ -18,7 +18,7 @@ from everyway.invariants.fair_runs import lasso_satisfies, unfairness
 from everyway.invariants.property import Broken, Property, PropertyKind
 from everyway.invariants.traps import confirm_trap
 from everyway.language.fairness import fairness_classes
-from everyway.language.runs import (
+from everyway.language.semantics.runs import (
     follow,
 )
 from everyway.language.system import System

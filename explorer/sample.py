@@ -20,7 +20,7 @@ from everyway.invariants.fair_runs import lasso_satisfies, unfairness
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.action import is_fault, is_repair
 from everyway.language.fairness import fairness_classes
-from everyway.language.livelocks import LookaheadLimitError
+from everyway.language.semantics.livelocks import LookaheadLimitError
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
 

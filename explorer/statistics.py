@@ -11,7 +11,7 @@ from attrs import define, field, frozen
 
 from everyway.invariants.property import Broken, Property
 from everyway.language.action import Action, Kind
-from everyway.language.livelocks import MAX_LOOKAHEAD_WORLDS
+from everyway.language.semantics.livelocks import MAX_LOOKAHEAD_WORLDS
 from everyway.support.naming import counted
 
 from .bottleneck import Bottleneck

@@ -4,15 +4,14 @@ A protocol (``protocol.py``) consists of nodes (``node.py``). Their methods are 
 steps (``step.py``) that send messages (``message.py``) over a network (``network.py``) or call other nodes
 (``calls.py``). A protocol and a fault budget (``faults.py``) form a system (``system.py``): a transition system whose
 states are worlds (``world.py``) and whose transitions are labelled with actions (``action.py``). Observers
-(``observer.py``) record history for properties. ``livelocks.py`` finds the bottom SCCs in which late timeouts fire.
+(``observer.py``) record history for properties.
 
 Nodes may also share variables, such as a database table (``variables.py``). A model that has only variables
 (``shared.py``) is a transition system by itself. ``model.py`` has the base class of both kinds of model.
 
-``behaviour.py`` calls handlers and caches their results, so handlers must be pure. ``purity/`` enforces that. It
-also finds steps that are never returned, and rejects values that are equal but distinguishable. ``time/`` adds time
-bounds to a system. ``recording.py`` records the parts of a world that a predicate reads (``reads.py``), and
-``runs.py`` follows the steps of a given run.
+``semantics/`` computes the steps of a system. It caches the results of handlers, so these must be pure. ``purity/``
+enforces that. It also finds steps that are never returned, and rejects values that are equal but distinguishable.
+``time/`` adds time bounds to a system. ``recording.py`` records what a predicate reads of a state (``reads.py``).
 """
 
 from everyway.support.errors import EverywayError, ModelError, UsageError, did_you_mean

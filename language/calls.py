@@ -9,11 +9,11 @@ from attrs import evolve
 from everyway.support.errors import ModelError
 
 from .action import Action
-from .call_changes import CallEnd, Change
 from .copying import with_fields
-from .handler_outcome import HandlerOutcome
 from .message import Call, Envelope
 from .node import Node, Process, Server
+from .semantics.call_changes import CallEnd, Change
+from .semantics.handler_outcome import HandlerOutcome
 from .step import Send, Step
 
 

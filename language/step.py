@@ -15,8 +15,8 @@ from everyway.support.naming import order_key
 from .message import Call, NodeId
 
 if TYPE_CHECKING:
-    from .call_changes import Change
     from .code_timers import TimerUpdate
+    from .semantics.call_changes import Change
 
 
 @frozen

@@ -21,7 +21,7 @@ from everyway.invariants.temporal import has_goal
 from everyway.language.action import Action, Kind, is_fault
 from everyway.language.message import Envelope
 from everyway.language.node import Server
-from everyway.language.runs import (
+from everyway.language.semantics.runs import (
     Transition,
     is_local,
     similarity,

@@ -17,7 +17,7 @@ from everyway.invariants.state_constraint import stated_formula
 from everyway.invariants.temporal import Until
 from everyway.language.action import is_repair
 from everyway.language.fairness import fairness_classes
-from everyway.language.runs import Transition
+from everyway.language.semantics.runs import Transition
 from everyway.language.transition_system import SearchedSystem, TransitionSystem
 from everyway.language.world import is_progress
 from everyway.support.errors import EverywayError

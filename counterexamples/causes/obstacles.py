@@ -19,7 +19,7 @@ from everyway.counterexamples.story import told
 from everyway.counterexamples.trace import RootCause
 from everyway.inspection.source import definition_of
 from everyway.language.action import Action
-from everyway.language.runs import (
+from everyway.language.semantics.runs import (
     Transition,
     trigger_of,
 )

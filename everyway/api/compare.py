@@ -18,7 +18,7 @@ from everyway.explorer.control.building import build_within
 from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
 from everyway.invariants.property import PropertyKind
 from everyway.language import Action, EverywayError, Model, System, Timing, UsageError
-from everyway.language.runs import (
+from everyway.language.semantics.runs import (
     Transition,
     follow,
     similarity,

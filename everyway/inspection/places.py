@@ -75,6 +75,6 @@ def calling_library(frame: FrameType | None) -> str:
 
 
 def _task_frames(frame: FrameType | None) -> Iterable[FrameType]:
-    while frame is not None and frame.f_globals.get("__name__") != "everyway.language.behaviour":
+    while frame is not None and frame.f_globals.get("__name__") != "everyway.language.semantics.behaviour":
         yield frame
         frame = frame.f_back

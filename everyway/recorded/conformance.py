@@ -30,12 +30,12 @@ from everyway.language import (
     UsageError,
     did_you_mean,
 )
-from everyway.language.behaviour import Answer, NeedsCell
 from everyway.language.faults import FAULTS
 from everyway.language.handler import Occasion, handler_groups, handlers_of
-from everyway.language.handler_outcome import HandlerOutcome
 from everyway.language.message import Call, Envelope
 from everyway.language.node import after_crash
+from everyway.language.semantics.behaviour import Answer, NeedsCell
+from everyway.language.semantics.handler_outcome import HandlerOutcome
 from everyway.support.naming import enumerated, spaced
 from everyway.support.quantity import Count
 

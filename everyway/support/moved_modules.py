@@ -17,6 +17,7 @@ _MOVES = {
         "language",
         "support",
     ): "components deprecation duration errors naming printable quantity spelling units",
+    ("language", "language.semantics"): "behaviour call_changes handler_outcome livelocks",
     ("language", "language.time"): "clocks timed_system timing",
     ("explorer", "explorer.control"): "limits stop_reason",
     ("code", "code.databases"): "database",

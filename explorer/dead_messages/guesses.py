@@ -19,13 +19,13 @@ from everyway.explorer.tables.parts import NodeValue
 from everyway.explorer.tables.protocol import ProtocolTables
 from everyway.inspection.attributes import per_class
 from everyway.language.action import Action, Kind
-from everyway.language.behaviour import NeedsCell
 from everyway.language.faults import Faults
 from everyway.language.message import Envelope
 from everyway.language.network import Bag, Link, MessageSet, Network
 from everyway.language.node import Server
 from everyway.language.observer import Event, Observer
 from everyway.language.recording import Recorder
+from everyway.language.semantics.behaviour import NeedsCell
 from everyway.support.errors import ModelError
 
 

@@ -24,10 +24,10 @@ from everyway.explorer.tables.shared import SharedTables, _Cells
 from everyway.explorer.tables.transitions import TableMove
 from everyway.explorer.time_limit import TimeLimit
 from everyway.invariants.consistency import EverSeen
-from everyway.language.behaviour import NeedsCell
 from everyway.language.faults import FAULT_KINDS, UNLIMITED
 from everyway.language.observer import Event
 from everyway.language.reads import Read
+from everyway.language.semantics.behaviour import NeedsCell
 from everyway.language.shared import Act, Shared, acts
 from everyway.language.system import System
 

@@ -14,7 +14,7 @@ from contextlib import suppress
 import numpy as np
 
 from everyway.explorer.verdict import Path, as_path
-from everyway.language.runs import (
+from everyway.language.semantics.runs import (
     ends_in,
     follow,
 )

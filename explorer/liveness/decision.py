@@ -10,7 +10,7 @@ from everyway.invariants.automaton import automaton_of
 from everyway.invariants.fair_runs import ClassOf, lasso_satisfies, unfairness
 from everyway.invariants.property import Broken, Property
 from everyway.invariants.temporal import Formula, negated
-from everyway.language.runs import (
+from everyway.language.semantics.runs import (
     Transition,
     ends_in,
     follow,

@@ -9,15 +9,15 @@ from typing import NamedTuple, cast
 from attrs import evolve
 
 from everyway.language.action import Action, Kind
-from everyway.language.behaviour import Answer
 from everyway.language.faults import Timeouts
 from everyway.language.handler import Occasion
-from everyway.language.handler_outcome import HandlerOutcome
 from everyway.language.message import Envelope
 from everyway.language.network import Network
 from everyway.language.node import Node, after_crash, after_wipe
 from everyway.language.observer import Event
+from everyway.language.semantics.behaviour import Answer
 from everyway.language.semantics.fault_steps import as_wipes
+from everyway.language.semantics.handler_outcome import HandlerOutcome
 from everyway.language.semantics.resending import copy_limit
 from everyway.language.system import System
 from everyway.language.world import World

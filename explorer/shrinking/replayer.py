@@ -12,7 +12,7 @@ from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.property import Property
 from everyway.language.action import Action
 from everyway.language.message import Envelope
-from everyway.language.runs import (
+from everyway.language.semantics.runs import (
     route_of,
     similarity,
     steps_like,

@@ -6,7 +6,7 @@ from collections.abc import Hashable, Mapping, Sequence
 from typing import Any, NamedTuple, cast
 
 from everyway.explorer.renaming import RenamingCache
-from everyway.language.behaviour import NeedsCell
+from everyway.language.semantics.behaviour import NeedsCell
 from everyway.language.shared import Act, ActionRunner
 from everyway.language.variables import MissingCell
 

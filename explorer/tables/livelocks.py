@@ -12,7 +12,7 @@ from typing import Any
 import numpy as np
 from attrs import evolve
 
-from everyway.language.livelocks import MAX_LOOKAHEAD_WORLDS
+from everyway.language.semantics.livelocks import MAX_LOOKAHEAD_WORLDS
 from everyway.support.components import components_of
 
 from .arrays import NONE, RowSet, slices

@@ -8,4 +8,7 @@ computes the world after a step, and ``queries.py`` calls the handlers.
 
 ``resending.py`` says which copies a poll or retry withholds. ``polls.py`` finds the messages that stem from one, in the
 steps that ``local_steps.py`` lists.
+
+``behaviour.py`` calls handlers and caches their results (``handler_outcome.py``, ``call_changes.py``). ``livelocks.py``
+finds the bottom SCCs in which late timeouts fire. ``runs.py`` follows the steps of a given run.
 """

@@ -12,7 +12,6 @@ from attrs import fields_dict
 
 from everyway.inspection.places import place_in_model
 from everyway.language.action import Action
-from everyway.language.behaviour import Behaviour
 from everyway.language.declaration import check_arguments, check_declared
 from everyway.language.fairness import Fairness
 from everyway.language.faults import FAULT_KINDS, Budget, Faults, Scope, Timeouts
@@ -29,6 +28,7 @@ from everyway.language.variables import Entry, lay_out_variables
 from everyway.language.world import Roster, World
 from everyway.support.errors import EverywayError, ModelError, UsageError
 
+from .behaviour import Behaviour
 from .declarations import (
     check_tones,
     names_for,

@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from enum import Enum
 from typing import Any, TypeVar
 
-from everyway.language.behaviour import check_hashable
 from everyway.language.copying import with_fields
 from everyway.language.declaration import call_declaration, check_declared, own_annotations
 from everyway.language.message import Envelope, NodeId
@@ -17,6 +16,8 @@ from everyway.language.observer import Observer
 from everyway.language.protocol import TONES, Protocol
 from everyway.support.errors import ModelError, UsageError, did_you_mean
 from everyway.support.naming import order_key
+
+from .behaviour import check_hashable
 
 E = TypeVar("E", bound=Enum)
 

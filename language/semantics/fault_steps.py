@@ -11,12 +11,12 @@ from attrs import evolve
 from everyway.language.action import Action, Kind
 from everyway.language.calls import endings
 from everyway.language.handler import Occasion
-from everyway.language.handler_outcome import HandlerOutcome
 from everyway.language.message import Envelope, NodeId
 from everyway.language.node import Node, after_wipe
 from everyway.language.world import World
 
 from .configuration import Configuration
+from .handler_outcome import HandlerOutcome
 from .queries import query
 from .updates import (
     apply_crash,

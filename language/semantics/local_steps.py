@@ -15,13 +15,14 @@ from functools import partial
 
 from attrs import fields
 
-from everyway.language.behaviour import NOTHING, Answer, Behaviour, NeedsCell, Seen
 from everyway.language.handler import Occasion, handler_groups, handlers_for, message_handlers
-from everyway.language.handler_outcome import HandlerOutcome
 from everyway.language.message import Envelope, NodeId
 from everyway.language.node import Node, Server, after_crash
 from everyway.language.variables import Entry, VariableLayout
 from everyway.support.errors import EverywayError, ModelError
+
+from .behaviour import NOTHING, Answer, Behaviour, NeedsCell, Seen
+from .handler_outcome import HandlerOutcome
 
 MAX_QUERIES = 3_000
 MAX_RANK = 32

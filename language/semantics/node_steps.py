@@ -8,12 +8,12 @@ from functools import partial
 from everyway.language.action import Action, Kind
 from everyway.language.faults import Timeouts
 from everyway.language.handler import Occasion, handler_groups
-from everyway.language.handler_outcome import HandlerOutcome
 from everyway.language.message import NodeId
 from everyway.language.node import Node
 from everyway.language.world import World
 
 from .configuration import Configuration
+from .handler_outcome import HandlerOutcome
 from .queries import query
 from .updates import (
     apply_outcome,

@@ -20,10 +20,10 @@ from attrs import define, field
 
 from everyway.language.action import Action
 from everyway.language.copying import with_fields
-from everyway.language.handler_outcome import HandlerOutcome
 from everyway.language.message import Call, Envelope, NodeId
 from everyway.language.node import Node, Process
 
+from .handler_outcome import HandlerOutcome
 from .local_steps import LocalStep
 
 MAX_COPIES = 4

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from everyway.language.behaviour import NOTHING, Answer, NeedsCell
-from everyway.language.handler_outcome import HandlerOutcome
 from everyway.language.world import World
+
+from .behaviour import NOTHING, Answer, NeedsCell
+from .handler_outcome import HandlerOutcome
 
 
 def query(world: World, ask: Callable[..., Answer], *question: Any) -> tuple[HandlerOutcome, ...]:

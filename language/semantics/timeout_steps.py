@@ -12,13 +12,13 @@ from everyway.language.boundary import boundary_of
 from everyway.language.code_timers import Wait
 from everyway.language.faults import Timeouts
 from everyway.language.handler import Occasion, handler_groups
-from everyway.language.handler_outcome import HandlerOutcome
-from everyway.language.livelocks import BottomComponent, BottomComponents
 from everyway.language.message import Envelope, NodeId
 from everyway.language.network import Network
 from everyway.language.world import World
 
 from .configuration import Configuration
+from .handler_outcome import HandlerOutcome
+from .livelocks import BottomComponent, BottomComponents
 from .node_steps import node_outcomes, ordinary_steps, outcomes_on
 from .queries import query
 from .updates import (

@@ -9,19 +9,19 @@ from typing import Any
 from attrs import evolve, fields_dict
 
 from everyway.language.action import Action, Kind
-from everyway.language.call_changes import Change
 from everyway.language.calls import changes
 from everyway.language.code_timers import TimerUpdate, advance
 from everyway.language.faults import FAULT_KINDS
 from everyway.language.finding import REQUESTS_MERGED
-from everyway.language.handler_outcome import HandlerOutcome
 from everyway.language.message import Call, Envelope, NodeId
 from everyway.language.network import Link
 from everyway.language.node import Node, after_crash
 from everyway.language.observer import Event
 from everyway.language.world import World
 
+from .call_changes import Change
 from .configuration import Configuration
+from .handler_outcome import HandlerOutcome
 from .resending import note_withheld, withheld_messages
 
 

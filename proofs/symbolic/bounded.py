@@ -14,7 +14,7 @@ from attrs import frozen
 from everyway.explorer import Visit
 from everyway.explorer.verdict import as_path
 from everyway.language import EverywayError, World
-from everyway.language.runs import (
+from everyway.language.semantics.runs import (
     Transition,
     follow,
 )

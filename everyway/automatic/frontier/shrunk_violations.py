@@ -26,7 +26,7 @@ from everyway.invariants.property import PropertyKind
 from everyway.language import EverywayError, System
 from everyway.language.action import is_fault
 from everyway.language.faults import FAULTS, Faults
-from everyway.language.runs import (
+from everyway.language.semantics.runs import (
     Transition,
     follow,
 )

@@ -41,8 +41,8 @@ from everyway.code.programming_errors import describe_error, origin_of
 from everyway.code.state.snapshot import ValueSnapshot
 from everyway.inspection.ownership import Owner, owner_of
 from everyway.language import ModelError, NodeId
-from everyway.language.call_changes import CallEnd, Change, RequestNumbering
 from everyway.language.message import Call
+from everyway.language.semantics.call_changes import CallEnd, Change, RequestNumbering
 from everyway.language.step import Send
 from everyway.support.naming import enumerated, order_key, spaced
 

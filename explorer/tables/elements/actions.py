@@ -19,7 +19,7 @@ from everyway.explorer.renaming import rename_nodes
 from everyway.explorer.tables.symmetry.symmetry import Symmetry
 from everyway.explorer.tables.transitions import TableMove, TransitionTables, continue_with
 from everyway.explorer.time_limit import TimeLimit
-from everyway.language.behaviour import NeedsCell
+from everyway.language.semantics.behaviour import NeedsCell
 from everyway.language.shared import Act, Shared, acts, outcomes
 from everyway.language.variables import Now, run_with_each_pick
 from everyway.support.naming import element_order_key, order_key

@@ -12,7 +12,7 @@ from typing import Any
 
 from everyway.explorer.renaming import rename_nodes
 from everyway.explorer.tables.action_cache import ActionCache
-from everyway.language.behaviour import NeedsCell
+from everyway.language.semantics.behaviour import NeedsCell
 from everyway.language.shared import Act
 
 from .orbits import Names, find_orbit_by_swaps

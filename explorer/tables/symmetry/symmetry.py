@@ -20,9 +20,9 @@ import numpy as np
 from everyway.explorer.renaming import IDENTITY, digest, serialize
 from everyway.explorer.tables.parts import ProtocolParts
 from everyway.language.action import Action
-from everyway.language.behaviour import Answer, NeedsCell
-from everyway.language.handler_outcome import HandlerOutcome
 from everyway.language.observer import Event, Observer
+from everyway.language.semantics.behaviour import Answer, NeedsCell
+from everyway.language.semantics.handler_outcome import HandlerOutcome
 from everyway.language.shared import Shared, groups_of
 from everyway.language.system import System
 from everyway.language.transition_system import fault_budgets

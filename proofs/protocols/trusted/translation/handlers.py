@@ -1,4 +1,4 @@
-"""Calls a handler. Where ``language.behaviour`` would reject its result, the path ends with an exception."""
+"""Calls a handler. Where ``language.semantics.behaviour`` would reject its result, the path ends with an exception."""
 
 from __future__ import annotations
 

@@ -12,9 +12,9 @@ from collections.abc import Hashable
 import attrs
 
 from everyway.language import Action, Event, Kind, Network, Step, Timeouts
-from everyway.language.behaviour import KINDS
 from everyway.language.handler import Handler, Occasion, handlers_for
 from everyway.language.node import is_exempt, survives
+from everyway.language.semantics.behaviour import KINDS
 from everyway.proofs.protocols.trusted.cells import GHOST, NETWORK, UP, Updates
 from everyway.proofs.protocols.trusted.faults import Coverage
 from everyway.proofs.protocols.trusted.interpreter.interpreter import Interpreter

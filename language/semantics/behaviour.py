@@ -20,24 +20,24 @@ from attrs import evolve, frozen
 from attrs.exceptions import FrozenInstanceError
 
 from everyway.inspection.places import origin
+from everyway.language.action import Action, Kind
+from everyway.language.calls import after_step, received
+from everyway.language.code_timers import Wait
+from everyway.language.copying import with_fields
+from everyway.language.declaration import check_declared
+from everyway.language.finding import Finding, request_waited
+from everyway.language.handler import Handler, Occasion, handlers_for, message_handlers
+from everyway.language.message import Call, Envelope, NodeId
+from everyway.language.node import Node, Process, Server, role_of
+from everyway.language.purity.determinism import PURITY_RULE, SetOrder, rebuild, set_order_was_used
+from everyway.language.purity.equality import SeenValues, field_names
+from everyway.language.purity.model_code import ModelCode
+from everyway.language.step import LATER, Step
+from everyway.language.variables import Entry, MissingCell, Now, Read, VariableLayout, run_with_each_pick
 from everyway.support.errors import EverywayError, ModelError, PlacedError, did_you_mean
 from everyway.support.naming import enumerated, order_key, shown
 
-from .action import Action, Kind
-from .calls import after_step, received
-from .code_timers import Wait
-from .copying import with_fields
-from .declaration import check_declared
-from .finding import Finding, request_waited
-from .handler import Handler, Occasion, handlers_for, message_handlers
 from .handler_outcome import HandlerOutcome
-from .message import Call, Envelope, NodeId
-from .node import Node, Process, Server, role_of
-from .purity.determinism import PURITY_RULE, SetOrder, rebuild, set_order_was_used
-from .purity.equality import SeenValues, field_names
-from .purity.model_code import ModelCode
-from .step import LATER, Step
-from .variables import Entry, MissingCell, Now, Read, VariableLayout, run_with_each_pick
 
 KINDS = {
     Occasion.DELIVERY: Kind.DELIVERY,

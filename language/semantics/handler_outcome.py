@@ -6,11 +6,12 @@ from collections.abc import Collection
 
 from attrs import evolve, frozen
 
-from .action import Action, Kind
+from everyway.language.action import Action, Kind
+from everyway.language.code_timers import TimerUpdate
+from everyway.language.message import Envelope, NodeId
+from everyway.language.node import Node
+
 from .call_changes import Change
-from .code_timers import TimerUpdate
-from .message import Envelope, NodeId
-from .node import Node
 
 
 @frozen

@@ -11,11 +11,10 @@ from collections.abc import Callable, Collection, Iterable
 
 from attrs import evolve, frozen
 
+from everyway.language.action import Action
+from everyway.language.message import Envelope, NodeId
+from everyway.language.world import World
 from everyway.support.components import components_of
-
-from .action import Action
-from .message import Envelope, NodeId
-from .world import World
 
 MAX_LOOKAHEAD_WORLDS = 100_000
 """Maximum number of states in the look-ahead. It is needed for systems that count their polls and never cycle."""

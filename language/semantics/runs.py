@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any, TypeVar
 
-from .action import Action, Kind
-from .faults import Timeouts
-from .message import Envelope
-from .shared import Act
-from .system import System
-from .transition_system import TransitionSystem
+from everyway.language.action import Action, Kind
+from everyway.language.faults import Timeouts
+from everyway.language.message import Envelope
+from everyway.language.shared import Act
+from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem
 
 Transition = tuple[Any, Any]
 """An action and the state that it leads to. A run begins with None and its first state."""

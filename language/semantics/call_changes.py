@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from attrs import evolve, frozen
 
-from .message import NodeId
-from .network import Link
+from everyway.language.message import NodeId
+from everyway.language.network import Link
 
 
 @frozen
