@@ -11,9 +11,13 @@ from attrs import evolve, frozen
 
 from everyway.api.check import check
 from everyway.api.report import Report
-from everyway.api.signals import last_signal_time
 from everyway.explorer import Limits, Outcome
 from everyway.explorer.check import find_property
+from everyway.explorer.control.interrupts import (
+    acknowledge_interrupt,
+    propagating_interrupts,
+    raise_if_interrupted,
+)
 from everyway.invariants import Property, always
 from everyway.language import FAULT_KINDS, ModelError, Protocol, System, Timeouts
 from everyway.language.assumption import check_assumptions
@@ -164,6 +168,7 @@ def prove_protocol(
                 result = evolve(result, are_hints_supplied=True)
             results[position] = _answer(protocol, result, own_hints, entry, settings, checks_first)
     except KeyboardInterrupt:
+        acknowledge_interrupt()
         return ProtocolProof(protocol, tuple(results), tuple(skipped), is_interrupted=True)
     unlisted = [] if properties else [name for result in results for name in result.attempt.unlisted]
     return ProtocolProof(protocol, tuple(results), tuple(skipped), unlisted=tuple(dict.fromkeys(unlisted)))
@@ -184,11 +189,9 @@ def _validate(protocol: Protocol, without: Collection[str], fixed: Collection[st
 
 def _interruptible(settings: Settings) -> Settings:
     """Return settings with which progress raises ``KeyboardInterrupt`` after a signal, even if z3 swallowed it."""
-    signalled = last_signal_time()
 
     def on_progress(words: str) -> None:
-        if last_signal_time() != signalled:
-            raise KeyboardInterrupt
+        raise_if_interrupted()
         settings.on_progress(words)
 
     return evolve(settings, on_progress=on_progress)
@@ -342,6 +345,7 @@ def _with_fewer_faults(found: Report, protocol: Protocol, promise: Property, bud
     return found
 
 
+@propagating_interrupts()
 def _check(protocol: Protocol, promise: Property, budgets: Any, limits: Limits) -> Report | None:
     """Return the report of a check if it finds a violation."""
     try:
