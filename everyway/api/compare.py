@@ -10,7 +10,7 @@ import time
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Unpack
 
-from attrs import evolve, fields, frozen, has
+from attrs import frozen
 
 from everyway.explorer import Limits, Outcome, Path, Visit
 from everyway.explorer.check import Check, Properties
@@ -18,11 +18,8 @@ from everyway.explorer.control.building import build_within
 from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
 from everyway.invariants.property import PropertyKind
 from everyway.language import Action, EverywayError, Model, System, Timing, UsageError
-from everyway.language.semantics.runs import (
-    Transition,
-    follow,
-    similarity,
-)
+from everyway.language.copying import independent_parameters, with_parameters
+from everyway.language.semantics.runs import Transition, follow, similarity
 from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.support.quantity import parse_duration
 from everyway.support.spelling import normalize_name
@@ -209,9 +206,9 @@ def _decide(name: str, system: TransitionSystem, timing: Timing | None, left: fl
 def _with_same_bounds(system: TransitionSystem, found: Break) -> Any:
     """Return ``system`` with the faults of a violation, and with those of its parameters that the model has."""
     model: Model = model_of(system)
-    known = {field.name for field in fields(type(model))} if has(type(model)) else set()
+    known = independent_parameters(model)
     parameters = {name: value for name, value in found.combination.parameters.items() if name in known}
-    model = evolve(model, **parameters) if parameters else model
+    model = with_parameters(model, parameters)
     if not isinstance(system, System):
         return model
     return System(
