@@ -24,7 +24,8 @@ from everyway import (
     simulate,
     volatile,
 )
-from everyway.explorer import engine, searching, time_limit
+from everyway.explorer import searching, time_limit
+from everyway.explorer.engines import tables
 
 
 def think_if(is_time: bool) -> None:
@@ -175,12 +176,13 @@ def test_plain_systems_stop_too(thinks_at, states):
 
 
 class Clock:
-    """A clock that advances one second on every call."""
+    """A clock that advances one second on every call of the main thread. The calls of watchdogs vary with the load."""
 
     seconds = 0.0
 
     def monotonic(self) -> float:
-        self.seconds += 1
+        if threading.current_thread() is threading.main_thread():
+            self.seconds += 1
         return self.seconds
 
 
@@ -200,7 +202,7 @@ class Alike(Counters):
 def test_a_restart_without_symmetry_gets_no_extra_time(monkeypatch):
     clock = Clock()
     monkeypatch.setattr(time_limit, "GRACE_SECONDS", math.inf)
-    for module in (time_limit, engine, searching):
+    for module in (time_limit, tables, searching):
         monkeypatch.setattr(module, "time", clock)
 
     def seconds_of(**how):
