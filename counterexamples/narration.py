@@ -159,4 +159,4 @@ def _names(state: Any) -> Collection[str]:
 
 
 def _full_stop(words: str) -> str:
-    return words if words.endswith((".", "!", "?")) else words + "."
+    return words if words.endswith((".", "!", "?", "。")) else words + "."

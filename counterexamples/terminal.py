@@ -9,17 +9,16 @@ from __future__ import annotations
 
 import io
 import itertools
-import unicodedata
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
-from attrs import define, field, frozen
+from attrs import define, evolve, field, frozen
 from rich.cells import cell_len
 from rich.text import Text
 
 from everyway.support.deprecation import accept_old_keywords, alias_attribute, deprecated
 from everyway.support.naming import enumerated
-from everyway.support.printable import printable
+from everyway.support.printable import encodable, printable
 
 from .drawing.layout import WRITES_HEADING, Mark, Route, lay_out, start_values
 from .drawing.metrics import cut, pieces
@@ -84,15 +83,14 @@ class Glyphs:
     good: str = "✓"
     ellipsis: str = "…"
     is_ascii: bool = False
+    encoding: str = field(default="ascii", kw_only=True)
+    """If ``is_ascii``: the encoding whose letters are kept."""
 
     def written(self, words: str) -> str:
         """Return text on one line, with control characters escaped; in ASCII if ``is_ascii``."""
         words = printable(words)
         if self.is_ascii:
-            # Decompose accented letters, so that the base letter survives.
-            decomposed = unicodedata.normalize("NFKD", words.translate(_ASCII))
-            bare = "".join(c for c in decomposed if not unicodedata.combining(c))
-            words = bare.encode("ascii", "replace").decode()
+            words = encodable(words.translate(_ASCII), self.encoding)
         # The only unprintable characters left are unusual spaces. Drop the variation selector, because it changes the
         # width that rich measures for the preceding character.
         return "".join(c if c.isprintable() else " " for c in words if c != "\N{VARIATION SELECTOR-16}")
@@ -170,15 +168,21 @@ class TerminalDiagram:
     width: int | None = None
     ascii_only: bool = False
     explanation: Explanation | None = None
+    encoding: str = field(default="ascii", kw_only=True)
 
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
         width = min(self.width or options.max_width, options.max_width)
-        glyphs = PLAIN if self.ascii_only else FINE
+        glyphs = evolve(PLAIN, encoding=self.encoding) if self.ascii_only else FINE
         yield from _Painter(self.trace, width, glyphs, self.explanation).lines()
 
 
 def to_terminal(
-    trace: Trace, width: int | None = None, ascii_only: bool = False, explanation: Explanation | None = None
+    trace: Trace,
+    width: int | None = None,
+    ascii_only: bool = False,
+    explanation: Explanation | None = None,
+    *,
+    encoding: str = "ascii",
 ) -> TerminalDiagram:
     """Return a rich renderable for a trace.
 
@@ -187,8 +191,9 @@ def to_terminal(
         width: in columns; by default that of the terminal.
         ascii_only: whether to use only ASCII characters.
         explanation: the explanation of the violation, to print below the diagram.
+        encoding: with ``ascii_only``, the model's own words keep the characters that this encoding has.
     """
-    return TerminalDiagram(trace, width, ascii_only, explanation)
+    return TerminalDiagram(trace, width, ascii_only, explanation, encoding=encoding)
 
 
 def to_text(trace: Trace, width: int = 80, ascii_only: bool = False) -> str:

@@ -37,7 +37,7 @@ from everyway.support.printable import printable
 
 from .options import ReportOptions
 from .summary import ASCII_MARKS, MARKS, STYLES, print_picture_hint, print_section
-from .terminal import TO_ASCII, console, print_json, say, supports_unicode
+from .terminal import console, plain_encoding, print_json, say, supports_unicode, to_plain
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -86,7 +86,7 @@ def print_frontier(
         }
         print_json({**values, **(base or {})}, ascii_only=options.ascii)
         return
-    out = console()
+    out = console(ascii_only=options.ascii)
     ascii_only = options.ascii or not supports_unicode(out)
     print_heading(frontier, out, ascii_only)
     sections = {
@@ -161,7 +161,7 @@ def _print_table(frontier: Frontier, out: Console, ascii_only: bool) -> None:
     for standing in standings:
         (mark, style), name = _mark(frontier, standing, ascii_only), printable(standing.property.name)
         if ascii_only:
-            name = name.translate(TO_ASCII).encode("ascii", "replace").decode()
+            name = to_plain(name, out)
         text = Text.assemble((f" {mark}".ljust(3), style), (name, "bold"))
         if len(text) > indent:
             out.print(text)
@@ -224,4 +224,6 @@ def print_trace(
     out.print()
     label = Text(printable(title), style=KNOWN_LIMIT_STYLE)
     out.rule(label, style="dim", characters="-" if ascii_only else "─", align="left")
-    out.print(to_terminal(trace, ascii_only=ascii_only, explanation=explanation))
+    out.print(
+        to_terminal(trace, ascii_only=ascii_only, explanation=explanation, encoding=plain_encoding(out))
+    )

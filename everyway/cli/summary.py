@@ -116,7 +116,14 @@ def print_run(console: Console, trace: Trace, explanation: Explanation | None = 
     """Print the diagram of a run."""
     from everyway.counterexamples.terminal import to_terminal
 
-    console.print(to_terminal(trace, ascii_only=not supports_unicode(console), explanation=explanation))
+    console.print(
+        to_terminal(
+            trace,
+            ascii_only=not supports_unicode(console),
+            explanation=explanation,
+            encoding=console.encoding,
+        )
+    )
 
 
 def print_picture_hint(console: Console, ascii_only: bool = False) -> None:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, TextIO
 
 import typer
 
-from everyway.support.printable import is_printable, printable, printable_lines
+from everyway.support.printable import encodable, is_printable, printable, printable_lines
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -107,9 +107,14 @@ def supports_unicode(console: Console) -> bool:
     return True
 
 
-def to_ascii(text: str) -> str:
-    """Replace the symbols of reports by ASCII characters, and other characters outside ASCII by "?"."""
-    return text.translate(TO_ASCII).encode("ascii", "replace").decode()
+def plain_encoding(console: Console) -> str:
+    """Return the encoding for text with ASCII symbols. A console that has all symbols gets it only by ``--ascii``."""
+    return "ascii" if supports_unicode(console) else console.encoding
+
+
+def to_plain(text: str, console: Console) -> str:
+    """Replace the symbols of reports by ASCII characters, and other characters only if the console lacks them."""
+    return encodable(text.translate(TO_ASCII), plain_encoding(console))
 
 
 def say(
@@ -130,7 +135,7 @@ def say(
 
     lead, words = printable(lead), printable_lines(words)
     if ascii_only or not supports_unicode(console):
-        lead, words = to_ascii(lead), to_ascii(words)
+        lead, words = to_plain(lead, console), to_plain(words, console)
     if lead and (not words or len(lead) >= column):
         console.print(Text(lead, style=lead_style, no_wrap=True, overflow="ellipsis"))
         if not words:

@@ -30,3 +30,20 @@ def printable_lines(text: str) -> str:
 def is_printable(character: str) -> bool:
     """Return whether a character is printable or a space."""
     return character.isprintable() or unicodedata.category(character) == "Zs"
+
+
+def encodable(text: str, encoding: str) -> str:
+    """Replace each character that an encoding lacks: an accented letter by its base letter, and others by "?".
+
+    >>> encodable("Zoë, Андрей, 東京", "cp1251")
+    'Zoe, Андрей, ??'
+    """
+
+    def replace(character: str) -> str:
+        if character.encode(encoding, "ignore"):
+            return character
+        parts = unicodedata.normalize("NFKD", character)
+        bare = "".join(part for part in parts if not unicodedata.combining(part))
+        return bare.encode(encoding, "replace").decode(encoding)
+
+    return text if text.isascii() else "".join(map(replace, text))

@@ -35,7 +35,7 @@ def prove_by_induction(theory: type[Theory], name: str, model: str, options: Pro
         proof = prove(
             theory.specification(), SolverLimits(options.timeout), queries=options.save_queries, watch=watch
         )
-    out = console()
+    out = console(ascii_only=options.ascii)
     ascii_only = options.ascii or not supports_unicode(out)
     explored: tuple[RefinementResult, ...] = ()
     if options.bridge and proof.outcome is Outcome.PROVED:

@@ -42,7 +42,7 @@ def find_lemmas(theory: type[Theory], name: str, options: ProofOptions) -> int:
         found, seen = _infer(theory, options, watch or (lambda name: None))
         found = confirm_goals(found)
     outcome = found.outcome
-    out = console()
+    out = console(ascii_only=options.ascii)
     ascii_only = options.ascii or not supports_unicode(out)
     if options.json:
         print_json(invariant_as_json(name, theory, found, outcome), ascii_only=ascii_only)

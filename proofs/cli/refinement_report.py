@@ -49,7 +49,7 @@ def print_refinement(
     if output.json:
         print_json({**as_json(report), "bridge": refinement_as_json(comparison)}, ascii_only=output.ascii)
         return
-    out = console()
+    out = console(ascii_only=output.ascii)
     ascii_only = output.ascii or not supports_unicode(out)
     print_report(report, ReportOptions(ascii=ascii_only, quiet=True))
     for number, line in enumerate(describe_size(comparison)):

@@ -63,7 +63,7 @@ def prove_cap(
     if output.json:
         print_json(cap_as_json(report), ascii_only=output.ascii)
     else:
-        out = console()
+        out = console(ascii_only=output.ascii)
         print_cap_report(report, out, ascii_only=output.ascii)
         for path in saved:
             say(out, f"saved {path}", ascii_only=output.ascii)

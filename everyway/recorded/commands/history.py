@@ -13,7 +13,7 @@ from everyway.cli.command import command
 from everyway.cli.options import FormatOptions, ThemeOption
 from everyway.cli.pictures import NOTHING_TO_DRAW
 from everyway.cli.summary import STYLES, mark_of
-from everyway.cli.terminal import console, print_json, say, supports_unicode, to_ascii
+from everyway.cli.terminal import console, print_json, say, supports_unicode, to_plain
 from everyway.counterexamples.drawing.converters import svg_to_png
 from everyway.counterexamples.drawing.timeline import timeline_lines, timeline_svg
 from everyway.explorer import Outcome
@@ -143,11 +143,13 @@ def _print(report: HistoryReport, out: Console) -> None:
 
 def _print_violation(report: HistoryReport, out: Console) -> None:
     sentence, ascii_only = reason(report) or "", not supports_unicode(out)
-    say(out, _to_ascii(sentence) if ascii_only else sentence)
+    say(out, _to_plain(sentence, out) if ascii_only else sentence)
     out.print()
     rows = intervals(report)
     if ascii_only:
-        rows = [evolve(row, label=_to_ascii(row.label), process=_to_ascii(row.process)) for row in rows]
+        rows = [
+            evolve(row, label=_to_plain(row.label, out), process=_to_plain(row.process, out)) for row in rows
+        ]
     styles = ["dim", *("bold red" if row.is_unexplained else "" for row in rows)]
     for line, style in zip(timeline_lines(rows, out.width, ascii_only=ascii_only), styles, strict=True):
         out.print(line, style=style, markup=False, no_wrap=True, overflow="crop")
@@ -155,8 +157,8 @@ def _print_violation(report: HistoryReport, out: Console) -> None:
         say(out, note, "dim")
 
 
-def _to_ascii(text: str) -> str:
-    return to_ascii(text.replace("→", "->").replace("…", "..."))
+def _to_plain(text: str, out: Console) -> str:
+    return to_plain(text.replace("→", "->").replace("…", "..."), out)
 
 
 def _save_timeline(report: HistoryReport, path: Path, theme: Any) -> str:

@@ -1,0 +1,48 @@
+"""A model's own words survive in any script, or a warning says that they do not."""
+
+import io
+
+import pytest
+
+from everyway import always, check
+from everyway.cli.terminal import console, plain_encoding, say
+from everyway.counterexamples.drawing.converters import svg_to_png
+from everyway.counterexamples.terminal import to_terminal
+
+
+class Greeting:
+    def initial(self):
+        return [0]
+
+    def steps(self, count):
+        return [("张三 + Андрей", 1)]
+
+
+@pytest.mark.parametrize(
+    ("encoding", "ascii_only", "expected"),
+    [("cp936", False, "张三 + Андрей"), ("cp1251", False, "?? + Андрей"), ("cp936", True, "?? + ??????")],
+)
+def test_a_terminal_loses_only_what_its_encoding_lacks(encoding, ascii_only, expected):
+    report = check(Greeting(), always(lambda count: count == 0, name="silence"))
+    out = console(io.TextIOWrapper(io.BytesIO(), encoding=encoding), ascii_only=ascii_only)
+    with out.capture() as captured:
+        say(out, "张三 + Андрей ≤ 2")
+        out.print(to_terminal(report.trace(report.shown()), ascii_only=True, encoding=plain_encoding(out)))
+    line, diagram = captured.get().split("\n", 1)
+    assert line == f"{expected} <= 2"
+    assert expected in diagram
+
+
+def png_of(text):
+    return svg_to_png(
+        f'<svg xmlns="http://www.w3.org/2000/svg" width="60" height="30"><text y="20">{text}</text></svg>'
+    )
+
+
+def test_a_png_warns_exactly_if_it_cannot_tell_two_names_apart(caplog):
+    assert (png_of("张三") == png_of("李四")) == ("no installed font has 张 三," in caplog.text)
+
+
+def test_the_symbols_of_pictures_need_no_other_font(caplog):
+    png_of("é → ≤ · … “”\N{NO-BREAK SPACE}")
+    assert caplog.messages == []
