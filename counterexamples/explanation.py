@@ -144,12 +144,6 @@ def causes_and_writes(trace: Trace) -> tuple[list[tuple[int, str]], list[tuple[i
     return sorted(causes.items()), writes
 
 
-def innocent_writers(trace: Trace) -> set[int]:
-    """Return the blamed steps that are neither marked nor faults. Their writes are shown in amber instead of red."""
-    faults = {step.number for step in trace.steps if step.is_fault}
-    return set(trace.blamed - faults - set(trace.marked)) if trace.marked else set()
-
-
 def blamed_steps(trace: Trace) -> Iterator[tuple[int, str]]:
     """Yield the number of each blamed step, with the values that it wrote or else its description. 0 is the start."""
     steps = sorted({cause.step for cause in trace.blame})

@@ -299,6 +299,7 @@ def draw_pictures(folder: Path) -> None:
 
     for name, command in PICTURES.items():
         _everyway(command, "--theme", "auto", "--diagram", str(folder / f"{name}.svg"))
+    _everyway(PICTURES["3pc-partition"], "--theme", "auto", "--graph", str(folder / "3pc-states.svg"))
     (folder / "route.svg").write_text(route_svg(), encoding="utf-8")
 
 

@@ -39,9 +39,13 @@ def select_columns(trace: Trace) -> list[Column]:
     states = [values_of(state) for state in trace.states]
     locations = list(dict.fromkeys(location for state in states for location in state))
     blamed = {(cause.node, cause.field) for cause in trace.blame}
+    racing: set[Location] = set()
     for cause in trace.root_causes:
         owners = ("", trace.steps[cause.step - 1].node or "")
         blamed.update(itertools.product(owners, cause.fields))
+        if cause.after and not cause.fields:  # a race is about what its two steps write
+            changes = trace.steps[cause.after - 1].changes + trace.steps[cause.step - 1].changes
+            racing.update((change.where, change.field) for change in changes)
 
     def column(location: Location) -> Column:
         return Column(*location, tuple(format_value(state.get(location)) for state in states))
@@ -49,7 +53,9 @@ def select_columns(trace: Trace) -> list[Column]:
     def varies(column: Column) -> bool:
         return len(set(column.values)) > 1
 
-    columns = [column(location) for location in locations if location[1] in trace.read or location in blamed]
+    columns = [
+        column(location) for location in locations if location[1] in trace.read or location in blamed | racing
+    ]
     if not any(
         map(varies, columns)
     ):  # the promise reads an observer, or waits for something that never happens
@@ -57,7 +63,12 @@ def select_columns(trace: Trace) -> list[Column]:
         columns += others or filter(varies, map(column, locations))
     columns = columns or [column(location) for location in locations]
     ranked = sorted(
-        columns, key=lambda column: ((column.owner, column.name) not in blamed, not varies(column))
+        columns,
+        key=lambda column: (
+            (column.owner, column.name) not in blamed,
+            not varies(column),
+            column.name not in trace.read,
+        ),
     )
     kept = [column for column in columns if column in ranked[:MAX_COLUMNS]]
     owners_in_order = [*trace.initial, ""]

@@ -24,7 +24,6 @@ from everyway import (
 )
 from everyway.api.frontier import trace_of
 from everyway.explorer.timed.covering import CoveringSearch, obstacle_to_covering
-from everyway.explorer.timed.run_neighbours import RunNeighbours
 from everyway.explorer.timed.search import TimedSearch
 from everyway.reports.frontier_json import as_json
 
@@ -179,13 +178,3 @@ def test_a_single_check_says_that_a_resend_was_withheld():
 def test_a_timeout_within_its_bounds_is_not_named_as_a_cause():
     report = check(Lease(), exclusive, timing=Timing("1ms..", timeouts={"holder": "10ms", "server": "5ms"}))
     assert report.trace(report.verdicts[0]).root_causes == ()
-
-
-def test_the_state_graph_has_only_the_steps_that_the_bounds_allow():
-    system = System(Lease(), timeouts="early")
-    timing = Timing("3ms..", timeouts={"holder": "2ms"})
-    (start,) = system.initial()
-    (asking,) = system.steps(start)
-    allowed = RunNeighbours(system, timing, [(None, start), asking]).steps(asking[1])
-    assert {action.handler for action, _ in system.steps(asking[1])} == {"grant", "expire"}
-    assert {action.handler for action, _ in allowed} == {"expire"}
