@@ -173,7 +173,8 @@ class _Printer:
     """Prints a line for each promise, then the theorems, and then the evidence on the other promises."""
 
     def __init__(self, proof: ProtocolProof, options: ProofOptions) -> None:
-        self._proof, self._options, self._out = proof, options, console()
+        self._proof, self._options = proof, options
+        self._out = console(ascii_only=options.ascii)
         self._line = partial(say, self._out, ascii_only=options.ascii)
         self._section = partial(print_section, self._out, ascii_only=options.ascii)
 

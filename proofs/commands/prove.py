@@ -231,7 +231,7 @@ def _print_theorems(output: FormatOptions) -> None:
         ]
         print_json(values, ascii_only=output.ascii)
         return
-    out = console()
+    out = console(ascii_only=output.ascii)
     column = max(len(name) for name in THEOREMS) + 2
     for name, one in THEOREMS.items():
         say(out, one.sentence, lead=name, lead_style="bold", column=column, ascii_only=output.ascii)
