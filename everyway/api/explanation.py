@@ -31,6 +31,7 @@ from everyway.explorer.vacuity import faults_that_never_struck
 from everyway.invariants.property import PropertyKind
 from everyway.language import FAULT_KINDS, Action, EverywayError, Kind, Model, Protocol, System, Timeouts
 from everyway.language.action import is_fault
+from everyway.language.copying import construct, constructor_fields, independent_parameters
 from everyway.language.faults import FAULTS, UNLIMITED
 from everyway.language.transition_system import TransitionSystem, has_parts, initial_nodes, model_of
 
@@ -263,14 +264,14 @@ def _experiments(
 
 def _check_of_original(check: Check, model: Model, name: str) -> Check:
     """Return the same check for the protocol that ``model`` is a variant of, with the same size parameters."""
-    kind = type(model).textbook()
+    kind: type = type(model).textbook()
     own = {field.name: field.default for field in attrs.fields(type(model))}
     values = {
-        parameter.name: getattr(model, parameter.name)
-        for parameter in kind.parameters()
-        if parameter.name in own
+        parameter: value
+        for parameter, value in independent_parameters(model).items()
+        if parameter in constructor_fields(kind) and (type(value) is int or value != own[parameter])
     }
-    textbook = kind(**{k: v for k, v in values.items() if type(v) is int or v != own[k]})
+    textbook: Model = construct(kind, values)
     system: Model | System = textbook
     if isinstance(check.system, System) and isinstance(textbook, Protocol):
         system = check.system.replace(protocol=textbook)
