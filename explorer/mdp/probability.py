@@ -14,6 +14,7 @@ from attrs import field, frozen
 from everyway.invariants.property import Property, PropertyKind
 from everyway.invariants.temporal import has_goal
 from everyway.language.action import is_fault, is_repair
+from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import ModelError, UsageError
 from everyway.support.naming import enumerated, spaced
@@ -47,6 +48,8 @@ class Probability:
     least_strategy: Mapping[Any, Any] = field(eq=False, repr=False)
     """The adversary's strategy for the minimum probability: its action in each relevant state."""
     most_strategy: Mapping[Any, Any] = field(eq=False, repr=False)
+    assumptions: tuple[str, ...] = ()
+    """The rules of the semantics that left out real behaviour, such as a withheld copy."""
 
     def __str__(self) -> str:
         span = f"{self.least:.6g}" if self.least == self.most else f"{self.least:.6g} to {self.most:.6g}"
@@ -62,7 +65,10 @@ class Probability:
         choice = (
             "by an adversary: who acts, what arrives and what fails" if self.has_adversary else "no adversary"
         )
-        return f"probability {span}, expected {steps}, in {self.states:,} states ({chance}; {choice})"
+        assumed = "".join(f"; assumes: {text}" for text in self.assumptions)
+        return (
+            f"probability {span}, expected {steps}, in {self.states:,} states ({chance}; {choice}){assumed}"
+        )
 
 
 def probability(
@@ -92,6 +98,7 @@ def probability(
     most, most_policy = process.greatest_probability(goals)
     min_reward, _ = process.least_reward(goals)
     max_reward, _ = process.greatest_reward(goals)
+    rules = system.applied_rules if isinstance(system, System) else ()
     return Probability(
         least=float(min(least[k] for k in graph.starts)),
         most=float(max(most[k] for k in graph.starts)),
@@ -103,6 +110,7 @@ def probability(
         has_adversary=len(graph.starts) > 1 or any(len(choices) > 1 for choices in graph.alternatives),
         least_strategy=graph.strategy(least_policy),
         most_strategy=graph.strategy(most_policy),
+        assumptions=tuple(sorted(rule.text for rule in rules)),
     )
 
 

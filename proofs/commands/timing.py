@@ -142,6 +142,8 @@ def _print(found: Region, sides: list[Sides], name: str, system: System, termina
         write(meaning, "dim", lead="" if number else "solving for", column=13)
     if parameters.given.rules or parameters.given.drift:
         write(str(parameters.given), "dim", lead="given", column=13)
+    for assumption in found.assumptions:
+        write(assumption, "yellow", lead="assumes", column=13)
     terminal.print()
     if found.is_complete and not found.broken:
         write(f"{name} holds for all values of these times", "green")

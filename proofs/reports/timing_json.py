@@ -23,6 +23,7 @@ def timing_as_json(found: Region, sides: list[Sides], name: str, subject: str, b
             *found.parameters.waits,
         ],
         "given": str(found.parameters.given),
+        "assumptions": list(found.assumptions),
         "is_complete": found.is_complete,
         "stopped": found.stopped or None,
         "holds": [format_cell(found, cell) for cell in found.kept],

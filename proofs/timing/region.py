@@ -25,6 +25,7 @@ from everyway.explorer import Limits, Outcome
 from everyway.explorer.timed.search import Assumptions, TimedSearch
 from everyway.invariants.property import Property
 from everyway.language.system import System
+from everyway.language.time.timing import with_timing
 from everyway.proofs.solver import Answer, Engine, answer_of, new_context, new_solver
 from everyway.support.errors import EverywayError
 from everyway.support.quantity import Count, Duration, parse_count, parse_duration
@@ -56,6 +57,8 @@ class Region:
     stopped: str = ""
     """The limit that stopped the search, if any."""
     seconds: float = 0.0
+    assumptions: tuple[str, ...] = ()
+    """The rules of the semantics that left out real behaviour at some point."""
 
     @property
     def is_complete(self) -> bool:
@@ -285,6 +288,7 @@ def region(
     space = _Space(parameters)
     limits = limits or Limits()
     decisions = zones = 0
+    assumptions: set[str] = set()
     is_relevant = relevant_states(system, prop, None if max_seconds is None else max_seconds / 4)
     stopped = ""
     unknown = space.unknown()
@@ -298,7 +302,9 @@ def region(
         if max_seconds is not None:
             left = max(max_seconds - (time.monotonic() - started), 0.1)
             limits = evolve(limits, max_seconds=left)
-        outcome, cell, visited = decide(system, prop, parameters, unknown, limits, is_relevant)
+        timed = with_timing(system, parameters.timing(unknown))
+        outcome, cell, visited = decide(timed, prop, parameters, unknown, limits, is_relevant)
+        assumptions.update(rule.text for rule in timed.applied_rules)
         decisions += 1
         zones += visited
         if outcome is Outcome.UNKNOWN:
@@ -309,7 +315,10 @@ def region(
             on_progress(len(space.broken), len(space.kept))
         unknown = space.unknown()
     broken, kept = (tuple(space.broken), tuple(space.kept)) if unknown else space.simplified()
-    return Region(parameters, broken, kept, decisions, zones, unknown, stopped, time.monotonic() - started)
+    seconds = time.monotonic() - started
+    return Region(
+        parameters, broken, kept, decisions, zones, unknown, stopped, seconds, tuple(sorted(assumptions))
+    )
 
 
 def _contradicts(solver: Any, formula: Any) -> bool:

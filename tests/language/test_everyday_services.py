@@ -13,6 +13,7 @@ from everyway import (
     Node,
     Process,
     Protocol,
+    System,
     Timing,
     always,
     check,
@@ -21,8 +22,13 @@ from everyway import (
     durable,
     eventually,
     on,
+    probability,
+    simulate,
     timeout,
 )
+from everyway.language.finding import POLL_WITHHELD
+from everyway.proofs.timing.parameters import parameters_of
+from everyway.proofs.timing.region import region
 from everyway.testing import AssumptionWarning, assert_holds
 
 ENGINES = [{"engine": "reference"}, {}, {"engine": "diagrams"}, {"reduce": True}]
@@ -228,6 +234,16 @@ def test_assertions_and_the_automatic_search_state_the_rule():
         assert_holds(protocol, no_gap, timeouts="early")
     found = climb(protocol, [no_gap], within=math.inf, max_work=1, workers=1)
     assert [finding.code for finding in found.findings if finding.is_assumption] == WITHHELD
+
+
+def test_walks_probabilities_and_regions_of_timings_state_the_rule():
+    def polling():
+        return System(service(Proxy(), a=Poller()), timeouts="early")
+
+    assert simulate(polling(), no_gap, walks=5).assumptions == (POLL_WITHHELD,)
+    assert str(probability(polling(), lambda world: world["store"].polls == 2)).endswith(POLL_WITHHELD.text)
+    period = parameters_of(polling(), Timing(), is_delay_unknown=False)
+    assert region(polling(), no_gap, period, max_decisions=1).assumptions == (POLL_WITHHELD.text,)
 
 
 @pytest.mark.parametrize("network", ["bag", "fifo"])
