@@ -37,6 +37,8 @@ def test_the_full_report_of_two_phase_commit(everyway):
         " ✗ non-blocking        violated in 2 steps: P1 waits for ever while C is down\n"
         " ✓ commit is possible  possible: reached in 7 steps\n"
         "\n"
+        "assumes   an unchanged node does not resend a message that is still in flight\n"
+        "\n"
         "visited   190 states, 377 transitions, depth 8\n"
         "          1 initial state, 45 states where a run ends, in 0.05 s\n"
         "          states that differ only in the names of P1 and P2 count as one\n"

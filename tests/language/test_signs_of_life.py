@@ -24,6 +24,7 @@ from everyway import (
 )
 from everyway.explorer.provenance.provenance import Provenance
 from everyway.explorer.tables.search import TableSearch
+from everyway.language.finding import POLL_WITHHELD
 
 
 class Beat(Message): ...
@@ -99,7 +100,7 @@ def outcomes(report):
 def test_an_answered_heartbeat_resets_the_timeout(engine, reply):
     report = check(Office(reply), engine=engine)
     assert outcomes(report) == [Outcome.HOLDS, Outcome.VIOLATED]
-    assert report.assumptions == ()
+    assert report.assumptions == (() if reply == "stay and answer" else (POLL_WITHHELD,))
 
 
 def test_the_timeout_fires_once_the_leader_has_crashed():
@@ -125,8 +126,9 @@ def test_on_a_set_network_the_trace_says_that_repeated_messages_do_not_count():
 @pytest.mark.parametrize("promise", ["keeps its office", "is replaced"])
 def test_the_report_says_why_it_fires_whatever_the_verdict(engine, promise):
     assert [finding.text for finding in check(Office("send"), promise, engine=engine).assumptions] == [
+        POLL_WITHHELD.text,
         "follower: timeout take_over fires although beat from leader keeps arriving: a mere reply is no sign of life; "
-        "begin the step with self.stay(), as in self.stay().send(...), if it should reset the timeout"
+        "begin the step with self.stay(), as in self.stay().send(...), if it should reset the timeout",
     ]
 
 
