@@ -160,12 +160,6 @@ class TimedSearch(BoundedSearch):
         for location in self.graph.starts():
             yield location, Zone.zero(self.graph.clock_count(location), parameters)
 
-    def initial_states(self) -> Iterator[tuple[Location, Zone]]:
-        """Yield the initial locations, each with the clock values until a step must be taken."""
-        for location, zone in self._starts():
-            if (staying := self._staying(location, zone)) is not None:
-                yield location, staying
-
     def _expand(self, number: int) -> list[int]:
         node = self._nodes[number]
         is_last = self.limits.max_depth is not None and node.depth >= self.limits.max_depth
