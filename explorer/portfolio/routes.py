@@ -19,7 +19,8 @@ from .roles import First, Recount, Remainder, Rescue, Retry, Role, Shorten, Supp
 
 SMALL_STATES, SMALL_ZONES = 200_000, 1_000
 """The size of a search that takes about a second, and gives shortest counterexamples."""
-SMALL_WORK = 2
+SMALL_WORK, SMALL_ZONE_WORK = 2, 0.5
+"""The work of a first try. Zones need this limit too, as each copy of a message adds steps to every zone."""
 RESCUE_WORK = 60
 """The work of an engine that nobody asked for, after the limit on states. One unit takes about a second."""
 
@@ -90,7 +91,7 @@ def _reduced_opening(check: Check) -> Route:
 def _timed_route(check: Check) -> Route:
     after_covering = [
         Stage(Remainder(), ZONES),
-        Stage(Shorten(), ZONES, max_states=SMALL_ZONES),
+        Stage(Shorten(), ZONES, max_states=SMALL_ZONES, max_work=SMALL_ZONE_WORK),
     ]
     if check.reduce:
         return [Stage(First(), COVERING), *after_covering]
@@ -98,7 +99,7 @@ def _timed_route(check: Check) -> Route:
     if has_any_duplicates and any(not COVERING.obstacle(check, prop) for prop in check.properties):
         # Each further copy of a message gives new zones, so only covering can finish.
         return [
-            Stage(First(), ZONES, max_states=SMALL_ZONES),
+            Stage(First(), ZONES, max_states=SMALL_ZONES, max_work=SMALL_ZONE_WORK),
             Stage(Retry(), COVERING),
             *after_covering,
         ]

@@ -17,6 +17,9 @@ from everyway.language.time.timed_system import TICK, TimedSystem, TimedWorld
 from everyway.language.time.timing import Timing
 from everyway.language.world import is_progress
 
+USUAL_MESSAGES = 16
+"""Each message in flight beyond this number adds to the work of a step, which must copy its clock."""
+
 
 class TimedSample(Sample):
     """A sample whose states are worlds with clock values. The other arguments are those of ``Sample``."""
@@ -58,6 +61,13 @@ class TimedSample(Sample):
         if prop.kind is PropertyKind.POSSIBLE:
             return Property(prop.name, prop.kind, holds)
         return Property(prop.name, PropertyKind.ALWAYS, holds, when=applies_to_state)
+
+    def _choose(self, number: int) -> list[int]:
+        work_before = self.work
+        successors = super()._choose(number)
+        further_messages = max(0, len(self.states[number].copies) - USUAL_MESSAGES)
+        self.work += (self.work - work_before) * further_messages
+        return successors
 
     def worlds(self) -> list[Any]:
         """Return the states without their clocks."""
