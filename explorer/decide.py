@@ -40,6 +40,8 @@ class Decision(Generic[Search_co]):
 
     search: Search_co
     audit: Audit
+    operations: int
+    """The operations of the search, without those that answered the audit."""
     has_user_code: bool = False
     """Whether the purity test has found code of the user's."""
     is_fully_audited: bool = False
@@ -78,11 +80,12 @@ def decide(
     purity = None if audit_level is AuditLevel.NONE else Purity(check.system, check.properties)
     search = engine.search(check, allowance)
     verdicts = search.verdicts()
+    operations = search.operations
     growth = None
     if finds_growth and search.stopped_by in RESUMABLE_REASONS:
         growth = search.time_limit.try_call(search.growth)
     if purity is None:
-        return Decision(search, Audit(verdicts), growth=growth)
+        return Decision(search, Audit(verdicts), operations, growth=growth)
 
     is_full = _needs_full_audit(audit_level, purity, search, verdicts)
     audited = audit(
@@ -95,7 +98,9 @@ def decide(
         starts=starts,
         min_work=None if is_full else SMALL_AUDIT_WORK,
     )
-    return Decision(search, audited, purity.has_user_code, is_full and audited.is_finished, growth)
+    return Decision(
+        search, audited, operations, purity.has_user_code, is_full and audited.is_finished, growth
+    )
 
 
 def _needs_full_audit(

@@ -220,6 +220,14 @@ def test_only_decide_audits_a_search() -> None:
     assert users_of({"audit"}, "everyway.explorer.audit") == {"explorer.decide"}
 
 
+def test_no_verdict_comes_from_an_unaudited_search() -> None:
+    assert users_of({"explore"}) == {
+        *("explorer", "explorer.deprecated", "explorer.portfolio"),  # they export the public function
+        "recorded.conformance",  # it needs the states, and checks no promise
+        "proofs.synthesis.demands",  # it uses the reference explorer
+    }
+
+
 def part_of(module: str) -> str | None:
     for part, roots in PARTS.items():
         if any(f"{module}.".startswith(f"everyway.{root}.") for root in roots):

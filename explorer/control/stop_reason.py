@@ -20,9 +20,9 @@ class StopReason(StrEnum):
     AUDIT = "audit"
     """The search ended, but the audit found that it differs from the reference semantics."""
     MAX_WORK = "max_work"
-    """The reduced search has used the work that it was given. Another engine then takes over."""
+    """The engine has used the work that it was given. Another one may then take over."""
     NOT_REDUCIBLE = "not_reducible"
-    """A condition of the reduced search does not hold. Another engine then takes over."""
+    """The engine does not apply to the check. Another one then takes over."""
     WALKS = "walks"
     """A simulation took all its walks."""
 

@@ -36,7 +36,7 @@ class CombinedSearch(Explored):
         self.time_limit = (started[-1] if started else self._main).time_limit
         self.statistics = self._main.statistics
         self.statistics.seconds = seconds
-        self.statistics.engine_note = "; ".join(filter(None, [*history.notes, self.statistics.engine_note]))
+        self.statistics.engine_note = "; ".join(history.notes)
         for other in self._others:
             self._add_occurrences(other)
 
@@ -48,7 +48,7 @@ class CombinedSearch(Explored):
         for name, count in other.statistics.premises.items():
             if name not in known:
                 statistics.premises[name] = max(statistics.premises[name], count)
-        if not is_exact:
+        if not (is_exact and other.is_over_approximation):
             statistics.action_counts |= other.statistics.action_counts
             statistics.sent |= other.statistics.sent
         if other.is_complete:

@@ -6,7 +6,9 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from everyway.explorer import Check, explore
+from everyway.explorer import Check
+from everyway.explorer.decide import decide
+from everyway.explorer.portfolio import PORTFOLIO
 from everyway.language import Faults, System, at_most
 from everyway.support.quantity import Count, Duration, parse_count, parse_duration
 
@@ -240,8 +242,8 @@ def recheck_model(model: SynthesisedRegister, partitions: bool) -> Recheck:
     """Check all promises of a synthesised model with the table engine, including liveness."""
     faults = Faults(partitions=at_most(1), heals=at_most(0)) if partitions else Faults()
     system = System(model, faults)
-    exploration = explore(Check(system, model.promises()))
-    again = explore(Check(System(model, faults, fairness=KEEPS_READING), [convergent]))
-    decided = (*exploration.verdicts(), *again.verdicts())
+    first = decide(Check(system, model.promises()), PORTFOLIO)
+    again = decide(Check(System(model, faults, fairness=KEEPS_READING), [convergent]), PORTFOLIO)
+    decided = (*first.verdicts, *again.verdicts)
     verdicts = tuple((v.property.name, v.outcome.value) for v in decided)
-    return Recheck(partitions, verdicts, exploration.statistics.states)
+    return Recheck(partitions, verdicts, first.search.statistics.states)

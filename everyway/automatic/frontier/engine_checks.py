@@ -38,7 +38,7 @@ def check_with_diagrams(check: Check, allowance: Allowance, audit_level: AuditLe
         )
     return evolve(
         result,
-        effort=Effort(diagram_work=search.operations / OPERATIONS_PER_WORK),
+        effort=Effort(diagram_work=decision.operations / OPERATIONS_PER_WORK),
         parts_read=parts_read(check.system, check.properties, search.reads_of),
     )
 
@@ -49,7 +49,7 @@ def check_with_reductions(check: Check, allowance: Allowance, audit_level: Audit
     purity_cases = MAX_FIRST_STATES * len(check.properties) if decision.is_fully_audited else 0
     return evolve(
         CheckResult.of(check, decision),
-        effort=Effort(reduced_operations=decision.search.operations, purity_cases=purity_cases),
+        effort=Effort(reduced_operations=decision.operations, purity_cases=purity_cases),
         max_work=allowance.max_work if decision.search.is_out_of_work else 0,
         is_from_reduced_search=True,
     )
