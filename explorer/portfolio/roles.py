@@ -63,7 +63,7 @@ class Retry(Role):
     def describe(self, history: History, result: StageResult) -> Iterator[str]:
         is_back_at_first = result.engine == history.results[0].engine
         if not is_back_at_first:
-            states = counted(history.last.search.statistics.states, "state")
+            states = _size(history.last)
             yield f"{history.last.engine} gave up at {states}; {result.engine} took over"
 
 
@@ -93,7 +93,7 @@ class Remainder(Role):
         last = history.last
         decided = [verdict.property for verdict in last.decided]
         if decided:
-            states = counted(last.search.statistics.states, "state")
+            states = _size(last)
             yield f"{last.engine} decided {_names(decided)} in {states}"
         elif last.is_refused or not result.check.properties:
             yield f"{last.engine} was not used: {last.search.limit_description}"
@@ -198,6 +198,10 @@ def _describe_handover(previous: StageResult, result: StageResult) -> Iterator[s
             by_reason.setdefault(reason, []).append(prop)
     for reason, properties in by_reason.items():
         yield f"{result.engine} checked {_names(properties)}: {reason}"
+
+
+def _size(result: StageResult) -> str:
+    return counted(result.search.statistics.states, "zone" if result.check.timing else "state")
 
 
 def _names(properties: Iterable[Property]) -> str:

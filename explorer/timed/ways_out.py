@@ -19,6 +19,8 @@ from .search import TimedSearch
 from .zone import Zone
 
 Zones = dict[Location, list[Zone]]
+TRANSITIONS_PER_STATE = 5
+"""Limits the transitions of a continuation too: with any number of duplicates, a zone has ever more of them."""
 
 
 def ways_out(search: TimedSearch, prop: Property, max_states: int) -> list[tuple[Action, ...]] | None:
@@ -28,7 +30,7 @@ def ways_out(search: TimedSearch, prop: Property, max_states: int) -> list[tuple
     """
     if prop not in search.properties or search.properties.index(prop) not in search.found:
         return None  # another engine has found the counterexample
-    states_left = max_states
+    states_left, max_transitions = max_states, TRANSITIONS_PER_STATE * max_states
     states, edges = search.way_of(search.properties.index(prop))
     safe: Zones = {}
     doomed: Zones = {}
@@ -46,7 +48,9 @@ def ways_out(search: TimedSearch, prop: Property, max_states: int) -> list[tuple
             # A step may lead to several zones, and is a way out only if all of them are safe.
             if fates.get(step, True):
                 left = Limits(max_states=max(states_left, 0))
-                rest = _Continuation(search, prop, (edge.target, after), safe, doomed, left).run()
+                rest = _Continuation(
+                    search, prop, (edge.target, after), safe, doomed, left, max_transitions
+                ).run()
                 states_left -= rest.statistics.states
                 if rest.found:
                     for place, values in rest.way_of(0)[0]:
@@ -71,8 +75,16 @@ class _Continuation(TimedSearch):
         safe: Zones,
         doomed: Zones,
         limits: Limits,
+        max_transitions: int,
     ) -> None:
-        super().__init__(search.system, search.timing, (prop,), limits=limits, stop_when_decided=True)
+        super().__init__(
+            search.system,
+            search.timing,
+            (prop,),
+            limits=limits,
+            stop_when_decided=True,
+            max_transitions=max_transitions,
+        )
         self.clocks, self.bounds, self.graph = search.clocks, search.bounds, search.graph
         self.passed = {place: list(zones) for place, zones in safe.items()}
         self._begins, self._doomed = begins, doomed
