@@ -60,6 +60,12 @@ class Violation:
         return 0 if self.path is None else len(self.path) - 1
 
 
+def _count_faults(path: Path) -> dict[str, int]:
+    actions = [visit.action for visit in path[1:]]
+    counts = {name: sum(map(kind.is_spent_by, actions)) for name, kind in FAULTS.items()}
+    return {name: count for name, count in counts.items() if count}
+
+
 def _load_coverage(stored: Coverage | Mapping[str, Any] | None) -> Coverage | None:
     return Coverage(**stored) if isinstance(stored, Mapping) else stored
 
@@ -118,6 +124,8 @@ class CheckResult:
     """Whether a reduced search ran it. Its states are then no measure of size, and it knows of no spent budget."""
     irreducible: frozenset[str] = field(default=frozenset(), converter=_names)
     """The names of the promises that the reduced search cannot decide, however long it runs."""
+    witness_faults: Mapping[str, Mapping[str, int]] = field(factory=dict, eq=False)
+    """For each ``possible`` promise that was reached, how many faults of each kind the run to it has."""
 
     @classmethod
     def of(cls, check: Check, decision: Decision[Explored], actions: Iterable[Any] = ()) -> CheckResult:
@@ -143,6 +151,11 @@ class CheckResult:
             stuck_call=search.time_limit.stuck_call,
             difference=audited.difference,
             irreducible=frozenset(prop.name for prop in check.properties if search.obstacle_to(prop)),
+            witness_faults={
+                verdict.property.name: _count_faults(verdict.path)
+                for verdict in decision.verdicts
+                if verdict.outcome is Outcome.HOLDS and verdict.path and isinstance(check.system, System)
+            },
         )
 
     @classmethod

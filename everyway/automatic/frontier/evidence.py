@@ -59,6 +59,7 @@ class Evidence:
             self.check = template.check(model, evolve(faults, restarts=restarts))
             system = self.check.system
         self.axes = tuple(axes_of(system) if axes is None else axes)
+        self._has_given_axes = axes is not None
         self.space = ConfigurationSpace(
             model, self.axes, system.faults if isinstance(system, System) else None
         )
@@ -89,6 +90,8 @@ class Evidence:
         """How a check differed from the reference semantics, if an audit found that. Nothing holds after that."""
         self.unreached: dict[str, set[Configuration]] = {}
         """For each ``possible`` promise, the configurations in which no state satisfies it."""
+        self._witness_faults: dict[tuple[str, Configuration], Mapping[str, int]] = {}
+        """For a ``possible`` promise and a configuration in which it was reached: the faults of that run."""
         self.occurred_alone: dict[str, int] = {}
         """For each kind of fault that occurs without any other: the most that one run is known to have."""
         self.restarts_repair: dict[str, bool] = {}
@@ -126,6 +129,8 @@ class Evidence:
                 added.append(self._may_need_less(name, config))
                 self.violations[name].clear()
             self.held[name].add(config)
+        for name, counts in result.witness_faults.items():
+            self._witness_faults[name, config] = counts
         if not result.is_from_reduced_search:
             self._add_size(config, result)
         elif result.held:
@@ -215,6 +220,16 @@ class Evidence:
                 self.violations[name], self.held[name], self.unreached[name] = {}, set(), set()
                 self.restarts_repair[name] = restarts_repair(prop, names_used([prop]))
 
+    def used_by_witness(self, name: str, config: Configuration) -> Configuration:
+        """For a goal that was reached in a configuration, return that with only the faults which the run has."""
+        counts = self._witness_faults.get((name, config))
+        if counts is None or name in self.reading_budgets:
+            return config
+        levels = zip(self.axes, config, strict=True)
+        used = tuple(counts.get(axis.name, 0) if axis.is_fault else level for axis, level in levels)
+        # An unspent restart can matter: messages to a crashed node are dropped only while it may restart.
+        return config if used in self.unreached[name] else used
+
     # Bugs.
 
     def needed(self, name: str, config: Configuration) -> tuple[Configuration, Violation]:
@@ -295,8 +310,10 @@ class Evidence:
         kind, space = self.properties[name].kind, self.space
         if self.deciding_configuration(name, config) != config:
             return True
-        if name == NO_HANDLER_FAILS.name and not space.is_within_assumptions(name, config):
-            return True  # an assert may rely on the assumptions
+        if name == NO_HANDLER_FAILS.name and not (
+            self._has_given_axes or space.is_within_assumptions(name, config)
+        ):
+            return True  # an assert may rely on the assumptions, unless the caller asks for more faults
         if name in self.reading_budgets and is_unlimited(config):
             return True  # without a limit, it sees a budget that no number leaves
         if kind is PropertyKind.POSSIBLE:  # larger budgets only add reachable states

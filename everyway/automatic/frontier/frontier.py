@@ -524,7 +524,9 @@ def _standing(climb: Climb, extent: Extent, prop: Property, breaks: tuple[Break,
     held, needs = climb.held[prop.name], None
     outcome = Outcome.HOLDS if climb.space.default in held or budgets.checked else Outcome.UNKNOWN
     if prop.kind is PropertyKind.POSSIBLE and held and climb.space.default not in held:
-        needs = combination(climb, min(held, key=lambda config: (_distance(climb, config), config)))
+        used = sorted(climb.used_by_witness(prop.name, config) for config in held)
+        fewest = min((combination(climb, config) for config in used), key=lambda faults: faults.size)
+        needs = fewest if fewest.size else None
         outcome, budgets = Outcome.HOLDS, evolve(budgets, checked=())
     if any(one.is_mistake for one in breaks):
         outcome = Outcome.VIOLATED

@@ -42,11 +42,18 @@ from .configurations import is_unlimited
 from .diagram_policy import DIAGRAM_WIDTH
 from .engine_checks import REDUCED_WIDTH
 
-FORMAT = "everyway-climb/5"
-READABLE = (FORMAT, "everyway-climb/4", "everyway-climb/3", "everyway-climb/2", "everyway-climb/1")
+FORMAT = "everyway-climb/6"
+READABLE = (
+    FORMAT,
+    "everyway-climb/5",
+    "everyway-climb/4",
+    "everyway-climb/3",
+    "everyway-climb/2",
+    "everyway-climb/1",
+)
 """The formats that can be continued. Format 1 has only the sources of its provenance; 1 and 2 have no work counts.
 Formats 1 to 3 have neither unlimited faults nor checks with a work limit. Formats 1 to 4 have neither the reads of the
-promises nor results of the reduced search."""
+promises nor results of the reduced search. Formats 1 to 5 lack the faults of witnesses."""
 NAME = "climb.jsonl"
 """The journal file. Its first line describes the search; every other line has a result, or the inputs of a check."""
 NOT_REPRODUCIBLE = (StopReason.MAX_SECONDS, StopReason.MAX_MEMORY, StopReason.INTERRUPT)

@@ -102,7 +102,8 @@ class SharedTableSearch(TableSearch):
             return evolve(decide_temporal(self, prop, []), is_shortest=False)
         if prop.kind is PropertyKind.POSSIBLE:
             if prop in self.found:
-                return Verdict(prop, Outcome.HOLDS)
+                number, _ = self.found[prop]
+                return Verdict(prop, Outcome.HOLDS, self.path_to(number), is_shortest=False)
             is_exhaustive = self.is_complete and not self.statistics.pruned
             return Verdict(prop, Outcome.VIOLATED if is_exhaustive else Outcome.UNKNOWN)
         if prop.kind is PropertyKind.RECOVERABLE:

@@ -26,6 +26,7 @@ from everyway.support.errors import UndeclaredFieldError
 
 from .cached_checker import CachedChecker, CheckResult
 from .engine_checks import REDUCED_WIDTH, check_with_diagrams, check_with_reductions, check_with_zones
+from .handler_errors import with_handler_promise
 from .novelty_schedule import Attempt
 
 MAX_CACHED_CHECKERS = 12
@@ -53,7 +54,7 @@ class CheckTemplate:
         """
         options: Any = dict(self.options)
         check = Check.of(model, self.properties, faults=faults, stop_when_decided=True, **options)
-        check = check.with_implicit_promises()
+        check = with_handler_promise(check.with_implicit_promises())
         return evolve(check, properties=[one for one in check.properties if one.name not in self.excluded])
 
 
