@@ -298,8 +298,9 @@ class Evidence:
         With fewer, the budget would keep a node down, which the model excludes. Safety promises need no such rule:
         their counterexamples are finite, and the node can restart afterwards.
         """
-        is_about_whole_runs = self.properties[name].kind in REPAIRABLE
-        return self._are_restarts_fair and self.space.allows_all_restarts and is_about_whole_runs
+        prop = self.properties[name]
+        may_use_restarts = prop.kind in REPAIRABLE and prop.repairs
+        return self._are_restarts_fair and self.space.allows_all_restarts and may_use_restarts
 
     def deciding_configuration(self, name: str, config: Configuration) -> Configuration:
         """Return the configuration whose check decides a promise in a given one; see ``relies_on_restarts``."""
