@@ -39,6 +39,8 @@ START_OUTSIDE_BOUNDARY = Finding(
 )
 DEAD_ACTION = "action-never-happened"
 """The code of the notice that an action of a ``Shared`` model was never enabled."""
+FAIR_REPAIRS = "fair-repairs"
+"""The code of the assumption that crashed nodes restart or partitions heal."""
 _NO_MESSAGES = "no node sends a message"
 
 

@@ -22,6 +22,7 @@ FINDERS = (
     "vacuity.py",
     "purity.py",
     "audit.py",
+    "satisfied_by_fault.py",
     "slips/misspellings.py",
     "slips/detection.py",
     "../everyway/api/check.py",
@@ -33,9 +34,8 @@ FINDERS = (
 def test_every_code_of_a_finding_is_documented():
     explorer = DOCUMENT.parent.parent / "explorer"
     source = "".join((explorer / name).read_text(encoding="utf-8") for name in FINDERS)
-    codes = set(
-        re.findall(r'(?:Finding\(\s*|(?:DEAD_ACTION|ENGINE_FAULT|SLIP|SEARCH_PRUNED) = )"([a-z-]+)"', source)
-    )
+    constants = "DEAD_ACTION|ENGINE_FAULT|FAIR_REPAIRS|SATISFIED_BY_FAULT|SLIP|SEARCH_PRUNED"
+    codes = set(re.findall(rf'(?:Finding\(\s*|(?:{constants}) = )"([a-z-]+)"', source))
     assert codes
     assert codes == set(re.findall(r'`"([a-z]+-[a-z-]+)"`', sections()["A finding"]))
 

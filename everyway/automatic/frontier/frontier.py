@@ -20,7 +20,7 @@ from everyway.explorer.implicit import is_implicit
 from everyway.explorer.purity import Purity
 from everyway.explorer.sample import Sample
 from everyway.explorer.satisfied_by_fault import SATISFIED_BY_FAULT, find_satisfied_by_fault
-from everyway.explorer.vacuity import cannot_occur
+from everyway.explorer.vacuity import FAIR_REPAIRS, cannot_occur
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language import EverywayError, Faults
@@ -481,7 +481,7 @@ def _fair_repairs(climb: Climb) -> Iterator[Finding]:
     if has_liveness and struck & {"partitions", "cuts"} and system.fairness.heals is not Strength.NONE:
         repairs.append("partitions heal")
     if repairs:
-        yield Finding("fair-repairs", f"{enumerated(repairs)}, as the fairness declares", is_assumption=True)
+        yield Finding(FAIR_REPAIRS, f"{enumerated(repairs)}, as the fairness declares", is_assumption=True)
 
 
 def _satisfied_by_faults(climb: Climb) -> Iterator[Finding]:
