@@ -62,7 +62,7 @@ class ViolationDistances:
 
     def __init__(self, search: Explored | None, seconds: float) -> None:
         self.search: Any = None if search is None else search.with_graph
-        self._search = self.search if self.search is not None and self.search.has_edges else None
+        self._search: Any = self.search if self.search is not None and self.search.has_edges else None
         self._seconds_left, self._deadline = seconds, 0.0
         self._graph: _Graph | None = None
         self._found: dict[Property, Any] = {}

@@ -25,7 +25,7 @@ class SearchSummary(Explored):
         self, limit_description: str, verdicts: Sequence[Verdict] = (), growth: Growth | None = None
     ) -> None:
         self.statistics = Statistics()
-        self.stopped_by = StopReason.NOT_REDUCIBLE
+        self.stopped_by: str = StopReason.NOT_REDUCIBLE
         self.time_limit = TimeLimit()
         self._limit_description = limit_description
         self._verdicts = tuple(verdicts)

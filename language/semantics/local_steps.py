@@ -53,7 +53,7 @@ class LocalExploration:
         self._behaviour, self._starts, self._layout = behaviour, starts, layout
         self._queue: list[tuple[int, int, Node, _Query, Seen]] = []
         self._tie_breakers = itertools.count()
-        self._values: dict[Hashable, set[Hashable]] = defaultdict(set)
+        self._values: dict[object, set[Hashable]] = defaultdict(set)
         self._states: dict[NodeId, dict[Node, int]] = defaultdict(dict)
         self._inboxes: dict[NodeId, dict[Envelope, int]] = defaultdict(dict)
         self._entries: dict[int, dict[Entry, int]] = defaultdict(dict)
@@ -97,7 +97,7 @@ class LocalExploration:
     def _push(self, rank: int, state: Node, query: _Query, seen: Seen = NOTHING) -> None:
         heapq.heappush(self._queue, (rank, next(self._tie_breakers), state, query, seen))
 
-    def _admit(self, place: Hashable, value: Hashable) -> int | None:
+    def _admit(self, place: object, value: Hashable) -> int | None:
         """Record a value and return its rank; None if it is known or exceeds a limit."""
         values = self._values[place]
         if value in values or len(values) >= MAX_RANK or len(repr(value)) > MAX_VALUE_CHARACTERS:
