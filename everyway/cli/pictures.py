@@ -6,7 +6,6 @@ The drawing code is imported lazily, because most checks draw nothing.
 from __future__ import annotations
 
 import math
-import shlex
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -20,6 +19,7 @@ from everyway.language import UsageError
 from everyway.support.naming import counted
 from everyway.support.output_files import write_file, write_python
 from everyway.support.printable import printable
+from everyway.support.shell import command_line
 
 from .options import PictureOptions
 from .terminal import results
@@ -76,7 +76,7 @@ def save_as_page(
 ) -> None:
     """Save the page that ``made`` returns when called with the command line, minus ``--report``."""
     asked = [word for word in words if word not in ("--report", str(page), f"--report={page}")]
-    write_file(page, made(shlex.join(["everyway", command, *asked])))
+    write_file(page, made(command_line(["everyway", command, *asked])))
     if not silent:
         typer.echo(printable(f"saved {page}: open it in a browser"), file=results())
 
