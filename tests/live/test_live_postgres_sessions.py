@@ -215,3 +215,30 @@ class TestConnectionOfAWiderFixture:
         assert outcomes(live, {"a": add_and_roll_back}, lambda: sql("TABLE shared")) == [[(0,)]]
         sql("CREATE TABLE own (n int)")
         db.execute("UPDATE shared SET n = 5; TABLE own; SELECT pg_advisory_lock(1)")
+
+
+@pytest.mark.parametrize(
+    ("statements", "names"),
+    [
+        (["PREPARE Upper AS SELECT 1", "DEALLOCATE UPPER"], []),
+        (["PREPARE p AS SELECT 1", "DEALLOCATE PREPARE ALL"], []),
+        (["PREPARE p AS SELECT 1", "SELECT 1 / 0; DEALLOCATE p"], ["p"]),
+        (["PREPARE p AS SELECT missing", "PREPARE p AS SELECT 1"], ["p"]),
+        ([f'PREPARE "a b" AS SELECT 1; {ADD.format(1)}; PREPARE q (int) AS SELECT $1'], ["a b", "q"]),
+        (["DO $$ BEGIN EXECUTE 'PREPARE p AS SELECT 1'; END $$"], ["p"]),
+    ],
+)
+def test_an_actor_inherits_the_prepared_statements_that_the_server_has(live, statements, names):
+    sql(ACCOUNTS)
+    with psycopg.connect(autocommit=True, prepare_threshold=None) as db:
+        for statement in statements:
+            with suppress(psycopg.Error):
+                db.execute(statement)
+        cents = balance()
+
+        def list_names():
+            return [name for [name] in db.execute("SELECT name FROM pg_prepared_statements ORDER BY 1")]
+
+        assert outcomes(live, {"a": list_names}, lambda run: (run.results["a"], balance())) == [
+            (names, cents)
+        ]

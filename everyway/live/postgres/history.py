@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable
 
 from .catalog import may_change_settings
-from .sql import mask, split
+from .sql import MAX_NAME_BYTES, prepared_name, split
 from .statements import Statements
 from .wire import SYNC, Backend, database_of, message, settings_of, simple_query, split_messages
 
@@ -17,9 +17,8 @@ WRAPPING_BEGIN = simple_query("BEGIN /* in place of the test's transaction */")
 _CUSTOM_NAME = re.compile(
     r"""(?i)(?:\bSET\s+(?:SESSION\s+|LOCAL\s+)?|set_config"?\s*\(\s*')(["\w]+(?:\.["\w]+)+)"""
 )
-_ABOUT_PREPARED = re.compile(r"(?i)PREPARE|DEALLOCATE|DISCARD")
-_PREPARE = re.compile(r'(?i)PREPARE (?!TRANSACTION\b)"?([^" (]+)')
-_DEALLOCATE = re.compile(r'(?i)DEALLOCATE (?:PREPARE )?"?([^"]+)"?$')
+_ABOUT_PREPARED = re.compile(r"(?i)\b(PREPARE|DEALLOCATE|DISCARD)\b")
+_PREPARED = "SELECT name, statement, from_sql FROM pg_catalog.pg_prepared_statements ORDER BY name"
 # Custom settings are not listed anywhere. The role comes last, because it may lack the right to set the others.
 _SETTINGS = """
 SELECT format('SELECT pg_catalog.set_config(%L, %L, false)', name, current_setting(name, true)) FROM (
@@ -40,7 +39,7 @@ class PostgresHistory:
         self._settings: list[bytes] | None = []
         self._begin: list[bytes] = []
         self.may_have_state = False
-        """Whether the session may differ from a new one in its settings, or by an open transaction."""
+        """Whether the session may differ from a new one in its settings, prepared statements or transaction."""
         self.has_new_statements = False
         """Whether it has run a statement since ``races/viewing.py`` last found it idle."""
         self.pid = ""
@@ -70,31 +69,21 @@ class PostgresHistory:
     def _follow(self, one: bytes) -> None:
         kind, name, portal = one[:1], one[5:].partition(b"\0")[0], self._statements.note([one])
         if kind == b"P" and name:
-            self._prepared[name] = one + message(b"D", b"S" + name + b"\0") + SYNC
+            self._prepared[name[:MAX_NAME_BYTES]] = one + message(b"D", b"S" + name + b"\0") + SYNC
         elif kind == b"C" and name[:1] == b"S":
-            self._prepared.pop(name[1:], None)
+            self._prepared.pop(name[1:][:MAX_NAME_BYTES], None)
         elif kind in b"QE" and portal is not None:
             text = portal.statement.sql
             self._on_statement(text)
             self.has_new_statements = True
             if may_change_settings(text) or _ABOUT_PREPARED.search(text):
-                for statement in split(portal.describe() if portal.parameters else text):
-                    self._follow_statement(statement)
+                self.may_have_state = True
+                self._custom_names.update(
+                    _CUSTOM_NAME.findall(portal.describe() if portal.parameters else text)
+                )
 
-    def _follow_statement(self, text: str) -> None:
-        masked = mask(text)
-        if masked.upper() in ("DISCARD ALL", "DEALLOCATE ALL"):
-            self._prepared.clear()
-        elif dropped := _DEALLOCATE.match(masked):
-            self._prepared.pop(dropped[1].encode(), None)
-        elif prepared := _PREPARE.match(masked):
-            self._prepared.setdefault(prepared[1].encode(), simple_query(text))
-        elif may_change_settings(text):
-            self.may_have_state = True
-            self._custom_names.update(_CUSTOM_NAME.findall(text))
-
-    def read_settings(self, session: Backend | None, functions: str) -> None:
-        """Ask the connection itself for its settings, since only the server knows which were rolled back.
+    def read_state(self, session: Backend | None, functions: str) -> None:
+        """Ask the connection for its settings and prepared statements, since only the server knows which remain.
 
         Args:
             session: the connection, or None if it cannot be asked.
@@ -106,6 +95,19 @@ class PostgresHistory:
             rows = session.query_aside(_SETTINGS.format(custom=names))
             self._settings = [simple_query(statement) for [statement] in rows]
             self._begin = [simple_query("BEGIN")] if session.status == b"T" else []
+            self._read_prepared(session)
+
+    def _read_prepared(self, session: Backend) -> None:
+        sent, self._prepared = self._prepared, {}
+        for text_name, query, from_sql in session.query_aside(_PREPARED):
+            name = text_name.encode()
+            if from_sql == "f":
+                if name in sent:  # the query above lists itself too
+                    self._prepared[name] = sent[name]
+            elif statement := _find_preparation(query, name):
+                self._prepared[name] = simple_query(statement)
+            else:
+                self._settings = None  # the state is not known
 
     def requests(self) -> list[bytes]:
         """Return the startup message, and the requests that bring a new session into the same state."""
@@ -114,3 +116,11 @@ class PostgresHistory:
         return (
             [self._startup, *self._settings, *self._prepared.values(), *self._begin] if self._startup else []
         )
+
+
+def _find_preparation(query: str, name: bytes) -> str:
+    """Return the ``PREPARE`` of a name, or "". The server keeps the whole query, whose rest must not run again."""
+    statements = split(query)
+    if len(statements) == 1:
+        return query
+    return next((text for text in reversed(statements) if prepared_name(text, "PREPARE") == name), "")

@@ -68,7 +68,7 @@ def read_databases(
         functions = databases[history.database].catalog.setting_code if history.database in databases else ""
         if (history.may_have_state or functions) and descriptor not in test_transactions:
             with borrow(descriptor) as session:
-                history.read_settings(session, functions)
+                history.read_state(session, functions)
                 if session is not None and session.status == b"T":
                     session.query(EMPTY_TRANSACTION)
     return databases

@@ -107,7 +107,7 @@ class View:
                 raise UnsupportedError("a transaction of the test has failed")
             history.pid = history.pid or backend.query_aside("SELECT pg_catalog.pg_backend_pid()")[0][0]
             if history.may_have_state:
-                history.read_settings(backend, "")
+                history.read_state(backend, "")
             if backend.status == b"I":
                 if self._can_flush:
                     backend.query_aside("SELECT pg_catalog.pg_stat_force_next_flush()")
