@@ -2,6 +2,7 @@
 
 import importlib
 import os
+import pickle
 import socket
 import sys
 import threading
@@ -174,3 +175,18 @@ def work(keys):
             server.accept()
     assert log.read_text() == "imported\n"
     assert_skipped(report, "the application uses 127.0.0.1:")
+
+
+@pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])
+@pytest.mark.parametrize("has_creator", [False, True])
+def test_an_engine_keeps_its_way_to_connect(live, driver, has_creator):
+    from everyway.live.interpreters.pickling import dumps
+
+    sqlalchemy, module = pytest.importorskip("sqlalchemy"), pytest.importorskip(driver)
+    arguments = {"options": "-c search_path=shop"}
+    options = {"creator": lambda: module.connect(**arguments)} if has_creator else {"connect_args": arguments}
+    engine = sqlalchemy.create_engine(live.database_url.replace(":", f"+{driver}:", 1), **options)
+    copy = pickle.loads(dumps(engine))
+    with copy.connect() as connection:
+        assert connection.exec_driver_sql("SHOW search_path").scalar() == "shop"
+    copy.dispose()

@@ -6,6 +6,7 @@ Here a function keeps its module, and an object that one of the user's modules h
 
 from __future__ import annotations
 
+import inspect
 import io
 import marshal
 import sys
@@ -73,11 +74,24 @@ def _reduce_client(value: Any) -> Any:
     if (redis := sys.modules.get("redis.connection")) and issubclass(kind, redis.Connection.__base__):
         return object, ()  # in another process, a pool drops its connections
     if (sqlalchemy := sys.modules.get("sqlalchemy")) and kind is sqlalchemy.Engine:
-        level, options = value.dialect._on_connect_isolation_level, dict(value.get_execution_options())
-        return partial(sqlalchemy.create_engine, isolation_level=level, execution_options=options), (
-            value.url,
-        )
+        return partial(sqlalchemy.create_engine, **_read_engine_options(value)), (value.url,)
     return None
+
+
+def _read_engine_options(engine: Any) -> dict[str, Any]:
+    """Return the arguments of SQLAlchemy's ``create_engine`` that decide how an engine's sessions behave."""
+    options = {
+        "isolation_level": engine.dialect._on_connect_isolation_level,
+        "execution_options": dict(engine.get_execution_options()),
+    }
+    creator = engine.pool._creator
+    if getattr(creator, "__module__", None) != "sqlalchemy.engine.create":
+        return options | {"creator": creator}
+    # Only this closure keeps connect_args, merged with what the dialect derives from the URL.
+    merged = inspect.getclosurevars(creator).nonlocals["cparams"]
+    _, derived = engine.dialect.create_connect_args(engine.url)
+    connect_args = {name: value for name, value in merged.items() if derived.get(name, UNSET) != value}
+    return options | {"connect_args": connect_args}
 
 
 def _module_of(namespace: dict[str, Any]) -> ModuleType | None:
