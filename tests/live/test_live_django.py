@@ -1,7 +1,12 @@
 """Tests that Django wraps in a transaction: their uncommitted rows are the actors' starting data."""
 
+import sys
+from types import SimpleNamespace
+
 import pytest
 from test_live_plugin import run_pytest
+
+from everyway.live import UnsupportedError
 
 SETTINGS = """
     INSTALLED_APPS = ["django.contrib.contenttypes", "django.contrib.auth"]
@@ -69,3 +74,14 @@ def test_uncommitted_rows_of_a_test_case(tmp_path):
     files = {"settings.py": SETTINGS, "test_races.py": TESTS}
     output = run_pytest(tmp_path, files, "-p", "pytest_django.plugin", "--ds=settings", "--nomigrations")
     assert " 5 passed" in output.splitlines()[-1], output
+
+
+def test_django_before_4_1_is_refused(live, monkeypatch):
+    django = SimpleNamespace(
+        VERSION=(4, 0, 10), __version__="4.0.10", settings=SimpleNamespace(configured=True)
+    )
+    for name in ("django", "django.conf", "django.test"):
+        monkeypatch.setitem(sys.modules, name, django)
+    with pytest.raises(UnsupportedError, match=r"needs Django 4\.1 or later, but 4\.0\.10 is installed"):
+        live.verify({"a": lambda: None}, on=1)
+    monkeypatch.undo()

@@ -8,6 +8,20 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from typing import Any
 
+from ..errors import UnsupportedError
+
+MIN_DJANGO_VERSION = (4, 1)
+"""The first that marks the transactions of a ``TestCase``."""
+
+
+def _require_supported_django(django: Any) -> None:
+    """Raise ``UnsupportedError`` if the module ``django`` is too old."""
+    if django.VERSION < MIN_DJANGO_VERSION:
+        major, minor = MIN_DJANGO_VERSION
+        raise UnsupportedError(
+            f"everyway.live needs Django {major}.{minor} or later, but {django.__version__} is installed. Upgrade it."
+        )
+
 
 @contextmanager
 def outside_test_transactions() -> Iterator[list[int]]:
@@ -18,6 +32,7 @@ def outside_test_transactions() -> Iterator[list[int]]:
     descriptors = []
     with ExitStack() as stack:
         if "django.test" in sys.modules and sys.modules["django.conf"].settings.configured:
+            _require_supported_django(sys.modules["django"])
             connections = sys.modules["django.db"].connections
             for one in connections.all(initialized_only=True):
                 is_wrapped = any(getattr(block, "_from_testcase", False) for block in one.atomic_blocks[:1])
