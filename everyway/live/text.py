@@ -3,18 +3,41 @@
 from __future__ import annotations
 
 import zlib
+from collections.abc import Iterable
 
 from everyway.support.naming import truncate
 
 MAX_VALUE_CHARACTERS = 120
 MAX_COMPARED_CHARACTERS = 4000
 """The length of values that the analysis of a counterexample compares, and shortens itself."""
+CONTEXT_CHARACTERS = 12
+"""How much an excerpt shows on each side of a difference."""
+MAX_SHOWN_DIFFERENCES = 3
 
 
 def common_length(first: str, second: str) -> int:
     """Return the number of characters up to the first difference."""
     differences = (index for index, (a, b) in enumerate(zip(first, second, strict=False)) if a != b)
     return next(differences, min(len(first), len(second)))
+
+
+def excerpt(text: str, others: Iterable[str], length: int) -> str:
+    """Shorten a text to about ``length``, but keep the places where it first differs from others that begin alike."""
+    if len(text) <= length:
+        return text
+    beginning = text[: length - CONTEXT_CHARACTERS]
+    places = {common_length(text, other) for other in others if other != text and other.startswith(beginning)}
+    if not places:
+        return truncate(text, length)
+    end = length - 2 * CONTEXT_CHARACTERS
+    shown = text[:end]
+    for place in sorted(places)[-MAX_SHOWN_DIFFERENCES:]:
+        start = max(end, place - CONTEXT_CHARACTERS)
+        if start > end:
+            shown += "…"
+        end = place + CONTEXT_CHARACTERS
+        shown += text[start:end]
+    return shown if end >= len(text) else f"{shown}…"
 
 
 def format_bytes(data: bytes, *, quote: bool = False, length: int = MAX_VALUE_CHARACTERS) -> str:

@@ -6,6 +6,7 @@ from uuid import UUID
 import pytest
 
 from everyway.live.explanation.conditions import equal, satisfies
+from everyway.live.explanation.operations import brief
 from everyway.live.explanation.shortening import shorten_statement
 from everyway.live.explanation.statements import table_uses
 
@@ -115,3 +116,35 @@ def test_any_text_is_accepted():
 def test_a_recursive_query_is_no_table():
     statement = "WITH RECURSIVE up AS (SELECT id FROM folder UNION SELECT id FROM up) SELECT id FROM up"
     assert [use.table for use in table_uses(statement)] == ["folder"]
+
+
+@pytest.mark.parametrize(
+    ("statement", "uses"),
+    [
+        (
+            "MERGE INTO tag USING (VALUES (1)) v (id) ON true WHEN NOT MATCHED THEN INSERT VALUES (1)",
+            ["MERGE tag"],
+        ),
+        (
+            "merge into s.tag t using new n on t.id = n.id when matched then update set a = 1",
+            ["MERGE s.tag", "SELECT new"],
+        ),
+        (
+            "WITH n AS (SELECT 1 FROM new) MERGE INTO tag USING n ON true WHEN MATCHED THEN DELETE",
+            ["MERGE tag", "SELECT new"],
+        ),
+        ("WITH n AS (INSERT INTO tag VALUES (1) RETURNING id) SELECT id FROM n", ["INSERT tag"]),
+        ("SELECT merge FROM tag", ["SELECT tag"]),
+    ],
+)
+def test_a_compound_write_names_its_table(statement, uses):
+    assert [f"{use.verb} {use.table}" for use in table_uses(statement)] == uses
+
+
+def test_long_values_that_differ_are_shortened_to_texts_that_differ():
+    for place in range(100):
+        values = [
+            f"'{'x' * place}{end}'" for end in ("", "a" + "y" * 50, "b" + "y" * 50, "b" + "y" * 49 + "z")
+        ]
+        shown = {brief(value, values) for value in values}
+        assert (len(shown), max(map(len, shown)) < 70) == (4, True), shown

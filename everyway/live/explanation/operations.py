@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 
 from attrs import Factory, define
 
-from everyway.support.naming import truncate
-
 from ..events import LiveEvent, RedisCall
 from ..search.schedule import Move
+from ..text import excerpt
 from .conditions import Condition, Row, equal, fixed_values, format_row, satisfies
 from .statements import table_uses
 
@@ -63,6 +62,8 @@ class Operation:
     """The step in which a write became visible; 0 if it did not, or if that is not known."""
     closed: int = 0
     """The step in which its transaction ended; 0 if there is none."""
+    all_values: Collection[str] = ()
+    """The values that its schedule reads or writes, from which a shortened value must be told apart."""
 
     @property
     def place(self) -> tuple[str, str]:
@@ -98,7 +99,7 @@ class Operation:
         """The row that it names, as ``id = 1``; empty if it names none."""
         fixed = fixed_values(self.conditions)
         kept = [name for name in fixed if name not in self.changes] or list(fixed)
-        return format_row({name: brief(fixed[name]) for name in kept})
+        return format_row({name: brief(fixed[name], self.all_values) for name in kept})
 
     @property
     def subject(self) -> str:
@@ -122,11 +123,11 @@ class Operation:
         return 0 < write.committed <= self.snapshot
 
 
-def brief(value: str) -> str:
-    """Return a value that is short enough for a sentence or a list of columns."""
+def brief(value: str, others: Collection[str]) -> str:
+    """Return a value that is short enough for a sentence or a list of columns, and shows how ``others`` differ."""
     if len(value) <= MAX_VALUE_CHARACTERS or not re.fullmatch(r"'([^']|'')*'", value):
         return value
-    return truncate(value, MAX_VALUE_CHARACTERS - 1) + "'"
+    return excerpt(value[:-1], (other[:-1] for other in others), MAX_VALUE_CHARACTERS - 1) + "'"
 
 
 def _is_repeated(old: str, new: str) -> bool:
@@ -154,12 +155,23 @@ def operations_of(events: Sequence[LiveEvent]) -> list[Operation]:
             one.is_empty = not event.answer.startswith("2")
             found.append(_at_once(one))
     histories: dict[tuple[str, str, str], list[Operation]] = defaultdict(list)
+    all_values = collect_values(found)
     for one in found:
+        one.all_values = all_values
         earlier = histories[one.actor, *one.place]
         if one.is_write and one.verb != "INSERT":
             one.before = _last_known(one, earlier[-MAX_REMEMBERED:])
         earlier.append(one)
     return found
+
+
+def collect_values(operations: Sequence[Operation]) -> set[str]:
+    """Return the values that some operations read, write or look for."""
+    values: set[str] = set()
+    for operation in operations:
+        for row in (*operation.rows, operation.values, fixed_values(operation.conditions)):
+            values.update(row.values())
+    return values
 
 
 def _at_once(one: Operation) -> Operation:

@@ -136,16 +136,16 @@ def _lost_update(read: Operation, other: Operation, own: Operation) -> Iterator[
         start = (
             f"{own.actor} reads {format_value(read, column, old)} from {own.subject} in step {read.step}, "
             f"and misses that {other.actor} "
-            + (f"writes {brief(lost)}" if is_literal(lost) else f"changes it with {lost}")
+            + (f"writes {brief(lost, own.all_values)}" if is_literal(lost) else f"changes it with {lost}")
             + f" ({when(other)}). In step {own.step}, {own.actor} "
         )
-        pattern, end = Pattern.LOST_UPDATE, f"overwrites that with {brief(new)}."
+        pattern, end = Pattern.LOST_UPDATE, f"overwrites that with {brief(new, own.all_values)}."
         if column not in own.changes:
-            end = f"writes the old {brief(new)} back."
+            end = f"writes the old {brief(new, own.all_values)} back."
         elif equal(new, lost) and not is_number(new) and (old == "NULL" or _STATUS.fullmatch(new)):
             pattern, end = Pattern.CHECK_THEN_UPDATE, "makes the same change again."
         elif equal(new, lost):
-            end = f"writes {brief(new)} too, so one of the two changes is lost."
+            end = f"writes {brief(new, own.all_values)} too, so one of the two changes is lost."
         steps = (read.step, other.step, own.step)
         conflict = Conflict.on(
             own, pattern, start + end, steps, columns, culprit=own.step, read=old, written=(lost, new)
@@ -249,7 +249,11 @@ def _stale_cache(
         return
     update = updates[-1]
     early = ", before it commits" if update.step < other.committed else ""
-    stored = f"stores the old {brief(row[copies[0]])} there" if copies else "fills the key from its old read"
+    stored = (
+        f"stores the old {brief(row[copies[0]], own.all_values)} there"
+        if copies
+        else "fills the key from its old read"
+    )
     description = (
         f"{read.actor} {finds(read, other)} in step {read.step}. {other.actor} {does(other)} ({when(other)}), "
         f"and runs {update.verb} on {own.subject} in step {update.step}{early}. In step {own.step}, "

@@ -13,7 +13,7 @@ from ..events import LiveEvent
 from ..search.schedule import CLOCK, FAULTS, Move
 from .conditions import format_row, is_literal
 from .conflict import Conflict
-from .operations import POSTGRES, REDIS, VALUE, Operation, brief, operations_of
+from .operations import POSTGRES, REDIS, VALUE, Operation, brief, collect_values, operations_of
 from .shortening import MAX_COLUMNS, shorten_rows, shorten_statement
 from .statements import table_uses
 
@@ -77,6 +77,7 @@ class _Describer:
         self._changed: dict[str, set[str]] = defaultdict(set)
         self._events, self._targets = events, {conflict.target for conflict in conflicts}
         self._callers: dict[tuple[str, str], set[str]] = defaultdict(set)
+        self._values = collect_values(operations)
         for event in events:
             self._callers[event.option.actor, event.source].add(event.call_site.caller)
         for one in operations:
@@ -98,7 +99,7 @@ class _Describer:
         if event.server != POSTGRES:
             return truncate(event.request, MAX_COMMAND_CHARACTERS)
         important = self._important(event, with_tested=not event.request.upper().startswith("UPDATE"))
-        return shorten_statement(event.request, important)
+        return shorten_statement(event.request, important, self._values)
 
     def answer(self, event: LiveEvent, request: LiveEvent) -> str:
         """Return the short form of an answer. Its ``request`` is an earlier step if it waited for a lock."""
@@ -108,7 +109,7 @@ class _Describer:
         for use in table_uses(request.request):
             if use.outputs and len(use.outputs) == len(names):
                 names = [own or name for own, name in zip(use.outputs, names, strict=True)]
-        return shorten_rows(event.result, names, self._important(request, with_tested=True))
+        return shorten_rows(event.result, names, self._important(request, with_tested=True), self._values)
 
     def step(self, number: int, event: LiveEvent) -> RequestStep:
         """Describe a step."""
@@ -178,9 +179,9 @@ class _Describer:
 
 def _format_values(operation: Operation, values: dict[str, str], important: set[str]) -> str:
     if operation.server == REDIS and VALUE in values:
-        return "nil" if values[VALUE] == "NULL" else brief(values[VALUE])
+        return "nil" if values[VALUE] == "NULL" else brief(values[VALUE], operation.all_values)
     kept = [name for name in values if name in important or len(values) <= 2]
-    return format_row({name: brief(values[name]) for name in kept[:MAX_COLUMNS]})
+    return format_row({name: brief(values[name], operation.all_values) for name in kept[:MAX_COLUMNS]})
 
 
 def _shown_steps(

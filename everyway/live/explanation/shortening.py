@@ -19,12 +19,13 @@ MAX_ROWS = 3
 _ELLIPSIS = [Token("…", is_spaced=True)]
 
 
-def shorten_statement(sql: str, important: Collection[str]) -> str:
+def shorten_statement(sql: str, important: Collection[str], others: Collection[str] = ()) -> str:
     """Return a statement without needless quotes and qualifiers, and with ``…`` in long lists of columns.
 
     Args:
         sql: the statement with its values.
         important: the columns that must remain.
+        others: the values from which its long values must be told apart.
 
     >>> shorten_statement('SELECT "t"."a", "t"."b", "t"."c", "t"."d", "t"."e" FROM "t" WHERE "t"."a" = 1', ["d"])
     'SELECT d, … FROM t WHERE a = 1'
@@ -34,14 +35,14 @@ def shorten_statement(sql: str, important: Collection[str]) -> str:
     tokens = tokenize(sql)
     if len(tables := all_tables(tokens)) == 1:
         tokens = without_qualifier(tokens, [tables[0][0]])
-    return render(_shorten(tokens, important))
+    return render(_shorten(tokens, important, others))
 
 
-def _shorten(tokens: Tokens, important: Collection[str]) -> list[Token]:
+def _shorten(tokens: Tokens, important: Collection[str], others: Collection[str]) -> list[Token]:
     found: list[Token] = []
     inserted: list[int] | None = None
     nested = [
-        evolve(one, group=tuple(_shorten(one.group or (), important))) if is_query(one) else one
+        evolve(one, group=tuple(_shorten(one.group or (), important, others))) if is_query(one) else one
         for one in tokens
     ]
     parts = clauses(nested)
@@ -50,22 +51,22 @@ def _shorten(tokens: Tokens, important: Collection[str]) -> list[Token]:
         if head.keyword in ("SELECT", "RETURNING", "SET"):
             items = [_without_alias(one) for one in split(body)]
             names = [_name_of(one) for one in items]
-            body = _join(items, _kept(names, important))
+            body = _join(items, _kept(names, important), others)
         elif head.keyword == "INSERT" and has_values and body and body[-1].group:
             items = split(body[-1].group)
             inserted = _kept([column_of(one) for one in items], important, fill=MAX_COLUMNS - 1)
-            body = [*body[:-1], evolve(body[-1], group=tuple(_join(items, inserted)))]
+            body = [*body[:-1], evolve(body[-1], group=tuple(_join(items, inserted, others)))]
         elif head.keyword == "VALUES":
-            rows = [[_shorten_row(token, inserted) for token in row] for row in split(body)]
-            body = _join(rows, range(min(MAX_ROWS, len(rows))))
+            rows = [[_shorten_row(token, inserted, others) for token in row] for row in split(body)]
+            body = _join(rows, range(min(MAX_ROWS, len(rows))), others)
         found += [head, *body]
     return found
 
 
-def _shorten_row(token: Token, kept: Sequence[int] | None) -> Token:
+def _shorten_row(token: Token, kept: Sequence[int] | None, others: Collection[str]) -> Token:
     if not token.group or kept is None or len(values := split(token.group)) <= max(kept, default=0):
         return token
-    return evolve(token, group=tuple(_join(values, kept)))
+    return evolve(token, group=tuple(_join(values, kept, others)))
 
 
 def _without_alias(item: list[Token]) -> list[Token]:
@@ -92,21 +93,25 @@ def _kept(names: Sequence[str], important: Collection[str], fill: int = 1) -> li
     return sorted(kept + others[: max(0, fill - len(kept))])
 
 
-def _join(items: Sequence[Tokens], kept: Sequence[int]) -> list[Token]:
-    shown = [[evolve(one, text=brief(one.text)) for one in items[index]] for index in kept if items[index]]
+def _join(items: Sequence[Tokens], kept: Sequence[int], others: Collection[str]) -> list[Token]:
+    shown = [
+        [evolve(one, text=brief(one.text, others)) for one in items[index]] for index in kept if items[index]
+    ]
     shown += [_ELLIPSIS] * (len(kept) < len(items))
     found = [token for item in shown for token in (Token(","), *item)][1:]
     return [evolve(found[0], is_spaced=items[0][0].is_spaced), *found[1:]] if found and items[0] else found
 
 
-def shorten_rows(result: QueryResult, names: Sequence[str], important: Collection[str]) -> str:
+def shorten_rows(
+    result: QueryResult, names: Sequence[str], important: Collection[str], others: Collection[str]
+) -> str:
     """Return the rows of an answer; of wide ones only the important columns, by their ``names``."""
     kept = _kept(names, important)
 
     def format_row(row: Sequence[str]) -> str:
         if len(row) == 1 or len(row) != len(names):
-            return f"({', '.join(map(brief, row))})"
-        values = [f"{names[index]} = {brief(row[index])}" for index in kept]
+            return f"({', '.join(brief(value, others) for value in row)})"
+        values = [f"{names[index]} = {brief(row[index], others)}" for index in kept]
         return f"({', '.join(values + ['…'] * (len(kept) < len(row)))})"
 
     shown = [format_row(row) for row in result.rows[:MAX_ROWS]]

@@ -1,9 +1,10 @@
-"""Finds the tables, columns, conditions and values of a SELECT, INSERT, UPDATE or DELETE."""
+"""Finds the tables, columns, conditions and values of a SELECT, INSERT, UPDATE, DELETE or MERGE."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from itertools import pairwise
 
 from attrs import evolve, field, frozen
 
@@ -24,6 +25,7 @@ from .syntax import (
 
 _COMPARISON = re.compile(r"(?i)(<>|!=|<=|>=|<|>|=|IS NOT\b|IS\b) ?(.+)")
 _OPERATORS = {"!=": "<>", "IS NOT": "<>", "IS": "="}
+_WRITES = ("INSERT", "UPDATE", "DELETE", "MERGE")
 
 
 @frozen
@@ -54,6 +56,9 @@ def _uses(tokens: Tokens) -> Iterator[TableUse]:
     found = clauses(tokens)
     parts = {head.keyword: body for head, body in reversed(found)}
     verb = next((head.keyword for head, _ in found if head.keyword != "WITH"), "")
+    if target := _merge_target(tokens):
+        yield from _opaque_uses(tokens, "MERGE", parts | {"MERGE": target})
+        return
     if verb not in ("SELECT", "INSERT", "UPDATE", "DELETE"):
         return
     if not parts.keys().isdisjoint(("WITH", "UNION", "INTERSECT", "EXCEPT")):
@@ -80,14 +85,28 @@ def _uses(tokens: Tokens) -> Iterator[TableUse]:
         yield from (evolve(one, outputs=()) for one in _uses(query))
 
 
+def _merge_target(tokens: Tokens) -> list[Token]:
+    """Return the ``INTO table`` of a MERGE; empty for another statement. ``merge`` alone may be a column."""
+    for index, (first, second) in enumerate(pairwise(tokens)):
+        if (first.keyword, second.keyword) == ("MERGE", "INTO") and tokens[0].keyword in ("MERGE", "WITH"):
+            return split(tokens[index + 1 :], "USING")[0]
+    return []
+
+
 def _opaque_uses(tokens: Tokens, verb: str, parts: dict[str, list[Token]]) -> Iterator[TableUse]:
     """Yield the tables of a compound statement, with unknown rows and values."""
     named_queries = [token for token in parts.get("WITH", ()) if token.keyword != "RECURSIVE"]
     defined = {item[0].name for item in split(named_queries) if item}
     written = table_aliases(parts.get("FROM" if verb == "DELETE" else verb, ())) if verb != "SELECT" else {}
     names = _names(tokens)
-    for table in dict.fromkeys(table for _, table in all_tables(tokens) if table not in defined):
+    tables = [*written.values(), *(table for _, table in all_tables(tokens))]
+    for table in dict.fromkeys(table for table in tables if table not in defined):
         yield TableUse(verb if table in written.values() else "SELECT", table, (Condition(),), names, names)
+    for query in named_queries:
+        if query.group and query.group[0].keyword in _WRITES:
+            for use in _uses(query.group):
+                if use.verb != "SELECT":
+                    yield TableUse(use.verb, use.table, (Condition(),), names, names)
 
 
 def _subqueries(tokens: Tokens) -> Iterator[Tokens]:

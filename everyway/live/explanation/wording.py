@@ -13,7 +13,8 @@ def format_value(operation: Operation, column: str, value: str) -> str:
     """Return a value with its column, as in "stock = 4"."""
     if operation.server == REDIS and value == "NULL":
         value = "nil"
-    return brief(value) if (operation.server, column) == (REDIS, VALUE) else f"{column} = {brief(value)}"
+    value = brief(value, operation.all_values)
+    return value if (operation.server, column) == (REDIS, VALUE) else f"{column} = {value}"
 
 
 def does(write: Operation, target: str = "") -> str:

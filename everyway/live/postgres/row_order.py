@@ -13,8 +13,7 @@ from collections.abc import Collection
 
 from attrs import field, frozen
 
-from everyway.support.naming import truncate
-
+from ..text import excerpt
 from . import sql
 
 MAX_COMPARED_STATEMENTS, MAX_SHOWN_CHARACTERS = 200, 100
@@ -42,7 +41,8 @@ def describe_deadlock_risk(statements: Collection[LockingStatement]) -> str:
         if first.actor == second.actor or not first.tables & second.tables:
             continue
         if _may_differ_in_order(first, second):
-            texts = [truncate(statement.text, MAX_SHOWN_CHARACTERS) for statement in (first, second)]
+            pair = first.text, second.text
+            texts = [excerpt(text, pair, MAX_SHOWN_CHARACTERS) for text in pair]
             return (
                 f"{first.actor} and {second.actor} each lock several rows in one statement, and wait for each other's "
                 f"rows: '{texts[0]}' and '{texts[1]}'. If they lock two rows in different orders, a real server can "
