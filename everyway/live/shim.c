@@ -1038,6 +1038,8 @@ static int hook_open(const char *path, int flags, mode_t mode) { return hook_ope
 static int hook_creat(const char *path, mode_t mode) { return hook_open(path, O_WRONLY | O_CREAT | O_TRUNC, mode); }
 
 static FILE *hook_fopen(const char *path, const char *mode) {
+  /* If Valkey 9.1 finds a constant cycle counter there, it extrapolates the time of day and misses our jumps. */
+  if (role == SERVER && path && !strcmp(path, "/proc/cpuinfo")) path = "/dev/null";
   if (is_export(path, flags_of_mode(mode))) return fail(EACCES), NULL;
   return WITH_PRIVATE(AT_FDCWD, path, intent_of_flags(flags_of_mode(mode)), NULL, REAL(fopen)(without_entropy(path), mode));
 }
@@ -1292,6 +1294,28 @@ static int names_foreign_server(char *const *arguments, char *const *variables) 
   return 0;
 }
 
+/* Under --races the project keeps its DATABASE_URL, or has it in a file such as .env. A program that cannot be
+   redirected would follow it to the real server, so it gets the private URL from races/environment.py instead. */
+static int launch_unguarded(struct launch how, const char *path, char *const *given) {
+  size_t count = 0, kept = 0;
+  char *private_url = NULL;
+  for (; given && given[count]; count++)
+    if (page->redirects && starts_with(given[count], "EVERYWAY_PRIVATE_DATABASE_URL="))
+      private_url = given[count] + strlen("EVERYWAY_PRIVATE_");
+  char *variables[count + 2];
+  for (size_t i = 0; i < count; i++) {
+    if (private_url && starts_with(given[i], "DATABASE_URL=")) {
+      if (is_foreign_url(given[i])) continue;
+      private_url = NULL;
+    }
+    variables[kept++] = given[i];
+  }
+  if (private_url) variables[kept++] = private_url;
+  variables[kept] = NULL;
+  if (names_foreign_server(how.arguments, variables)) return refuse(URL, path), how.pid ? EACCES : -1;
+  return launch_as_given(how, variables);
+}
+
 static int launch(struct launch how, char *const *given) {
   if (role != ACTOR && role != HELPER && (role != TEST || page->guard != SOCKETS_AND_PROGRAMS))
     return launch_as_given(how, given);
@@ -1301,10 +1325,10 @@ static int launch(struct launch how, char *const *given) {
   if (strchr(how.name, '/') && private_path(AT_FDCWD, how.name, READ, &program) == program.copy) how.name = program.copy;
   const char *path = how.searches ? search_path(how.name, found) : how.name, *others = "";
   if (!is_hookable(path, 4) || access(library, R_OK)) {
+    if (role != ACTOR) return launch_unguarded(how, path, given);
     /* ctypes.util.find_library() runs ldconfig, which only lists files. */
-    if (role == ACTOR ? !strcmp(path, "/sbin/ldconfig") : !names_foreign_server(how.arguments, given))
-      return launch_as_given(how, given);
-    return refuse(role == ACTOR ? PROGRAM : URL, path), how.pid ? EACCES : -1;
+    if (!strcmp(path, "/sbin/ldconfig")) return launch_as_given(how, given);
+    return refuse(PROGRAM, path), how.pid ? EACCES : -1;
   }
   size_t count = 0, kept = 0;
   while (given && given[count]) count++;

@@ -12,7 +12,6 @@ from everyway.live.events import LiveEvent
 from everyway.live.explanation import Conflict, Pattern
 from everyway.live.races.accepted import SCHEMA, Acceptance, append_accepted, read_accepted
 from everyway.live.races.anomalies import Anomaly, SerialOutcomes
-from everyway.live.races.environment import find_database_url
 from everyway.live.races.findings import Harm, RaceFinding
 from everyway.live.races.frameworks.request import Answer, Exchange, RecordedRequest
 from everyway.live.races.hunter import OUT_OF_TIME
@@ -296,26 +295,6 @@ def test_the_value_of_an_option_is_kept_although_it_is_also_a_path(pytestconfig)
     assert kept == ["--rootdir", ".", "-q", "--confcutdir", "."]
 
 
-@pytest.mark.parametrize(
-    ("file", "text", "parts"),
-    [
-        (".env", "DATABASE_URL=postgresql+asyncpg://u:${P}@db:5432/app", ("postgresql+asyncpg", "app")),
-        (
-            "app/config.py",
-            'URL = getenv(\n  "DATABASE_URL",\n  "postgres://db/a_test",\n)',
-            ("postgres", "a_test"),
-        ),
-        (".env", "# DATABASE_URL=postgresql://db/app\nTEST_DATABASE_URL=postgresql://db/app", None),
-    ],
-)
-def test_the_driver_and_name_of_the_projects_url_are_found(tmp_path, file, text, parts):
-    path = tmp_path / "project" / file
-    path.parent.mkdir(parents=True)
-    path.write_text(text)
-    found = find_database_url(tmp_path / "project")
-    assert (found and found.groups()) == parts
-
-
 def outcome(a, b, count, **calls):
     changes = (RowChange("counter", "update", "id = 1", (("n", str(count)),)),)
     by_actor = {name: Counter(mail=calls.get(name + "_mails", 0)) for name in "ab"}
@@ -398,6 +377,23 @@ def test_a_reopened_order_comes_before_a_second_empty_basket():
     ]
     causes = report([record("POST /a", *found)]).causes
     assert [cause.finding.table for cause in causes] == ["order", "note", "post", "token", "basket", "tag"]
+
+
+@pytest.mark.parametrize(
+    ("damage", "both_succeed", "is_last"),
+    [
+        (["more rows in order_history"], False, True),
+        (["more rows in shop_historicalorder", "wrong audit_log.old_status"], False, True),
+        (["more rows in order_events"], False, True),
+        (["more rows in order_history"], True, False),
+        (["more rows in order_history", "more mails"], False, False),
+        (["more rows in blog"], False, False),
+        (["wrong order.history"], False, False),
+    ],
+)
+def test_rows_of_a_history_come_after_an_error_500(damage, both_succeed, is_last):
+    history = evolve(finding(Harm.DUPLICATE, "order", damage=damage), both_succeed=both_succeed)
+    assert (history.rank > finding(Harm.SERVER_ERROR, "tag").rank) is is_last
 
 
 def test_an_error_does_not_hide_a_repeated_call():

@@ -102,7 +102,11 @@ def test_django_races_are_ranked_and_no_twin_is_blamed(django):
 
 
 def test_the_tests_pass_and_a_finding_fails_the_run(django, starlette, flask):
-    for run, counts in ((django, "12 passed"), (starlette, "6 passed"), (flask, "7 passed, 1 not raced")):
+    for run, counts in (
+        (django, "12 passed, 7 race findings"),
+        (starlette, "6 passed, 3 race findings"),
+        (flask, "7 passed, 3 race findings, 1 not raced"),
+    ):
         assert (run.code, run.output.splitlines()[-1].split(" in ")[0]) == (1, counts), run.output
 
 
@@ -266,7 +270,7 @@ def test_limits_tokens_and_features_of_postgres(tickets):
 
 
 def test_a_race_that_everyway_cannot_run_is_counted_in_the_last_line(tickets):
-    assert tickets.output.splitlines()[-1].startswith("19 passed, 3 not raced in ")
+    assert tickets.output.splitlines()[-1].startswith("19 passed, 10 race findings, 3 not raced in ")
     assert "10 new findings, but everyway could not run 3 races." in tickets.output
 
 
@@ -320,7 +324,7 @@ def test_each_direct_call_of_a_view_is_raced_or_counted(tmp_path_factory):
         "POST add_code_and_refuse()": "the view raises an exception in the test",
         "Views that tests call themselves": "another profiler is running",
     }
-    assert run.output.splitlines()[-1].startswith("10 passed, 5 not raced in ")
+    assert run.output.splitlines()[-1].startswith("10 passed, 3 race findings, 5 not raced in ")
 
 
 ROLES = """

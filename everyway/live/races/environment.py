@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import re
 import subprocess
-from collections.abc import Iterator
 from contextlib import suppress
 from importlib.util import find_spec
 from pathlib import Path
@@ -16,28 +15,30 @@ from everyway.language import UsageError
 from ..environment.session import Session
 from ..redis.server import find_program
 from ..shim import Guard
+from .project import VARIABLE, Project
 
-MAX_DEPTH = 3
 MAX_OUTPUT_CHARACTERS = 2000
-_URL = r"(postgres(?:ql)?(?:\+\w+)?)://(?:[^\s/]*/([\w-]+))?"
-_ASSIGNED_URL = re.compile(rf"(?im)^[^#\n]*\bDATABASE_URL\b[^\n]*?(?:[(,]\s+)?[\"']?{_URL}")
-_SETTINGS_FILE = re.compile(r"\.env.*|(conftest|config|settings|base|test|database|db|session|main|app)\.py")
+PRIVATE_VARIABLE = "EVERYWAY_PRIVATE_DATABASE_URL"
+"""The project's URL with the private address. ``shim.c`` passes it to programs that it cannot redirect."""
+REDIRECTED_PORTS = range(5432, 5440)
+_URL = re.compile(
+    r"(?P<scheme>postg(?:res|resql|is)(?:\+\w+)?)://"
+    r"(?:(?P<user>[\w.%-]+)(?::[^/]*)?@)?"
+    r"[^/?]*?(?::(?P<port>\d+))?(?=[/?]|$)"
+    r"(?:/(?P<database>[\w.%-]+))?"
+)
+_REQUIRES_TLS = re.compile(r"(?i)[?&]ssl(mode)?=(require|verify|true)")
 
 
-def redirect_to_private_servers(session: Session, root: Path, *, starts_server: bool) -> None:
+def redirect_to_private_servers(session: Session, *, starts_server: bool) -> None:
     """Make the servers of a session stand in for any other, for the rest of the process.
 
     Args:
         session: it has just set the environment variables.
-        root: the project's folder.
         starts_server: false in the controller of pytest-xdist, whose workers have servers of their own.
     """
     session.page.redirects = True
     session.page.guard = Guard.SOCKETS_AND_PROGRAMS
-    found = re.match(_URL, session.replaced_environment["DATABASE_URL"] or "") or find_database_url(root)
-    if found:  # the scheme selects the driver, and tests may insist on the name
-        url = urlsplit(session.database_url)
-        os.environ["DATABASE_URL"] = f"{found[1]}://{url.netloc}/{found[2] or url.path[1:]}"
     if not session.replaced_environment["REDIS_URL"] and not _can_use_redis():
         del os.environ["REDIS_URL"]  # many settings switch to Redis if it is there
     if starts_server:
@@ -51,28 +52,53 @@ def _can_use_redis() -> bool:
     return False
 
 
-def find_database_url(root: Path) -> re.Match[str] | None:
-    """Return the value that the project's own files give ``DATABASE_URL``, as its scheme and database."""
-    for path in (*sorted(root.parent.glob(".env")), *_settings_files(root, MAX_DEPTH)):
-        with suppress(OSError):
-            if found := _ASSIGNED_URL.search(path.read_text(errors="replace")):
-                return found
-    return None
+def choose_database_url(session: Session, project: Project, *, needs_postgres: bool) -> None:
+    """Leave the project's own ``DATABASE_URL`` or its default in force, unless that cannot reach the private server.
+
+    Args:
+        session: it has just replaced the variable.
+        project: its files may have a value or a default.
+        needs_postgres: whether a default that names SQLite is of no use, as for a setup command: the switch from SQLite
+            does not reach other processes.
+    """
+    exported = session.replaced_environment[VARIABLE]
+    own = exported or project.find_own_url()
+    private = urlsplit(session.database_url)
+    # Even an example in .env.example selects the driver, and tests may insist on the name of the database.
+    found = _URL.search(own or project.find_url_in(".env*") or "")
+    parts = found.groupdict() if found else {}
+    scheme = parts.get("scheme") or private.scheme
+    location = f"{private.hostname}:{private.port}/{parts.get('database') or private.path[1:]}"
+    os.environ[PRIVATE_VARIABLE] = f"{scheme}://{private.username}@{location}"
+    if own is None or _escapes_redirection(own) or (needs_postgres and "sqlite" in own and not found):
+        os.environ[VARIABLE] = f"{scheme}://{parts.get('user') or private.username}@{location}"
+    elif exported:
+        os.environ[VARIABLE] = exported
+    else:
+        del os.environ[VARIABLE]
 
 
-def _settings_files(folder: Path, depth: int) -> Iterator[Path]:
-    with suppress(OSError):
-        entries = sorted(folder.iterdir())
-        yield from (one for one in entries if _SETTINGS_FILE.fullmatch(one.name))
-        for one in entries if depth else ():
-            if one.name.isidentifier() and one.name != "node_modules" and not (one / "pyvenv.cfg").exists():
-                yield from _settings_files(one, depth - 1)
+def _escapes_redirection(url: str) -> bool:
+    """Return whether a URL needs TLS or another port, like the one that a worker of pytest-xdist inherits."""
+    if (found := _URL.search(url)) is None:
+        return False
+    has_other_port = found["port"] is not None and int(found["port"]) not in REDIRECTED_PORTS
+    return has_other_port or bool(_REQUIRES_TLS.search(url))
 
 
 def run_setup(command: str, root: Path) -> None:
     """Run the shell command that creates the schema. Raises ``UsageError`` if it fails."""
+    variables = dict(os.environ)
+    if VARIABLE in command:  # the shell does not know the project's default
+        variables.setdefault(VARIABLE, variables[PRIVATE_VARIABLE])
     done = subprocess.run(
-        command, shell=True, cwd=root, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False
+        command,
+        shell=True,
+        cwd=root,
+        env=variables,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        check=False,
     )
     if done.returncode:
         output = done.stdout.decode(errors="replace")[-MAX_OUTPUT_CHARACTERS:]

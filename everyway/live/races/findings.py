@@ -44,6 +44,12 @@ _FAKE_LOCK = re.compile(r"(?i:(cache|redis)\w*\.(add|set|setnx|incr|lock)$)|(?<!
 _EMPTY_VALUES = (MASK, NULL, "", "0", "f", "{}", "[]")
 _KEY_OR_STATUS = re.compile(r"(\w+_)?(id|status|state)")
 _WRONG_STATUS = re.compile(r"wrong .+\.(\w+_)?(status|state|stage|phase)")
+_DAMAGED_TABLE = re.compile(r"(?:more|fewer|other) rows in (.+)|wrong (.+)\.[^.]+")
+_HISTORY_TABLE = re.compile(
+    r"(?i)histor(y|ies|ical)|(\b|_)(audit(s|trail)?|(audit|change|activity|event)?log(s|entry)?)(\b|_)"
+)
+_EVENT_TABLE = re.compile(r"(?i)(activit(y|ies)|(event|(?<!ex)change|revision|transition)s?)$")
+"""Such a table is a history only if the race is on another one."""
 
 
 class Harm(StrEnum):
@@ -98,17 +104,29 @@ class RaceFinding:
     """Whether all damage is a second row with nothing but keys and defaults, such as a second empty basket."""
     unnamed_read: str = ""
     """If no pattern fits the conflict: the source line of its stale read."""
+    both_succeed: bool = False
+    """Whether a request succeeds that the serial orders refuse."""
 
     @property
     def rank(self) -> tuple[int, int, bool]:
         """The smallest for the worst damage.
 
         A wrong status, such as that of a reopened order, comes first. An empty duplicate comes after all other wrong
-        data and answers.
+        data and answers. Rows of a history count as no damage, which leaves a double success or the last place.
         """
+        if self.damage and all(map(self._is_in_history, self.damage)):
+            return 1, Harm.DOUBLE_SUCCESS.rank if self.both_succeed else len(Harm), True
         has_wrong_status = any(map(_WRONG_STATUS.fullmatch, self.damage))
         harm = Harm.DOUBLE_SUCCESS if self.is_empty_duplicate else self.harm
         return 0 if has_wrong_status else 1, harm.rank, self.is_empty_duplicate
+
+    def _is_in_history(self, damage: str) -> bool:
+        if (found := _DAMAGED_TABLE.fullmatch(damage)) is None:
+            return False
+        table = found[1] or found[2]
+        if _HISTORY_TABLE.search(table):
+            return True
+        return bool(_EVENT_TABLE.search(table)) and not _same_table(table, self.table)
 
     @property
     def cause(self) -> tuple[str, ...]:
@@ -238,7 +256,7 @@ class Diagnosis:
                 for other in self._operations
             )
             return bool(operation.committed) and (sets_first_value or is_checked or not is_generated)
-        return operation.verb in ("DELETE", "INSERT", "UPSERT") and not self._serial.is_deletion
+        return operation.verb in ("DELETE", "INSERT", "UPSERT", "MERGE") and not self._serial.is_deletion
 
     def _has_only_empty_duplicates(self, symptoms: list[_Symptom]) -> bool:
         """Return whether the only damage is a second row without content, of which the application refuses none."""
@@ -322,6 +340,7 @@ class Diagnosis:
             remedy=f"{self._remedies.propose(conflict)} {self._mention_fake_locks()}".strip(),
             is_empty_duplicate=self._has_only_empty_duplicates(symptoms),
             unnamed_read=unnamed_read,
+            both_succeed=self._anomaly.both_succeed,
         )
 
 

@@ -23,10 +23,11 @@ from everyway.support.quantity import parse_duration
 from ..actors.source_lines import set_project_folder
 from ..environment.session import Session
 from .accepted import append_accepted, read_accepted
-from .environment import redirect_to_private_servers, run_setup
+from .environment import PRIVATE_VARIABLE, choose_database_url, redirect_to_private_servers, run_setup
 from .frameworks import hook_frameworks
-from .ledger import Ledger
+from .ledger import Ledger, RaceRecord
 from .page import races_page
+from .project import VARIABLE, Project
 from .recorder import Recorder
 from .report import RaceReport, group_by_cause
 from .sqlite.rerun import find_passing_on_sqlite
@@ -108,9 +109,14 @@ class RacesPlugin:
         self._last_line = os.times().elapsed
         is_controller = bool(getattr(options, "numprocesses", 0)) and "PYTEST_XDIST_WORKER" not in os.environ
         set_project_folder(root)
-        redirect_to_private_servers(session, root, starts_server=not is_controller)
-        self._switch = None if options.races_keep_sqlite else SqliteSwitch(session)
-        if not is_controller and (command := options.races_setup or config.getini("everyway_races_setup")):
+        project = Project(root)
+        command = options.races_setup or config.getini("everyway_races_setup")
+        needs_postgres = bool(command) or "postgres" in config.getini("everyway_live")
+        choose_database_url(session, project, needs_postgres=needs_postgres)
+        self._private_url = os.environ[PRIVATE_VARIABLE]
+        redirect_to_private_servers(session, starts_server=not is_controller)
+        self._switch = None if options.races_keep_sqlite else SqliteSwitch(session, project)
+        if command and not is_controller:
             run_setup(command, root)
 
     def pytest_sessionstart(self) -> None:
@@ -133,7 +139,9 @@ class RacesPlugin:
     def pytest_runtest_protocol(self, item: pytest.Item) -> Generator[None, Any, None]:
         """Record a test with its fixtures, and run its races outside of what other plugins measure or limit."""
         if self._is_live_test(item):
-            yield
+            with pytest.MonkeyPatch.context() as patch:
+                patch.setenv(VARIABLE, self._private_url)  # a live test can rely on the variable
+                yield
             return
         with self._recorder.during(self._name_test(item.nodeid, item.path)):
             if (yield).excinfo is None:  # not after Ctrl-C
@@ -244,12 +252,16 @@ class RacesPlugin:
         self._notes.append(f"{label}: {path.relative_to(start) if path.is_relative_to(start) else path}")
 
     def pytest_terminal_summary(self, terminalreporter: Any) -> None:
-        """Print the report, and add the races that everyway could not run to pytest's last line."""
+        """Print the report, and count the new findings and the races that could not run in pytest's last line."""
         if self._report is not None:
-            for record in self._report.failures:  # other plugins expect reports in every category
-                entry = pytest.TestReport(
-                    record.test, ("", None, record.name), {}, "skipped", None, "teardown"
-                )
-                terminalreporter._add_stats("not raced", [entry])
+            found = [cause.race for cause in self._report.new]
+            _add_to_last_line(terminalreporter, "race finding" if len(found) == 1 else "race findings", found)
+            _add_to_last_line(terminalreporter, "not raced", self._report.failures)
             terminalreporter.section("races", red=bool(self._report.new or self._report.error))
             terminalreporter.line(printable_lines("\n".join([*self._report.lines(), *self._notes])))
+
+
+def _add_to_last_line(terminal: Any, category: str, records: Iterable[RaceRecord]) -> None:
+    for record in records:  # other plugins expect reports in every category
+        entry = pytest.TestReport(record.test, ("", None, record.name), {}, "skipped", None, "teardown")
+        terminal._add_stats(category, [entry])

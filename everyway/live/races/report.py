@@ -31,7 +31,7 @@ _Found = list[tuple[RaceFinding, RaceRecord]]
 _HOW_TO_SWITCH = (
     "--races needs PostgreSQL, and these tests run on {}. It starts a private server, so only the test settings must "
     "change. In Django, set the ENGINE of DATABASES to 'django.db.backends.postgresql', with any NAME. With "
-    "SQLAlchemy, use the URL in os.environ['DATABASE_URL'], or any postgresql:// URL. In these two, SQLite is replaced "
+    "SQLAlchemy, use any postgresql:// URL. In these two, SQLite is replaced "
     "without any change if psycopg is installed (psycopg2 before Django 4.2 and SQLAlchemy 2)."
 )
 _SWITCHED = f"The tests name SQLite, and ran on a private PostgreSQL instead. {KEEP_OPTION} turns that off."

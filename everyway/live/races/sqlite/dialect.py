@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import ast
 import re
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
+from weakref import WeakSet
 
 from ...actors import child
+from ..project import Project
 
 OWN_STATEMENT = "/* by everyway */"
 """Marks a statement that is no part of the request during which it is sent."""
@@ -20,11 +23,16 @@ WHERE attrelid = to_regclass('{{table}}') AND NOT attisdropped AND (atthasdef OR
   top := greatest(top, {{least}}, 0);
   PERFORM setval(sequence, greatest(top, 1), top > 0);
 END LOOP; END $$"""
-_PRAGMA = re.compile(r"(?i)\s*PRAGMA\b(\s+foreign_keys\s*=\s*(ON|1|TRUE|YES)\b)?")
+_PRAGMA = re.compile(r"(?i)\s*PRAGMA\b")
+_SETS_FOREIGN_KEYS = re.compile(r"(?i)PRAGMA\s+(\w+\.)?foreign_keys\s*[=(]")
+_ENABLES_FOREIGN_KEYS = re.compile(_SETS_FOREIGN_KEYS.pattern + r"""\s*['"]?(ON|1|TRUE|YES)\b""")
+_TESTS_FOR_SQLITE = re.compile(r"(?i)sqlite|dialect|isinstance\(.*Connection")
 _IDLE = 0
 """The transaction status of libpq."""
 WITHOUT_FOREIGN_KEYS = "-c session_replication_role=replica"
 """SQLite checks them only after a pragma."""
+_only_pragmas: WeakSet[Any] = WeakSet()
+"""The connections whose transaction has run nothing but pragmas. SQLite would not have begun one."""
 
 
 class RowIds:
@@ -75,8 +83,25 @@ def _execute(make_cursor: Callable[[], Any], statement: str) -> None:
 
 def translate_pragma(statement: Any, connection: Any) -> Any:
     """Return what a connection of psycopg or psycopg2 runs in place of a statement."""
-    if not isinstance(statement, str) or (pragma := _PRAGMA.match(statement)) is None:
+    if not isinstance(statement, str) or not _PRAGMA.match(statement):
+        _only_pragmas.discard(connection)
         return statement
-    if pragma[1] and connection.info.transaction_status == _IDLE:  # in a transaction, SQLite ignores it too
-        return "SET session_replication_role = origin; COMMIT"
+    if connection.info.transaction_status == _IDLE:
+        _only_pragmas.add(connection)
+    # In a transaction, SQLite ignores this pragma too.
+    if _SETS_FOREIGN_KEYS.search(statement) and connection in _only_pragmas:
+        role = "origin" if _ENABLES_FOREIGN_KEYS.search(statement) else "replica"
+        return f"SET session_replication_role = {role}; COMMIT"
     return "SELECT 1"
+
+
+def has_conditional_pragma(project: Project) -> bool:
+    """Return whether a module turns foreign keys on, and tests whether the database is SQLite.
+
+    After the switch it may send no pragma, because it relies on any other database to check them.
+    """
+    return any(
+        isinstance(node, ast.If) and _TESTS_FOR_SQLITE.search(ast.unparse(node.test))
+        for module in project.parse_modules(_ENABLES_FOREIGN_KEYS)
+        for node in ast.walk(module)
+    )

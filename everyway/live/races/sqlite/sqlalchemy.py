@@ -13,8 +13,9 @@ from pathlib import Path
 from typing import Any
 
 from ...actors import child
+from ..project import Project
 from .databases import StandIns
-from .dialect import WITHOUT_FOREIGN_KEYS, RowIds, translate_pragma
+from .dialect import WITHOUT_FOREIGN_KEYS, RowIds, has_conditional_pragma, translate_pragma
 
 LOCK_TIMEOUT = "10s"
 """A test that waits this long for one of its own connections fails, as it would with "database is locked"."""
@@ -27,10 +28,11 @@ _IMPORTERS = {
 _CHANGES_SCHEMA = re.compile(r"(?i)\s*(DROP|ALTER|CREATE (UNIQUE )?INDEX)\b")
 
 
-def switch(module: Any, stand_ins: StandIns, ids: RowIds) -> None:
+def switch(module: Any, stand_ins: StandIns, ids: RowIds, project: Project) -> None:
     """Patch ``create_engine``, which ``module`` defines."""
     create = module.create_engine
     in_use: dict[int, Any] = {}
+    settings = "" if has_conditional_pragma(project) else WITHOUT_FOREIGN_KEYS
 
     @functools.wraps(create)
     def create_engine(url: Any, **options: Any) -> Any:
@@ -53,7 +55,7 @@ def switch(module: Any, stand_ins: StandIns, ids: RowIds) -> None:
         options["connect_args"] = {"cursor_factory": _make_cursor_class(driver, is_async)}
         engine = create(f"postgresql+{driver}://postgres@/sqlite?host={stand_ins.socket_folder}", **options)
         _accept_on_conflict()
-        _Listeners(stand_ins, ids, path, in_use).attach(engine)
+        _Listeners(stand_ins, ids, path, in_use, settings).attach(engine)
         stand_ins.is_used = True
         return engine
 
@@ -98,8 +100,11 @@ def _make_cursor_class(driver: str, is_async: bool) -> type:
 class _Listeners:
     """The event handlers of one engine. ``in_use`` has the connections that all engines have handed out."""
 
-    def __init__(self, stand_ins: StandIns, ids: RowIds, path: Path | None, in_use: dict[int, Any]) -> None:
+    def __init__(
+        self, stand_ins: StandIns, ids: RowIds, path: Path | None, in_use: dict[int, Any], settings: str
+    ) -> None:
         self._stand_ins, self._ids, self._path, self._in_use = stand_ins, ids, path, in_use
+        self._settings = settings
         self._database = ""
 
     def attach(self, engine: Any) -> None:
@@ -120,7 +125,7 @@ class _Listeners:
         elif not child.is_actor:
             self._database = self._stand_ins.for_memory()
         timeout = "" if child.is_actor else f" -c lock_timeout={LOCK_TIMEOUT}"
-        parameters.update(dbname=self._database, options=WITHOUT_FOREIGN_KEYS + timeout)
+        parameters.update(dbname=self._database, options=self._settings + timeout)
 
     def _check_out(self, connection: Any, record: Any, proxy: Any) -> None:
         self._in_use[id(record)] = self._path, connection

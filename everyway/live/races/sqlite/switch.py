@@ -7,6 +7,7 @@ from pathlib import Path
 
 from ...environment.session import Session
 from ..importing import when_imported
+from ..project import Project
 from . import django, sqlalchemy
 from .databases import StandIns
 from .dialect import RowIds
@@ -15,7 +16,7 @@ from .dialect import RowIds
 class SqliteSwitch:
     """Create it before the project is imported."""
 
-    def __init__(self, session: Session) -> None:
+    def __init__(self, session: Session, project: Project) -> None:
         self._stand_ins = StandIns(session)
         self._django_ids, self._sqlalchemy_ids = RowIds(reuses_deleted=False), RowIds(reuses_deleted=True)
         when_imported(
@@ -23,7 +24,7 @@ class SqliteSwitch:
         )
         when_imported(
             "sqlalchemy.engine.create",
-            partial(sqlalchemy.switch, stand_ins=self._stand_ins, ids=self._sqlalchemy_ids),
+            partial(sqlalchemy.switch, stand_ins=self._stand_ins, ids=self._sqlalchemy_ids, project=project),
         )
 
     @property

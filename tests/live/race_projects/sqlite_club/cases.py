@@ -42,6 +42,7 @@ def test_a_pragma_turns_foreign_keys_on():
 
     @sqlalchemy.event.listens_for(engine.sync_engine, "connect")
     def configure(connection, _):
+        connection.cursor().execute("PRAGMA journal_mode=WAL")
         connection.cursor().execute("PRAGMA foreign_keys=ON")
 
     async def insert_orphan():
