@@ -139,6 +139,8 @@ class Execution:
         """Note that an actor or the check has ended."""
         if ending.exit is Exit.MISUSED:
             raise UsageError(ending.text)
+        if ending.exit is Exit.UNSUPPORTED:
+            raise UnsupportedError(ending.text)
         actor.ending, self.calm_since = ending, self.now
         actor.stop(drop_requests=False)
         if ending.exit is Exit.FAILED and self.failure is None:
@@ -211,7 +213,7 @@ class Execution:
         self.now = self.stores.page.now = max(now, self.now)
         if expiries:
             self.stores.redis.is_changed = True
-            expire(self.stores.redis.server.admin, expiries, self.now)
+            expire(self.stores.redis.server.admin, expiries, self.stores.page)
             for link in self._subscribers():
                 link.collect_messages()
 
@@ -232,7 +234,10 @@ class Execution:
 
     def tick(self) -> None:
         """Move the clock by the duration of a step."""
-        self.now = self.stores.page.now = self.now + self.variation.tick
+        later = self.now + self.variation.tick
+        if any(expiry.deadline < later for expiry in self.stores.list_field_expiries(self.now)):
+            self.set_clock(later)  # which deletes the field
+        self.now = self.stores.page.now = later
 
     def settle(self) -> None:
         """Deliver all that is on its way to the actors, and hand their reactions to the links."""

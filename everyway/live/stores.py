@@ -13,7 +13,7 @@ from .errors import UnsupportedError
 from .postgres.server import PostgresServer
 from .postgres.starting_data import Database, read_databases
 from .postgres.store import PostgresStore
-from .redis.expiry import Expiry, list_field_expiries
+from .redis.expiry import Expiry, list_field_expiries, remove_expired_fields
 from .redis.server import RedisServer
 from .redis.store import RedisSnapshot, RedisStore
 from .shim import MILLISECOND, copy_addresses, map_page
@@ -33,8 +33,11 @@ class StartingData:
     def take(cls, session: Session, test_transactions: Collection[int]) -> StartingData:
         """Read the session's servers; ``test_transactions`` is as for ``read_databases``."""
         connections = session.log.postgres_connections()
+        now = session.page.now + MILLISECOND  # what the test has written lies in the past
+        if session.redis:
+            remove_expired_fields(session.redis.admin, session.page, now)
         return cls(
-            session.page.now + MILLISECOND,  # what the test has written lies in the past
+            now,
             read_databases(session.postgres, connections, test_transactions) if session.postgres else None,
             RedisSnapshot.take(session.redis, session.log.scripts) if session.redis else RedisSnapshot(),
         )

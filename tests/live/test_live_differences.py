@@ -5,6 +5,7 @@ import atexit
 import contextlib
 import dataclasses
 import fcntl
+import gc
 import logging.handlers
 import multiprocessing
 import os
@@ -12,6 +13,7 @@ import queue
 import random
 import secrets
 import signal
+import socket
 import subprocess
 import sys
 import threading
@@ -28,6 +30,7 @@ from live_support import ACCOUNTS, balance, connect_redis, outcomes, psycopg, re
 
 from everyway.language import UsageError
 from everyway.live import UnsupportedError
+from everyway.live.actors import zygote
 from everyway.testing import CounterexampleFound
 
 pytestmark = pytest.mark.slow
@@ -298,15 +301,59 @@ def test_a_lock_on_a_private_copy_and_on_its_original_is_refused(live, tmp_path)
         live.explore({"a": lambda: locked("r"), "b": lambda: locked("a")}, on=1)
 
 
-def test_other_locks_of_the_system_are_refused(live):
-    lock = multiprocessing.get_context("fork").Lock()
+@pytest.mark.parametrize("kind", ["Lock", "RLock", "Semaphore", "Condition"])
+def test_a_request_under_a_lock_of_multiprocessing_is_refused_and_leaves_it_free(live, kind):
+    lock = getattr(multiprocessing.get_context("fork"), kind)()
 
     def locked():
+        connect_redis().incr("requests")
         with lock:
             increment()
 
-    with pytest.raises(UnsupportedError, match="b waits for another actor through the operating system"):
+    with pytest.raises(UnsupportedError, match="a sends a request while it holds a lock or semaphore"):
         live.explore(both(locked), on=1)
+    assert lock.acquire(False)
+
+
+def test_a_lock_of_multiprocessing_may_be_held_between_requests(live):
+    lock = multiprocessing.get_context("fork").Lock()
+
+    def count():
+        with lock:
+            client = connect_redis()
+        client.incr("n")
+
+    assert outcomes(live, both(count), lambda: connect_redis().get("n")) == [b"2"]
+
+
+def test_other_waits_in_the_system_are_refused(live):
+    done = multiprocessing.get_context("fork").Semaphore(0)
+
+    def first():
+        increment()
+        done.release()
+
+    with pytest.raises(UnsupportedError, match="b waits for another actor through the operating system"):
+        live.explore({"a": first, "b": done.acquire}, on=1)
+
+
+def test_a_socket_that_the_test_has_dropped_does_not_disturb_the_actors(live, monkeypatch):
+    clients, make_child = [socket.socket() for _ in range(20)], zygote.Child
+
+    def drop_clients_and_make_child(*arguments):
+        if gc.isenabled():  # as a collection would, after the fork server has listed the sockets
+            for client in clients:
+                client.close()
+        return make_child(*arguments)
+
+    def count():
+        assert gc.isenabled()
+        connect_redis().incr("n")
+
+    monkeypatch.setattr(zygote, "Child", drop_clients_and_make_child)
+    assert outcomes(live, both(count), lambda: connect_redis().get("n")) == [b"2"]
+    for client in clients:
+        client.close()
 
 
 # What forks have in common.

@@ -242,16 +242,43 @@ def connect_to_redis_8():
     return client
 
 
+def connect_with_field_expiry():
+    client = connect_redis()
+    if not client.command_list(pattern="hexpire"):
+        pytest.skip("needs Redis 7.4 or Valkey 9")
+    return client
+
+
 def test_expired_fields_of_a_hash_are_gone(live):
-    client = connect_to_redis_8()
+    client = connect_with_field_expiry()
+    client.hset("sessions", mapping={"ann": 1, "bob": 1, "cat": 1})
+    client.hexpire("sessions", 1, "cat")
+    client.hexpire("sessions", 5, "bob")
+    time.sleep(2)
 
     def count_fields():
-        client.hset("sessions", mapping={"ann": 1, "bob": 1})
         client.hexpire("sessions", 1, "ann")
-        time.sleep(2)
-        return client.hlen("sessions")
+        counts = []
+        for _ in range(3):
+            counts.append((client.hlen("sessions"), client.exists("sessions")))
+            time.sleep(2)
+        return counts
 
-    assert outcomes(live, {"a": count_fields}, lambda run: run.results["a"]) == [1]
+    assert outcomes(live, {"a": count_fields}, lambda run: run.results["a"]) == [[(2, 1), (1, 1), (0, 0)]]
+
+
+def test_the_expiry_of_a_field_is_announced_once(live):
+    client = connect_with_field_expiry()
+    client.config_set("notify-keyspace-events", "KA")
+
+    def listen():
+        client.hset("leases", "ann", 1)
+        client.hexpire("leases", 1, "ann")
+        events = client.pubsub()
+        events.subscribe("__keyspace@0__:leases")
+        return [event["data"] for event in iter(lambda: events.get_message(timeout=5), None)]
+
+    assert outcomes(live, {"a": listen}, lambda run: run.results["a"]) == [[1, b"hexpired", b"del"]]
 
 
 def test_a_blocked_reader_claims_an_entry_once_it_is_idle(live):

@@ -30,6 +30,7 @@ from .messages import Ending, Exit, Launch
 from .nondeterminism import NondeterminismWatch
 from .private_files import OpenFiles
 from .probes import OUTPUT_NAME
+from .semaphores import InheritedSemaphores
 from .set_usage import watch_sets
 from .shared_memory import SharedMemoryGuard
 from .threads import MissingThread
@@ -89,6 +90,7 @@ class Child:
             readers, scenario.ignore_memory, watches_sqlite=not scenario.is_recorded
         )
         self._pools = find_open_pools()
+        self._semaphores = InheritedSemaphores()
         self._open_files = OpenFiles()
         self._on_send = Callback(self._note_request)
         self._foreign, self._sources, self._has_ended = foreign, -1, False
@@ -141,7 +143,7 @@ class Child:
         else:
             self._sources = os.open(launch.sources, os.O_WRONLY | os.O_APPEND)
             source_lines.start_tracing()
-        if is_actor and (launch.sources or self._guard.is_needed or self._nondeterminism):
+        if is_actor and (launch.sources or self._guard.is_needed or self._nondeterminism or self._semaphores):
             shim.everyway_watch_sends(self._on_send)
         self._files = FileObserver(
             launch.page.parent, launch.name if is_actor else "the check", is_actor=is_actor
@@ -200,6 +202,12 @@ class Child:
             self._nondeterminism.note_request()
         if self._background:
             self._background.note_request()
+        if self._semaphores.release_blocking():
+            reason = (
+                f"{self._launch.name} sends a request while it holds a lock or semaphore of multiprocessing. Waits for "
+                f"these cannot be scheduled. Use a lock in PostgreSQL or Redis, or fcntl.flock()."
+            )
+            self._end(Ending(Exit.UNSUPPORTED, reason))
         if misuse := self._shared_memory_misuse():
             self._end(misuse)
 

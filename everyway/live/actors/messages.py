@@ -35,6 +35,8 @@ class Exit(Enum):
     FAILED = auto()
     MISUSED = auto()
     """It used everyway.live wrongly."""
+    UNSUPPORTED = auto()
+    """It did something that cannot be scheduled."""
 
 
 @frozen

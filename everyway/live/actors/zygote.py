@@ -81,6 +81,10 @@ def _serve(
     acceptors: int,
     differences: Differences,
 ) -> None:
+    # Collecting a client that the test has dropped would close a descriptor that is listed below, and its number would
+    # be reused. Freezing must wait, because it hides objects from gc.get_objects().
+    was_collecting = gc.isenabled()
+    gc.disable()
     os.setsid()  # Ctrl-C is for the scheduler
     signal.signal(signal.SIGINT, signal.default_int_handler)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
@@ -103,5 +107,7 @@ def _serve(
     shim.everyway_forbid_direct_connections()
     shim.everyway_forbid_direct_writes()
     gc.freeze()  # a collection would touch, and so copy, every page of the heap
+    if was_collecting:
+        gc.enable()
     control = shim.everyway_serve_forks(listener.detach(), acceptors)
     child.run(socket.socket(fileno=control))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-from ..shim import MILLISECOND
+from ..shim import MILLISECOND, Page
 from .resp import Connection
 
 _LIST_VOLATILE_KEYS = """
@@ -64,13 +64,33 @@ def list_field_expiries(admin: Connection, now: int) -> list[Expiry]:
     return found
 
 
-def expire(admin: Connection, expiries: list[Expiry], now: int) -> None:
-    """Make the server delete and announce those of some keys whose time has passed, in their order."""
-    commands: list[tuple[str | bytes, ...]] = []
+def expire(admin: Connection, expiries: list[Expiry], clock: Page) -> None:
+    """Make the server delete and announce those of some keys and fields whose time has passed, in their order."""
+    now = clock.now
     for deadline, database, key, field in expiries:
-        if deadline < now:
-            commands += [("SELECT", database), ("HEXISTS" if field else "EXISTS", key, *field)]
-    admin.pipeline(commands)
+        if deadline >= now:
+            continue
+        _, exists = admin.pipeline([("SELECT", database), ("HEXISTS" if field else "EXISTS", key, *field)])
+        if field and not exists.value:
+            # Redis has now deleted the field. Valkey only hides it, even from HDEL, and still counts it. So go back
+            # to when it was visible, and give it a deadline in the past, which deletes it with the event "hexpired".
+            clock.now = deadline - MILLISECOND
+            try:
+                admin.call("HPEXPIREAT", key, 1, "FIELDS", 1, *field)
+            finally:
+                clock.now = now
+
+
+def remove_expired_fields(admin: Connection, clock: Page, until: int) -> None:
+    """Make the server delete the fields that expire before a time, including those that it already hides."""
+    now = clock.now
+    try:
+        clock.now = MILLISECOND  # before any deadline; 0 would mean the real time
+        expiries = list_field_expiries(admin, clock.now)
+        clock.now = until
+        expire(admin, expiries, clock)
+    finally:
+        clock.now = now
 
 
 def remove_expired_keys(admin: Connection) -> None:
