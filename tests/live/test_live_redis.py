@@ -269,6 +269,8 @@ def test_expired_fields_of_a_hash_are_gone(live):
 
 def test_the_expiry_of_a_field_is_announced_once(live):
     client = connect_with_field_expiry()
+    if "valkey_version" not in client.info():
+        pytest.skip("Redis sends no hexpired when an access deletes the last field")
     client.config_set("notify-keyspace-events", "KA")
 
     def listen():
