@@ -96,6 +96,12 @@ class Claim:
         """The system that the claim is about."""
         return self.id.partition(".")[0]
 
+    @property
+    def cases_with_runs(self) -> list[Case]:
+        """The cases that are expected to have a counterexample or a witness."""
+        checks = [case for case in self.cases if isinstance(case, Case)]
+        return [case for case in checks if case.expected in (Expected.VIOLATED, Expected.REACHABLE)]
+
 
 def make_claim(
     id: str,

@@ -10,6 +10,7 @@ from typing import Any
 from attrs import frozen
 
 from everyway.api.check import check
+from everyway.api.report import Report
 from everyway.claims import CLAIMS, Calculation, Case, Claim, Expected
 from everyway.executors.cluster import connect
 from everyway.executors.local import cores, processes
@@ -88,6 +89,11 @@ class Judgement:
         return sum(decision.seconds for decision in self.decisions)
 
 
+def check_case(case: Case) -> Report:
+    """Search until the property of a case is decided."""
+    return _complete_check(_system(case), case.property, deadlock=False, stop_when_decided=True)
+
+
 def decide(case: Case | Calculation, *, pictures: bool = False) -> Decision:
     """Run one case or calculation, and compare its result with the expected one."""
     started = time.perf_counter()
@@ -105,13 +111,8 @@ def decide(case: Case | Calculation, *, pictures: bool = False) -> Decision:
             found == case.formula,
             time.perf_counter() - started,
         )
-    system = _system(case)
-    report = _complete_check(
-        system,
-        case.property,
-        deadlock=False,
-        stop_when_decided=True,
-    )
+    report = check_case(case)
+    system = report.system
     verdict = report.verdicts[0]
     found = _result_text(verdict)
     trace = report.trace(verdict) if verdict.path is not None else None

@@ -139,6 +139,22 @@ def all_are_prepared_and_it_is_down(world: World) -> bool:
     return not world.is_up("C") and all(node.phase is Phase.PREPARED for node in participants(world))
 
 
+@recoverable
+def a_commit_reaches_somebody(world: World) -> Any:
+    """Once the coordinator has decided to commit, some participant can commit."""
+    if world["C"].decision is not Decision.COMMIT:
+        return True
+    has_committed = any(node.phase is Phase.COMMITTED for node in participants(world))
+    return has_committed or "C has committed, but all participants wait for ever"
+
+
+@possible
+def one_no_aborts_all(world: World) -> bool:
+    """All participants have aborted, although all but one voted yes."""
+    objectors = [node for node in participants(world) if node.vote is not Vote.YES]
+    return len(objectors) == 1 and all(node.phase is Phase.ABORTED for node in participants(world))
+
+
 @possible
 def partial_commit(world: World) -> bool:
     """One participant has committed, another is still prepared."""
@@ -455,6 +471,23 @@ CLAIMS = (
         "Bernstein et al. 1987, section 7.4; Skeen 1981",
     ),
     make_claim(
+        "2pc.commit-phase-crash",
+        "A crash of the coordinator in the commit phase can block all participants.",
+        Ruling.POSSIBLE,
+        "It crashes after logging the decision and before sending it. All participants are prepared, and "
+        "wait until it restarts.",
+        (
+            violated(TwoPhaseCommit(2), a_commit_reaches_somebody, length=5, **COORDINATOR_CRASHES),
+            holds(
+                CommitAfterYes(2),
+                a_commit_reaches_somebody,
+                "at the cost of agreement",
+                **COORDINATOR_CRASHES,
+            ),
+        ),
+        "Bernstein et al. 1987, section 7.4",
+    ),
+    make_claim(
         "2pc.all-block-forever",
         "If the coordinator crashes in the commit phase, all participants are blocked forever.",
         Ruling.FALSE,
@@ -524,6 +557,7 @@ CLAIMS = (
         Ruling.TRUE,
         "True if it voted no or crashed permanently before voting yes, and the coordinator is up.",
         (
+            reachable(TwoPhaseCommit(2), one_no_aborts_all),
             holds(Watched(2), nobody_commits_if_one_failed, crashes=1),
             holds(Watched(2), all_roll_back_if_one_failed, crashes=at_most(1, "participant")),
             violated(Watched(2), all_roll_back_if_one_failed, crashes=2),

@@ -44,6 +44,17 @@ def test_a_page_is_saved(everyway, tmp_path):
     assert "P1 waits for ever while C is down." in page.read_text(encoding="utf-8")
 
 
+@pytest.mark.parametrize(
+    ("claim", "caption"),
+    [("2pc.commit-phase-crash", "C has committed"), ("2pc.blocking", "P1 waits for ever")],
+)
+def test_a_claim_prints_the_command_that_draws_its_runs(everyway, claim, caption, tmp_path):
+    printed = everyway("claims", claim, "--on", "1").stdout
+    *words, file = printed.partition("draw: everyway ")[2].splitlines()[0].split()
+    assert "draw:" not in everyway(*words, str(tmp_path / file), "--on", "1").stdout
+    assert caption in (tmp_path / file).read_text(encoding="utf-8")
+
+
 def test_json_is_the_only_output(everyway):
     result = everyway("claims", "2pc.blocking", "--on", "1", "--json")
     values = json.loads(result.stdout)
@@ -86,6 +97,9 @@ def test_ctrl_c_keeps_what_was_decided(everyway, monkeypatch):
     ("words", "complaint"),
     [
         (["paxo"], "unknown system or claim 'paxo'. Did you mean 'paxos'?"),
+        (["2pc", "--diagram", "run.svg"], "--diagram draws one claim"),
+        (["2pc.messages", "--diagram", "run.svg"], "2pc.messages has no counterexample or witness to draw."),
+        (["2pc.blocking", "--diagram", "run.doc"], "'.doc' is not a picture format."),
         (["2pc", "--on", "0"], "unknown cluster address '0': use dask://host:port or mpi."),
         (
             ["2pc", "--report", "claims.pdf"],

@@ -8,12 +8,13 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from everyway.claims import CLAIMS, SYSTEMS, claims_of
-from everyway.claims.deciding import Decision, Judgement, judge
+from everyway.claims import CLAIMS, SYSTEMS, Claim, claims_of
+from everyway.claims.deciding import Decision, Judgement, check_case, judge
 from everyway.claims.page import as_html, as_json
 from everyway.cli.automatic_search import parse_workers
 from everyway.cli.command import command
-from everyway.cli.options import FormatOptions, option
+from everyway.cli.options import FormatOptions, PictureOptions, option
+from everyway.cli.pictures import validate_picture_paths
 from everyway.cli.summary import mark_of
 from everyway.cli.terminal import console, print_json, say
 from everyway.explorer import Outcome
@@ -37,6 +38,7 @@ def _complete_claim(incomplete: str) -> list[str]:
         "everyway claims --quick",
         "everyway claims paxos",
         "everyway claims 2pc.blocking raft.election-safety",
+        "everyway claims 3pc.delayed-abort --diagram run.svg",
         "everyway claims --report claims.html",
     ],
     notes=[
@@ -67,6 +69,10 @@ def claims(
             "FILE.html",
         ),
     ] = None,
+    diagram: Annotated[
+        Path | None,
+        option("Save the first run of one claim as a sequence diagram (.svg, .png, .pdf).", "FILE"),
+    ] = None,
     on: Annotated[
         str,
         option(
@@ -95,6 +101,8 @@ def claims(
         raise UsageError(f"there is no folder {report.parent} to save the report in.")
     named = {claim.id: claim for words in which for claim in claims_of(words)} if which else {}
     asked = list(named.values()) or list(CLAIMS)
+    if diagram is not None:
+        _validate_diagram(diagram, asked)
     out = console(ascii_only=output.ascii)
     with_cases = bool(which) or cases
     judged: list[Judgement] = []
@@ -108,7 +116,7 @@ def claims(
                 say(out, SYSTEMS[system], "bold underline")
             judged.append(judgement)
             if not output.json:
-                _print(judgement, out, with_cases=with_cases)
+                _print(judgement, out, with_cases=with_cases, is_drawn=bool(report or diagram))
     except KeyboardInterrupt:
         is_whole = False
     if output.json:
@@ -123,7 +131,22 @@ def claims(
             say(out, f"saved {report}")
     if not is_whole:
         return INTERRUPTED
+    if diagram is not None:
+        check_case(asked[0].cases_with_runs[0]).draw(diagram, theme="auto")
+        if not output.json:
+            say(out, f"saved {diagram}")
     return 0 if all(judgement.is_met for judgement in judged) else 1
+
+
+def _validate_diagram(path: Path, asked: list[Claim]) -> None:
+    """Raise ``UsageError`` unless one claim was asked for, it has a run, and the format can be drawn."""
+    if len(asked) > 1:
+        raise UsageError(
+            f"--diagram draws one claim, not {len(asked)}. Name one, or draw all with --report claims.html."
+        )
+    if not asked[0].cases_with_runs:
+        raise UsageError(f"{asked[0].id} has no counterexample or witness to draw. Leave out --diagram.")
+    validate_picture_paths(PictureOptions(diagram=path))
 
 
 TEXT_COLUMN = 15
@@ -131,7 +154,7 @@ TEXT_COLUMN = 15
 _TONES = {"false": "red", "it depends": "yellow", "definition": "dim", "not checkable": "dim"}
 
 
-def _print(judgement: Judgement, out: Console, *, with_cases: bool) -> None:
+def _print(judgement: Judgement, out: Console, *, with_cases: bool, is_drawn: bool) -> None:
     """Print one claim with its ruling, reason and id, and optionally its reference and cases."""
     claim = judgement.claim
     say(
@@ -153,6 +176,10 @@ def _print(judgement: Judgement, out: Console, *, with_cases: bool) -> None:
         say(out, claim.reference, "dim", column=TEXT_COLUMN)
     for decision in judgement.decisions:
         _print_case(decision, out)
+    if claim.cases_with_runs and not is_drawn:
+        drawing = "--diagram run.svg" if len(claim.cases_with_runs) == 1 else "--report runs.html"
+        # Not wrapped, so that it can be pasted.
+        out.print(f"    draw: everyway claims {claim.id} {drawing}", soft_wrap=True, highlight=False)
     out.print()
 
 

@@ -57,7 +57,7 @@ MUTANTS = {
     "2pc.all-block-forever": [Undecided, Unwilling],
     "2pc.fundamental": [Unwilling, CommitOnMajority, AsNoted],
     "2pc.partial-commit-visible": [Hesitant],
-    "2pc.one-failure-aborts": [CommitOnMajority],
+    "2pc.one-failure-aborts": [CommitOnMajority, Unwilling],
     "2pc.abort-probability": [CommitOnMajority],
     "2pc.messages": [Hesitant],
     "2pc.oracle": [Obedient],
