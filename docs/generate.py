@@ -37,7 +37,7 @@ from everyway.reports.wording import summaries
 from everyway.support.naming import counted
 
 HERE = Path(__file__).resolve().parent
-LIBRARY = HERE / "library.md"
+LIBRARY = HERE / "reference/library.md"
 PROTOCOL_CHECKS, PROTOCOL_STATES = 30, 400_000
 """The automatic search of a protocol stops after this many checks, or this many states in total."""
 MISSED = "not found | | "
@@ -316,7 +316,7 @@ def _everyway(command: str, *more: str) -> None:
     ``backend.py`` has all code blocks of ``backend.md``, and ``tutorial_2.py`` the first two of ``tutorial.md``.
     """
     with tempfile.TemporaryDirectory() as folder:
-        for page in HERE.glob("*.md"):
+        for page in HERE.rglob("*.md"):
             blocks = re.findall(r"```python\n(.*?)```", page.read_text(encoding="utf-8"), re.S)
             if f"{page.stem}.py" in command or f"{page.stem}_" in command:
                 for number in range(1, len(blocks) + 1):
@@ -349,7 +349,7 @@ if __name__ == "__main__":
     if "site" in asked:
         build_site()
     if "claims" in asked:
-        (HERE / "claims.md").write_text(claims_page(), encoding="utf-8")
+        (HERE / "reference/claims.md").write_text(claims_page(), encoding="utf-8")
     if "frontiers" in asked:
         LIBRARY.write_text(library_page(frontiers=frontiers_section(searched)), encoding="utf-8")
     if "state-counts" in asked:

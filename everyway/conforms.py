@@ -253,7 +253,7 @@ def _describe_fields(fields: Mapping[str, Any]) -> str:
 
 
 def as_json(suite: Suite) -> dict[str, Any]:
-    """Return a suite as JSON data, in the schema that ``docs/json.md`` describes."""
+    """Return a suite as JSON data, in the schema that ``docs/reference/json.md`` describes."""
     return {
         "schema": SCHEMA,
         "model": str(suite.system),

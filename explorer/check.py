@@ -53,7 +53,7 @@ Search = Literal["bfs", "dfs", "walks"]
 
 Engine = Literal["auto", "reference", "diagrams"]
 """``reference`` runs the Python semantics state by state. ``auto`` uses the faster table engine where it applies.
-``diagrams`` stores sets of states as decision diagrams (``docs/big-searches.md``)."""
+``diagrams`` stores sets of states as decision diagrams (``docs/how-to/big-searches.md``)."""
 
 OldEngine = Literal["plain", "tables"]
 """Deprecated: both mean ``auto``."""
@@ -82,8 +82,8 @@ class SearchOptions(SystemOptions, total=False):
 
     timing: Timing | None
     """Bounds on message delays and timeouts. Safety properties are then decided with clock zones for all runs within
-    these bounds (``docs/time.md``). ``timeouts`` defaults to ``"early"`` in that case. Unless ``timeouts`` is given,
-    the default is the protocol's ``timing``."""
+    these bounds (``docs/how-to/time.md``). ``timeouts`` defaults to ``"early"`` in that case. Unless ``timeouts``
+    is given, the default is the protocol's ``timing``."""
     deadlock: bool | None
     """Whether to look for deadlocks. The default is true if the model defines ``is_final``."""
     search: Search
@@ -97,11 +97,11 @@ class SearchOptions(SystemOptions, total=False):
     """Whether to stop as soon as every property is decided, rather than visit the whole space."""
     spill: Path | str | None
     """A folder on a fast disk in which to store the states when they do not fit in memory
-    (``docs/big-searches.md``)."""
+    (``docs/how-to/big-searches.md``)."""
     strict: bool
     """Whether a notice, such as a fault that cannot occur, makes the check fail."""
     reduce: bool
-    """Whether to use exact reductions: the same verdicts with far fewer states (``docs/semantics.md``)."""
+    """Whether to use exact reductions: the same verdicts with far fewer states (``docs/reference/semantics.md``)."""
 
 
 class CheckOptions(SearchOptions, total=False):
@@ -270,7 +270,7 @@ class Check:
         return describe_fairness(self.system) if is_over_time or has_optional_steps else ""
 
     def as_json(self) -> dict[str, Any]:
-        """Return the model, its bounds and the limits as JSON-serialisable values; see ``docs/json.md``."""
+        """Return the model, its bounds and the limits as JSON-serialisable values; see ``docs/reference/json.md``."""
         limits = {
             name: None if limit == math.inf else limit for name, limit in attrs.asdict(self.limits).items()
         }

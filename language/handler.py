@@ -106,7 +106,7 @@ def timeout(method: Any = None, *, awaiting: Awaiting | None = None, since: Sinc
             then fires only if none of these nodes will time out and send first, and diagrams name them. In a
             ``Process``, ``awaiting="calls"`` makes a timeout for each open call: the method may take the callee's id,
             and the call is closed.
-        since: what resets the timer under time bounds (``docs/time.md``); by default every step of the node does. Given
+        since: what resets the timer under time bounds; by default every step of the node does. Given
             one or more names of fields or properties, or a function of the node, only a change of that value resets it:
             ``since="phase"`` makes one deadline per phase.
     """

@@ -703,7 +703,7 @@ class BeatingServer(Server):
 
 @by_default(entries=0, turns=True)
 class HeartbeatTimer(Raft):
-    """The leader sends unlimited heartbeats on a timer, which keeps it in office under time bounds (docs/time.md)."""
+    """The leader sends unlimited heartbeats on a timer, which keeps it in office under time bounds."""
 
     variant = "heartbeat-timer"
     server_class = BeatingServer

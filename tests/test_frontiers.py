@@ -1,4 +1,4 @@
-"""``docs/library.md`` matches what the automatic search finds."""
+"""``docs/reference/library.md`` matches what the automatic search finds."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from everyway import Protocol
 from everyway.models.catalogue import PLACES, model
 
 DOCS = Path(__file__).resolve().parent.parent / "docs"
-PAGE = (DOCS / "library.md").read_text(encoding="utf-8").partition("## State counts")[0]
+PAGE = (DOCS / "reference/library.md").read_text(encoding="utf-8").partition("## State counts")[0]
 ROWS = dict(re.findall(r"^\| ([a-z0-9-]+ \| [a-z0-9-]+) \| (.*) \|$", PAGE.rpartition("--:|")[2], re.M))
 """The table cells of each wrong variant."""
 SMALL = ["2pc", "split-vote", "alternating-bit"]
@@ -44,7 +44,7 @@ def test_every_protocol_and_every_wrong_variant_is_listed(generate: ModuleType) 
 
 
 def test_regenerating_one_section_keeps_the_other(generate: ModuleType) -> None:
-    assert generate.library_page() == (DOCS / "library.md").read_text(encoding="utf-8")
+    assert generate.library_page() == (DOCS / "reference/library.md").read_text(encoding="utf-8")
     assert generate.library_page(state_counts="new") == PAGE + "new"
 
 

@@ -1,4 +1,4 @@
-"""The state counts in ``docs/library.md`` match what the checker finds."""
+"""The state counts in ``docs/reference/library.md`` match what the checker finds."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from everyway import check
 from everyway.invariants.property import PropertyKind
 from everyway.models.catalogue import PLACES, model
 
-PAGE = Path(__file__).resolve().parent.parent / "docs" / "library.md"
+PAGE = Path(__file__).resolve().parent.parent / "docs" / "reference/library.md"
 TINY, SMALL = 60, 1_000
 """Models below these state counts are checked in the quick run and in the slow run, respectively."""
 

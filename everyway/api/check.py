@@ -166,7 +166,7 @@ def probability(
     """Return the minimum and maximum probability of reaching a goal, and the expected number of steps to it.
 
     Weighted steps (``Step.weighted``) are random. An adversary makes all other choices: which node acts, which message
-    arrives and which fault occurs. See ``docs/liveness.md``.
+    arrives and which fault occurs. See ``docs/how-to/liveness.md``.
 
     Args:
         subject: the model, as for ``check``. So are the options for faults and the network.

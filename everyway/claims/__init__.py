@@ -4,7 +4,7 @@
 ``deciding.py`` runs the checks. ``statement.py`` words a result, and ``page.py`` writes the HTML page and the JSON.
 ``exercise_grader.py`` grades the solutions of the exercises in ``docs/exercises``.
 
-``commands/`` has the commands ``claims`` and ``exercises``. ``docs/claims.md`` is generated from this package.
+``commands/`` has the commands ``claims`` and ``exercises``. ``docs/reference/claims.md`` is generated from here.
 """
 
 from __future__ import annotations

@@ -4,9 +4,13 @@ from __future__ import annotations
 
 import re
 from importlib import resources
+from importlib.resources.abc import Traversable
+from pathlib import PurePosixPath
 
 from everyway.language import UsageError, did_you_mean
 
+PARTS = ("learn", "how-to", "applications", "reference", "internals")
+"""The folders of the manual. No two pages have the same file name, so a page is named without its folder."""
 LESSONS = ("programs", "models", "calls", "shared-variables")
 """The pages and sections that ``everyway learn`` prints by default."""
 MOVED = {
@@ -15,12 +19,16 @@ MOVED = {
     "databases": "check-your-code#databases",
     "decision-diagrams": "big-searches#decision-diagrams",
     "frontiers": "library",
+    "platforms": "install",
     "probability": "liveness#probability",
     "programs": "commands#for-programs-that-write-models",
+    "reference": "api",
     "refinement": "liveness#refinement",
     "state-counts": "library",
     "strength": "frontier#mutation-testing",
     "symbolic": "theories#symbolic-checking",
+    "tour": "classics",
+    "tour.zh": "classics.zh",
 }
 """The page, or the section of a page, that has replaced each page of an earlier release."""
 _SECTION_NAMES = {place: name for name, place in MOVED.items() if "#" in place}
@@ -31,9 +39,15 @@ _TAG = re.compile(r"</?(?:details|summary|iframe)\b[^>]*>")
 
 def pages() -> list[str]:
     """Return the names of all pages."""
-    files = resources.files("everyway.docs").iterdir()
-    names = {file.name.removesuffix(".md") for file in files if file.name.endswith(".md")}
-    return sorted(names - {"README", "reference"})  # the index, and the API that help() shows
+    return sorted(_files().keys() - {"README"})
+
+
+def _files() -> dict[str, Traversable]:
+    """Return the file of each page, by its name."""
+    root = resources.files("everyway.docs")
+    folders = [root, *(root / part for part in PARTS)]
+    files = [file for folder in folders for file in folder.iterdir() if file.name.endswith(".md")]
+    return {file.name.removesuffix(".md"): file for file in files}
 
 
 def page(name: str = "") -> str:
@@ -47,7 +61,7 @@ def page(name: str = "") -> str:
         suggestion = did_you_mean(name, [*pages(), *_SECTION_NAMES.values()])
         raise UsageError(f"there is no page '{name}'.{suggestion} Pages: {', '.join(pages())}.")
     file, _, anchor = MOVED.get(name, name).partition("#")
-    text = resources.files("everyway.docs").joinpath(f"{file}.md").read_text(encoding="utf-8")
+    text = _files()[file].read_text(encoding="utf-8")
     if anchor:
         text = _section(text, anchor)
     return _LINK.sub(_as_text, _TAG.sub("", text))
@@ -65,12 +79,13 @@ def _section(text: str, anchor: str) -> str:
 def _as_text(link: re.Match[str]) -> str:
     """Return a Markdown link as plain text. A link to another page becomes the command that prints it."""
     is_picture, words, target = link.groups()
-    place = target.partition("#")[0]
+    place, _, anchor = target.partition("#")
     if is_picture:
         return f"({words})"
     if "://" in target:
         return f"{words} <{target}>"
-    if not place.endswith(".md") or "/" in place:
+    file = PurePosixPath(place).name.removesuffix(".md")
+    name = _SECTION_NAMES.get(f"{file}#{anchor}", file)
+    if name in LESSONS or name not in [*pages(), *MOVED]:
         return words
-    name = _SECTION_NAMES.get(target.replace(".md#", "#"), place.removesuffix(".md"))
-    return words if name in LESSONS else f"{words} (`everyway learn {name}`)"
+    return f"{words} (`everyway learn {name}`)"

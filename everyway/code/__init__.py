@@ -4,7 +4,7 @@
 wraps an object with plain methods. These nodes call each other like any ``Process``.
 
 The state of a process is stored as its history of events (``program.py``), and ``runner.py`` computes the possible next
-steps. ``docs/check-your-code.md`` is the manual.
+steps. ``docs/applications/check-your-code.md`` is the manual.
 
 - ``runtime/`` runs the code, in a sandbox and on an event loop that the checker controls.
 - ``state/`` compares and restores frames and memory. Two histories count as one state if both are equal.

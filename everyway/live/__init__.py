@@ -1,7 +1,7 @@
 """Runs unmodified application code against a real PostgreSQL and Redis, under every schedule.
 
 The scheduler is a proxy in front of the servers, and a step forwards one request. Tests use the pytest fixture
-``live``; ``docs/live.md`` is the guide, and ``docs/live-rules.md`` has the rules.
+``live``; ``docs/applications/live.md`` is the guide, and ``docs/reference/live-rules.md`` has the rules.
 
 From a test to its verdict:
 

@@ -212,7 +212,7 @@ def _nodes_of(system: System, role: str) -> list[NodeId]:
             if handler.uses_variables:
                 raise UsageError(
                     f"{handler.full_name} uses shared variables, so messages alone do not determine what {name} does. "
-                    f"Move the variables into a node that answers calls (docs/calls.md)."
+                    f"Move the variables into a node that answers calls (`everyway learn calls`)."
                 )
     alike = {name: group[0] for group in system.interchangeable for name in group}
     return [name for name in names if alike.get(name, name) == name or alike[name] not in names]

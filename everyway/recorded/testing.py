@@ -23,7 +23,7 @@ def assert_explained(
 
     Args:
         protocol: the protocol, or its class for the default parameters.
-        logs: files or folders; ``docs/logs.md`` describes their formats.
+        logs: files or folders; ``docs/applications/logs.md`` describes their formats.
         names: maps names in the logs to node names, where they differ.
         max_seconds: the time limit.
         fields: maps keys, such as ``event``, to their paths in the records, as ``--field`` does.
@@ -44,7 +44,7 @@ def assert_explained(
     except EverywayError as error:
         raise error.with_traceback(None)  # noqa: B904
     if account.reader.unreadable:
-        raise UsageError(f"{account.reader.unreadable[0]}. See docs/logs.md.".replace("?. ", "? "))
+        raise UsageError(f"{account.reader.unreadable[0]}. See `everyway learn logs`.".replace("?. ", "? "))
     if account.obstacle is not None:
         trace = account.trace()
         raise CounterexampleFound(f"{trace.sentence}: {account.obstacle.line.text}", trace)

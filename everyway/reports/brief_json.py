@@ -1,4 +1,4 @@
-"""Brief JSON reports, for clients with little room such as language models; see ``docs/json.md``."""
+"""Brief JSON reports, for clients with little room such as language models; see ``docs/reference/json.md``."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The report of a check as JSON, for scripts; ``docs/json.md`` describes every field.
+"""The report of a check as JSON, for scripts; ``docs/reference/json.md`` describes every field.
 
 The schema's version changes when a field changes its meaning or goes away; new fields may appear at any time.
 """

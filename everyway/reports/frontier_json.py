@@ -1,4 +1,4 @@
-"""JSON for the automatic search, comparisons and mutation testing; ``docs/json.md`` describes every field."""
+"""JSON for the automatic search, comparisons and mutation testing; ``docs/reference/json.md`` describes every field."""
 
 from __future__ import annotations
 

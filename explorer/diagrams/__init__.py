@@ -1,6 +1,6 @@
 """The diagram engine: symbolic saturation over multi-valued decision diagrams.
 
-``docs/big-searches.md`` is its manual.
+``docs/how-to/big-searches.md`` is its manual.
 
 Sets and relations:
     ``kernel.c`` has the diagrams and saturation, ``mdd.py`` their Python interface, and ``counting.py`` exact counts.

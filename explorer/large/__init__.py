@@ -2,5 +2,5 @@
 
 ``store.py`` holds any number of states, in memory or in the files of ``disk.py``. ``mpi_search.py`` distributes a
 search over MPI ranks, which communicate through ``ranks.py`` and each store a ``shard.py`` of the states.
-``docs/big-searches.md`` explains how to use them.
+``docs/how-to/big-searches.md`` explains how to use them.
 """

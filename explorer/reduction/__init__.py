@@ -1,7 +1,7 @@
 """The reduced search: decides promises about nodes and observers exactly, with far fewer states.
 
-It combines four reductions: dead messages, symmetry, covering and lazy steps. ``docs/semantics.md`` states each one,
-its conditions, and why it is exact.
+It combines four reductions: dead messages, symmetry, covering and lazy steps. ``docs/reference/semantics.md``
+states each one, its conditions, and why it is exact.
 
 - ``search.py`` runs the attempts, validates their guesses, and gives the verdicts.
 - ``conditions.py`` lists the systems, faults and promises to which the reductions apply.

@@ -1,4 +1,6 @@
-"""The table engine: states are rows of integers, and the model's results are cached in tables; see ``docs/engine.md``.
+"""The table engine: states are rows of integers, and the model's results are cached in tables.
+
+See ``docs/internals/engine.md``.
 
 The tables:
     Start with ``transitions.py``: parts, lookups and moves. ``layout.py`` packs parts into rows. ``parts.py`` and

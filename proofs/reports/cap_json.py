@@ -1,4 +1,4 @@
-"""The JSON report of the CAP theorem. ``docs/json.md`` describes the schema."""
+"""The JSON report of the CAP theorem. ``docs/reference/json.md`` describes the schema."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The JSON report of an inferred invariant. ``docs/json.md`` describes the schema."""
+"""The JSON report of an inferred invariant. ``docs/reference/json.md`` describes the schema."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The JSON report of a proof by induction. ``docs/json.md`` describes the schema."""
+"""The JSON report of a proof by induction. ``docs/reference/json.md`` describes the schema."""
 
 from __future__ import annotations
 

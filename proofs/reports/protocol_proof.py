@@ -1,4 +1,4 @@
-"""The wording and the JSON report of a proof of a protocol. ``docs/json.md`` describes the schema."""
+"""The wording and the JSON report of a proof of a protocol. ``docs/reference/json.md`` describes the schema."""
 
 from __future__ import annotations
 

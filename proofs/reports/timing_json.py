@@ -1,4 +1,4 @@
-"""The JSON report of the timings under which a promise holds. ``docs/json.md`` describes the schema."""
+"""The JSON report of the timings under which a promise holds. ``docs/reference/json.md`` describes the schema."""
 
 from __future__ import annotations
 

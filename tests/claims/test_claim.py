@@ -179,6 +179,6 @@ def test_the_documentation_of_the_claims_is_up_to_date():
     spec = importlib.util.spec_from_file_location("generate", ROOT / "docs" / "generate.py")
     generate = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(generate)
-    assert (ROOT / "docs" / "claims.md").read_text(encoding="utf-8") == generate.claims_page(), (
+    assert (ROOT / "docs" / "reference/claims.md").read_text(encoding="utf-8") == generate.claims_page(), (
         "run `python docs/generate.py claims`"
     )

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-DOCUMENT = Path(__file__).resolve().parent.parent.parent / "docs" / "json.md"
+DOCUMENT = Path(__file__).resolve().parent.parent.parent / "docs" / "reference/json.md"
 BLOCKING = ("check", "2pc", "--crashes", "1", "--losses", "1:abort", "--max-depth", "6", "--json")
 
 

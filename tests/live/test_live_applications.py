@@ -71,7 +71,7 @@ def test_the_terminal_output_is_the_snapshot_and_leads_with_the_conflict(output)
         assert [one for one in [*servers, "cause"] if f">{one}</text>" not in picture] == []
 
     lead = snapshot(output / "checkout.txt").partition("\n\nThe check reads")[0]
-    assert lead.partition("\n")[2] in (DOCS / "live.md").read_text(encoding="utf-8")
+    assert lead.partition("\n")[2] in (DOCS / "applications/live.md").read_text(encoding="utf-8")
     assert (output / "checkout.auto.svg").read_bytes() == PICTURE.read_bytes()
 
 

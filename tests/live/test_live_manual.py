@@ -1,4 +1,4 @@
-"""The examples of docs/live.md pass."""
+"""The examples of docs/applications/live.md pass."""
 
 import re
 from pathlib import Path
@@ -7,7 +7,7 @@ import live_support  # noqa: F401  # skips this module without the servers
 import pytest
 
 EXAMPLES = re.findall(
-    r"```python\n(.*?)```", (Path(__file__).parents[2] / "docs" / "live.md").read_text(), re.S
+    r"```python\n(.*?)```", (Path(__file__).parents[2] / "docs" / "applications/live.md").read_text(), re.S
 )
 
 

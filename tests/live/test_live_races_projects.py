@@ -234,7 +234,7 @@ def test_the_command_repeats_one_race_and_can_accept_it(flask, tmp_path):
 
 
 def test_the_json_has_the_documented_keys(flask):
-    manual = (Path(__file__).parents[2] / "docs/json.md").read_text()
+    manual = (Path(__file__).parents[2] / "docs/reference/json.md").read_text()
     section = manual.partition("## `everyway-races/1`")[2].partition("\n## ")[0]
     report = flask.report
     keys = {*report, *report["findings"][0], *report["raced"][0], *report["not_raced"][0]}

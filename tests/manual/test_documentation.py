@@ -18,7 +18,7 @@ from attrs import evolve
 from everyway import Faults, Outcome, at_most, check
 
 ROOT = Path(__file__).resolve().parents[2]
-MODELS = (ROOT / "docs" / "models.md").read_text(encoding="utf-8")
+MODELS = (ROOT / "docs" / "how-to/models.md").read_text(encoding="utf-8")
 
 
 TOP_FOLDERS = ("counterexamples", "explorer", "invariants", "language", "models", "proofs")
@@ -52,14 +52,14 @@ def saved_as_module(page: str) -> Iterator[types.ModuleType]:
     ("page", "tests"),
     [
         ("README.md", 1),
-        ("docs/testing.md", 2),
-        ("docs/frontier.md", 2),
-        ("docs/tutorial.md", 1),
+        ("docs/learn/testing.md", 2),
+        ("docs/how-to/frontier.md", 2),
+        ("docs/learn/tutorial.md", 1),
         ("docs/README.md", 0),
-        ("docs/coming-from.md", 0),
-        ("docs/consistency.md", 0),
-        ("docs/liveness.md", 0),
-        pytest.param("docs/check-your-code.md", 1, marks=pytest.mark.slow),
+        ("docs/learn/coming-from.md", 0),
+        ("docs/applications/consistency.md", 0),
+        ("docs/how-to/liveness.md", 0),
+        pytest.param("docs/applications/check-your-code.md", 1, marks=pytest.mark.slow),
     ],
 )
 def test_the_examples_of_a_page_run_and_their_tests_pass(page: str, tests: int) -> None:
@@ -93,7 +93,7 @@ def test_the_byzantine_sender_needs_a_quorum_of_three() -> None:
 
 
 def test_the_models_on_shared_variables_have_the_stated_results() -> None:
-    page = (ROOT / "docs" / "shared-variables.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs" / "how-to/shared-variables.md").read_text(encoding="utf-8")
     with saved_as_module(page) as module:
         report = check(module.Jobs())
         faults = Faults(crashes=1, restarts=1)
@@ -115,7 +115,7 @@ def test_the_models_on_shared_variables_have_the_stated_results() -> None:
     ],
 )
 def test_the_payment_of_the_page_on_calls_charges_twice_without_a_key(faults: Faults) -> None:
-    with saved_as_module((ROOT / "docs" / "calls.md").read_text(encoding="utf-8")) as module:
+    with saved_as_module((ROOT / "docs" / "how-to/calls.md").read_text(encoding="utf-8")) as module:
         assert check(module.Payment(), faults=Faults(duplicates=1)).outcome is Outcome.HOLDS
         assert check(module.WithKey(), faults=faults).outcome is Outcome.HOLDS
         broken = [verdict for verdict in check(module.Payment(), faults=faults).verdicts if verdict.path]
@@ -123,7 +123,7 @@ def test_the_payment_of_the_page_on_calls_charges_twice_without_a_key(faults: Fa
 
 
 def test_each_backend_pattern_has_its_bug_and_its_fix() -> None:
-    with saved_as_module((ROOT / "docs" / "backend.md").read_text(encoding="utf-8")) as module:
+    with saved_as_module((ROOT / "docs" / "how-to/backend.md").read_text(encoding="utf-8")) as module:
         for buggy in (module.Row, module.Cron, module.Cache, module.RollOut, module.InSteps):
             assert check(buggy()).outcome is Outcome.VIOLATED
         for fixed in (module.AddingRow, module.TokenCache, module.WithCopy):
@@ -132,8 +132,8 @@ def test_each_backend_pattern_has_its_bug_and_its_fix() -> None:
 
 
 def test_every_embedded_run_page_is_generated() -> None:
-    pages = "".join(page.read_text(encoding="utf-8") for page in (ROOT / "docs").glob("*.md"))
-    assert set(re.findall(r'src="runs/([\w-]+)\.html"', pages)) == set(generator().RUNS)
+    pages = "".join(page.read_text(encoding="utf-8") for page in (ROOT / "docs").rglob("*.md"))
+    assert set(re.findall(r'src="../runs/([\w-]+)\.html"', pages)) == set(generator().RUNS)
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""docs/json.md has every schema, and agrees with what the program prints."""
+"""docs/reference/json.md has every schema, and agrees with what the program prints."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from everyway.invariants.property import PropertyKind
 from everyway.language import Kind, Network, Timeouts
 
 ROOT = Path(__file__).resolve().parents[2]
-PAGE = (ROOT / "docs" / "json.md").read_text(encoding="utf-8")
+PAGE = (ROOT / "docs" / "reference/json.md").read_text(encoding="utf-8")
 _, *_PARTS = re.split(r"^## `?(.+?)`?\n", PAGE, flags=re.M)
 SECTIONS = dict(zip(_PARTS[::2], _PARTS[1::2], strict=True))
 CHECK = "everyway-check/2"

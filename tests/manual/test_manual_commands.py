@@ -20,7 +20,10 @@ from everyway.cli.program import app
 
 ROOT = Path(__file__).resolve().parents[2]
 GENERATED = {"claims.md", "library.md"}
-PAGES = [ROOT / "README.md", *sorted(page for page in ROOT.glob("docs/*.md") if page.name not in GENERATED)]
+PAGES = [
+    ROOT / "README.md",
+    *sorted(page for page in ROOT.glob("docs/**/*.md") if page.name not in GENERATED),
+]
 BLOCK = re.compile(r"^```(\w*)\n(.*?)^```\n", re.S | re.M)
 INLINE = re.compile(r"`(everyway [^`]+)`")
 PLACEHOLDER = re.compile(r"\b(?:MODEL|DIR|NAME|FILE|LOG|COMMAND)\b|\.\.\.|dask://")

@@ -13,8 +13,9 @@ from everyway.testing import load_module
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [
     "README.md",
-    *(f"docs/{name}.md" for name in ("backend", "calls", "check-your-code", "coming-from", "models")),
-    *(f"docs/{name}.md" for name in ("shared-variables", "tutorial")),
+    *(f"docs/learn/{name}.md" for name in ("coming-from", "tutorial")),
+    *(f"docs/how-to/{name}.md" for name in ("backend", "calls", "models", "shared-variables")),
+    "docs/applications/check-your-code.md",
 ]
 FILES = [
     str(path.relative_to(ROOT))

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-PAGE = (Path(__file__).resolve().parents[2] / "docs" / "reference.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).resolve().parents[2] / "docs" / "reference/api.md").read_text(encoding="utf-8")
 ENTRIES = re.findall(r"^::: (\S+)", PAGE, re.M)
 
 

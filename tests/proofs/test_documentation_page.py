@@ -1,4 +1,4 @@
-"""The manual's page on theories: its examples run, and its tables and those in docs/figures.md are correct."""
+"""The manual's page on theories: its examples run, and its tables and those in figures.md are correct."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from everyway.proofs.induction import Outcome, prove
 from everyway.proofs.solver import SolverLimits
 
 DOCS = Path(__file__).resolve().parent.parent.parent / "docs"
-PAGE = (DOCS / "theories.md").read_text(encoding="utf-8")
+PAGE = (DOCS / "how-to/theories.md").read_text(encoding="utf-8")
 EXAMPLES = re.findall(r"```python\n(.*?)```", PAGE, re.S)
 
 
@@ -68,7 +68,7 @@ def test_the_numbers_of_faulty_variants_are_correct():
 
 @pytest.mark.slow
 def test_the_numbers_of_actions_lemmas_and_queries_are_correct():
-    rows = table((DOCS / "figures.md").read_text(encoding="utf-8"))
+    rows = table((DOCS / "reference/figures.md").read_text(encoding="utf-8"))
     assert list(rows) == INDUCTIVE
     for name, (*documented, _) in rows.items():
         result = proof(name)

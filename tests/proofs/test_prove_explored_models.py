@@ -8,7 +8,9 @@ from pathlib import Path
 
 import pytest
 
-PAGE = (Path(__file__).resolve().parent.parent.parent / "docs" / "theories.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).resolve().parent.parent.parent / "docs" / "how-to/theories.md").read_text(
+    encoding="utf-8"
+)
 (EXAMPLE,) = re.findall(r"```python\n(.*?)```", PAGE.partition("## Bridges")[2], re.S)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-PAGE = Path(__file__).resolve().parent.parent.parent / "docs" / "conformance.md"
+PAGE = Path(__file__).resolve().parent.parent.parent / "docs" / "applications/conformance.md"
 
 
 def example() -> str:

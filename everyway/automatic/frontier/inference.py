@@ -1,4 +1,4 @@
-"""When the result of one check carries over to other fault budgets; ``docs/semantics.md`` has the rules.
+"""When the result of one check carries over to other fault budgets; ``docs/reference/semantics.md`` has the rules.
 
 What a promise may read is guessed from its source, to plan the checks, and corrected by the reads that they record.
 """

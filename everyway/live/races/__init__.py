@@ -1,4 +1,4 @@
-"""``pytest --races``: races the requests of a project's existing tests. ``docs/races.md`` is the manual.
+"""``pytest --races``: races the requests of a project's existing tests. ``docs/applications/races.md`` is the manual.
 
 1. ``frameworks/`` intercepts each request. Before it runs, ``recorder.py`` reads what has changed in the servers
    (``capture.py``, with ``viewing.py`` and ``tables.py``) and forks the process (``hunter.py``), so that the fork has

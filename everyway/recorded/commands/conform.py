@@ -20,7 +20,8 @@ from everyway.recorded.conformance import DEFAULT_MAX_STATES, suite_of
     more_words=True,
     examples=["everyway conform 2pc --role participant --crashes 1 --restarts 1 > participant.json"],
     notes=[
-        "In Python, `everyway.testing.conforms` runs the same tests with pytest. See docs/conformance.md."
+        "In Python, `everyway.testing.conforms` runs the same tests with pytest. See "
+        "`everyway learn conformance`."
     ],
 )
 def conform(

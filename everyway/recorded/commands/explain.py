@@ -47,7 +47,7 @@ MAX_ALTERNATIVES = 6
     ],
     notes=[
         'A log has one JSON object for each step of a node, such as {"node": "P1", "event": "receive", '
-        '"message": "commit", "from": "C"}. docs/logs.md lists the formats, among them logfmt, OpenTelemetry '
+        '"message": "commit", "from": "C"}. `everyway learn logs` lists the formats, among them logfmt, OpenTelemetry '
         "and the exports of CloudWatch, Loki and Google Cloud.",
         "Exit codes: 0 explained, 1 no run matches, 2 bad input, 3 unknown (time limit, unreadable lines or unclear "
         "order).",

@@ -1,4 +1,4 @@
-"""Interprets records as steps of a protocol's nodes. ``docs/logs.md`` describes the keys."""
+"""Interprets records as steps of a protocol's nodes. ``docs/applications/logs.md`` describes the keys."""
 
 from __future__ import annotations
 
@@ -217,7 +217,8 @@ class StepReader:
             problem = "; ".join([f"no line is a step of {self._system.protocol.title()}", *reasons])
             raise UsageError(
                 f"{problem}{'' if problem.endswith('?') else '.'}\n"
-                f"Its events are {', '.join(EVENTS)}, and the names of handlers and messages. See docs/logs.md."
+                f"Its events are {', '.join(EVENTS)}, and the names of handlers and messages. "
+                "See `everyway learn logs`."
             )
         return logs
 
