@@ -4,7 +4,7 @@ Run ``python docs/generate.py TARGET...``; without a target it makes all but ``s
 
 - ``pictures``: the diagrams in ``docs/pictures``.
 - ``summaries``: ``models/summaries.txt``.
-- ``claims``: ``claims.md``.
+- ``api``, ``options``, ``claims``: these pages of ``docs/reference``.
 - ``frontiers``, ``state-counts``: their sections of ``library.md``. Each takes many minutes; with ``--model NAME``
   they search only that model, and keep the results of the others.
 - ``site``: the documentation as a web site, in ``build/site``.
@@ -18,23 +18,23 @@ import re
 import subprocess
 import sys
 import tempfile
-import time
-from collections.abc import Container, Iterator
+from collections.abc import Container
 from pathlib import Path
 
 from everyway import Limits, check, climb
 from everyway.automatic.frontier.climb import stop_after
 from everyway.automatic.frontier.work import DEFAULT_WORK
-from everyway.claims import CLAIMS, SYSTEMS, Calculation, Case, Claim
-from everyway.claims.deciding import bounds_of, format_value, name_of
+from everyway.claims import CLAIMS, SYSTEMS, Claim
+from everyway.claims.claim import Ruling
 from everyway.claims.references import REFERENCES
-from everyway.claims.statement import describe_model, statement
+from everyway.docs.listings import stages
+from everyway.docs.options_page import options_page
+from everyway.docs.tables import table
 from everyway.explorer.check import as_system
 from everyway.language import Model, Network, Protocol, Timeouts
 from everyway.models.catalogue import PLACES, SUMMARIES, model
-from everyway.reports.frontier_wording import describe_standing
+from everyway.reports.frontier_wording import LineKind, describe_standing
 from everyway.reports.wording import summaries
-from everyway.support.naming import counted
 
 HERE = Path(__file__).resolve().parent
 LIBRARY = HERE / "reference/library.md"
@@ -62,57 +62,24 @@ def legend() -> list[str]:
 
 def claims_page() -> str:
     """Return the text of ``claims.md``."""
-    return "\n".join(
-        [
-            "# Commonly taught claims",
-            "",
-            "Each claim about a classic protocol is true, false, or true under an assumption that it omits.",
-            "It is followed by the reason, the [paper](#references) that settles it, and the results of its checks.",
-            "Names in parentheses are model variants; `as-noted` is the protocol as it is commonly taught.",
-            "",
-            "`everyway claims` runs all checks, `everyway claims paxos` those of one system, and",
-            "`everyway claims --report claims.html` draws every counterexample and witness.",
-            "`docs/generate.py` generates this page from `everyway/claims/`.",
-            "",
-            *legend(),
-            *(
-                line
-                for system in dict.fromkeys(claim.system for claim in CLAIMS)
-                for line in [f"## {SYSTEMS[system]}", "", *_claims_of(system)]
-            ),
-            "## References",
-            "",
-            *(f"- {citation}: {title}" for citation, title in REFERENCES.items()),
-            "",
-        ]
-    )
+    blocks = [
+        "# Commonly taught claims",
+        "```console\neveryway claims 3pc.delayed-abort --diagram run.svg\n```",
+        "This checks one claim, prints the reason for its ruling and the bounds of each check, and draws its first\n"
+        "run. `everyway claims paxos` checks the claims about one system, and `--report claims.html` draws all runs.\n"
+        '"It depends" means true under an assumption that the claim omits. This page is generated.',
+    ]
+    for system in dict.fromkeys(claim.system for claim in CLAIMS):
+        rows = [_claim_row(claim) for claim in CLAIMS if claim.system == system]
+        blocks += [f"## {SYSTEMS[system]}", table(("claim", "ruling", "`everyway claims ...`"), rows)]
+    references = "\n".join(f"- {citation}: {title}" for citation, title in REFERENCES.items())
+    return "\n\n".join([*blocks, "## References", "The command cites these papers.", references]) + "\n"
 
 
-def _claims_of(system: str) -> Iterator[str]:
-    for claim in CLAIMS:
-        if claim.system == system:
-            yield from _claim(claim)
-
-
-def _claim(claim: Claim) -> Iterator[str]:
-    yield f"### `{claim.id}`"
-    yield ""
-    reference = f" ({claim.reference})" if claim.reference else ""
-    yield f"**{claim.ruling.value.capitalize()}:** {claim.sentence} *{claim.why}*{reference}"
-    yield ""
-    for case in claim.cases:
-        yield f"- {_format(case)}"
-    if claim.cases:
-        yield ""
-
-
-def _format(case: Case | Calculation) -> str:
-    if isinstance(case, Calculation):
-        return f"{describe_model(case.subject)}, {case.words}: {format_value(case.formula)}"
-    _, _, parameters = name_of(case).partition(", ")
-    steps = counted(case.length, "step") if case.length else ""
-    details = "; ".join(filter(None, [case.when, steps, parameters, bounds_of(case)]))
-    return f"{statement(case, case.expected.value)}" + (f" ({details})" if details else "")
+def _claim_row(claim: Claim) -> tuple[str, str, str]:
+    is_disputed = claim.ruling in (Ruling.FALSE, Ruling.CONDITIONAL)
+    ruling = f"**{claim.ruling.value}**: {claim.why}" if is_disputed else claim.ruling.value
+    return claim.sentence, ruling, f"`{claim.id}`"
 
 
 def library_page(frontiers: str | None = None, state_counts: str | None = None) -> str:
@@ -123,15 +90,26 @@ def library_page(frontiers: str | None = None, state_counts: str | None = None) 
         [
             "# The protocol library",
             "",
+            "```console\neveryway show 2pc\neveryway check 2pc --variant no-retry --losses 1\n```",
+            "",
             "Results for every built-in model: [the faults that it survives](#faults-that-each-protocol-survives),",
             "[the bugs of its wrong variants](#bugs-in-the-wrong-variants), and [its state counts](#state-counts).",
             "`everyway list` shows the models, and `docs/generate.py` generates this page.",
+            "",
+            table(("model", "in Python"), [(name, _import_of(place)) for name, place in PLACES.items()]),
+            "",
+            'A variant is a subclass in the same module, and also `TwoPhaseCommit.variants()["no-retry"]`.',
             "",
             *legend(),
             frontiers or page[first : second - 1],
             state_counts or page[second:],
         ]
     )
+
+
+def _import_of(place: str) -> str:
+    module, _, name = place.partition(":")
+    return f"`from {module} import {name}`"
 
 
 def listed_cells(heading: str) -> dict[tuple[str, str], str]:
@@ -154,10 +132,10 @@ def state_counts_section(searched: Container[str] = PLACES) -> str:
         "",
         "Each model and variant is searched with its default parameters, all of its promises and no faults.",
         "States that differ only by a permutation of interchangeable nodes count as one. The counts are the same for",
-        "every engine and machine; the seconds are from one machine and only show which models are quick.",
+        "every engine and machine. A variant lists only the parameters and bounds in which it differs from its model.",
         "",
-        "| model | variant | parameters and bounds | states | transitions | depth | seconds |",
-        "|---|---|---|--:|--:|--:|--:|",
+        "| model | variant | parameters and bounds | states | transitions | depth |",
+        "|---|---|---|--:|--:|--:|",
     ]
     for name in PLACES:
         kind = model(name)
@@ -171,19 +149,23 @@ def state_counts_section(searched: Container[str] = PLACES) -> str:
 
 
 def state_count(kind: type[Model]) -> str:
-    """Return one model's table cells: bounds, states, transitions, depth and seconds."""
-    system = as_system(kind)
-    parameters = ", ".join(str(getattr(system, "protocol", system)).split(", ")[1:])
-    started = time.perf_counter()
-    report = check(system, limits=Limits(max_states=MAX_STATES))
-    seconds = time.perf_counter() - started
+    """Return one model's table cells: bounds, states, transitions and depth."""
+    report = check(kind, limits=Limits(max_states=MAX_STATES))
     statistics = report.statistics
-    bounds = "; ".join(words for words in (parameters, getattr(system, "bounds", "")) if words)
+    implied = _settings(kind.textbook()) if kind.variant else ["no faults"]
+    bounds = ", ".join(setting for setting in _settings(kind) if setting not in implied)
     counts = f"{statistics.states:,} | {statistics.transitions:,} | {statistics.depth}"
     if not report.is_complete:
         least = MAX_STATES if report.stopped_by == "max_states" else OUT_OF_MEMORY_STATES
         counts = f"more than {least:,} | |"
-    return f"{bounds} | {counts} | {seconds:.1f}"
+    return f"{bounds} | {counts}"
+
+
+def _settings(kind: type[Model]) -> list[str]:
+    """Return the default parameters and bounds of a model, each as a phrase."""
+    system = as_system(kind)
+    _, *parameters = str(getattr(system, "protocol", system)).split(", ")
+    return [*parameters, *filter(None, getattr(system, "bounds", "").split(", "))]
 
 
 def frontiers_section(searched: Container[str] = PLACES) -> str:
@@ -208,7 +190,8 @@ def frontiers_section(searched: Container[str] = PLACES) -> str:
             "",
             f"These are the results of `everyway check MODEL`, stopped after {PROTOCOL_CHECKS} checks or "
             f"{PROTOCOL_STATES:,} states. A longer search",
-            "covers more combinations of faults. [What a protocol survives](frontier.md) explains the notation.",
+            "covers more combinations of faults. [The automatic search](../how-to/frontier.md) explains the notation,",
+            "and the [state counts](#state-counts) list the default parameters and bounds.",
             "",
             *frontiers,
             BUGS_HEADING,
@@ -232,14 +215,17 @@ def frontier_of(name: str) -> list[str]:
         model(name), workers=1, within=math.inf, on_progress=stop_after(PROTOCOL_CHECKS, PROTOCOL_STATES)
     )
     print(name, f"{found.seconds:.1f} s", file=sys.stderr, flush=True)
-    system = found.check.system
-    alike: dict[str, list[str]] = {}
+    alike: dict[tuple[str, str], list[str]] = {}
     for standing in found.standings:
-        words = "; ".join(line.rstrip(".") for line, _ in describe_standing(found, standing))
-        alike.setdefault(words, []).append(standing.property.name)
-    setting = f"{system}; {system.timeouts.value} timeouts, {system.network_description}"
-    lines = [f"- **{', '.join(names)}**: {words}" for words, names in alike.items()]
-    return [f"### {name}", "", setting, "", *lines, ""]
+        kept, broken = [], []
+        for line, kind in describe_standing(found, standing):
+            if kind in (LineKind.BUG, LineKind.KNOWN_LIMIT):
+                broken.append(line.rstrip("."))
+            else:
+                kept.append(line.rstrip("."))
+        alike.setdefault(("; ".join(kept), "; ".join(broken)), []).append(standing.property.name)
+    rows = [(", ".join(names), *cells) for cells, names in alike.items()]
+    return [f"### {name}", "", table(("promises", "holds", "fails"), rows), ""]
 
 
 def wrong_variants() -> list[tuple[str, str]]:
@@ -266,6 +252,24 @@ def bug_of(name: str, variant: str) -> str:
 
 PICTURES = {
     "transfer": "check README.py --duplicates 1",
+    "tickets": "check tutorial_2.py --premature 1",
+    "tickets-again": "check tutorial_3.py --premature 1",
+    "leader-crash": "check leader-workers --crashes 1:leader -p at-least-once",
+    "worker-crash": "check leader-workers --crashes 1:worker -p exactly-once",
+    "split-brain": "check split-brain --variant textbook --crashes 0",
+    "cap-cp": "check cap --partitions 1 -p available",
+    "cap-ap": "check cap --variant ap --partitions 1 -p linearizable",
+    "base": "check base-store --replicas 2 --losses 1 -p eventual -p every-write-has-arrived",
+    "2pc-waiting": "claims 2pc.sync-blocking",
+    "2pc-commit-crash": "claims 2pc.commit-phase-crash",
+    "2pc-lost-commit": "check 2pc --variant textbook --losses 1:commit -p non-blocking",
+    "2pc-one-no": "claims 2pc.one-failure-aborts",
+    "3pc-lost-abort": "check 3pc --variant textbook --losses 1:abort -p agreement",
+    "3pc-late-abort": "claims 3pc.delayed-abort",
+    "outbox": "check outbox --variant textbook --orders 1 --losses 1",
+    "paxos-strict": "check paxos --variant textbook --learners 0 -p can-finish",
+    "paxos-two-values": "check paxos --variant notes-ge --learners 0 -p agreement",
+    "raft": "check raft --variant textbook --crashes 0 -p election-safety",
     "2pc-blocking": "check 2pc --crashes 1",
     "3pc-partition": "check 3pc --partitions 1 --property agreement",
     "duel": "check duel --crashes 0",
@@ -277,36 +281,20 @@ PICTURES = {
 }
 """The pictures of the documentation, each with the command that draws it."""
 
-RUNS = {
-    "tickets": "check tutorial_2.py --premature 1",
-    "tickets-again": "check tutorial_3.py --premature 1",
-    "leader-workers": "check leader-workers --crashes 1:worker -p exactly-once",
-    "split-brain": "check split-brain --variant as-noted --members 4 -p smaller-stops",
-    "cap": "check cap --variant ap --crashes 0 -p linearizable",
-    "2pc": "check 2pc --crashes 1:C -p non-blocking",
-    "3pc": "check 3pc --variant as-noted --timeouts early -p agreement",
-    "outbox": "check outbox --variant as-noted --crashes 1:C --restarts 1 -p exactly-once",
-    "paxos": "check paxos --variant notes-ge --learners 0 -p agreement",
-    "duel": "check duel --crashes 0 -p something-is-accepted",
-    "raft": "check raft --variant as-noted --crashes 0 -p election-safety",
-}
-"""The run pages that are part of the site, each with the command that saves it."""
-
 
 def draw_pictures(folder: Path) -> None:
     """Save all pictures of the documentation in a folder."""
     from everyway.docs.route_picture import route_svg
 
     for name, command in PICTURES.items():
-        _everyway(command, "--theme", "auto", "--diagram", str(folder / f"{name}.svg"))
+        options = ("--on", "1") if command.startswith("claims") else ("--theme", "auto")
+        _everyway(command, *options, "--diagram", str(folder / f"{name}.svg"))
     _everyway(PICTURES["3pc-partition"], "--theme", "auto", "--graph", str(folder / "3pc-states.svg"))
     (folder / "route.svg").write_text(route_svg(), encoding="utf-8")
 
 
 def build_site() -> None:
     """Build the site in ``build/site``; raise ``CalledProcessError`` if it has a broken link."""
-    for name, command in RUNS.items():
-        _everyway(command, "--report", str(HERE / "runs" / f"{name}.html"))
     subprocess.run([sys.executable, "-m", "zensical", "build", "--strict"], cwd=HERE.parent, check=True)
 
 
@@ -316,19 +304,17 @@ def _everyway(command: str, *more: str) -> None:
     ``backend.py`` has all code blocks of ``backend.md``, and ``tutorial_2.py`` the first two of ``tutorial.md``.
     """
     with tempfile.TemporaryDirectory() as folder:
-        for page in HERE.rglob("*.md"):
-            blocks = re.findall(r"```python\n(.*?)```", page.read_text(encoding="utf-8"), re.S)
-            if f"{page.stem}.py" in command or f"{page.stem}_" in command:
-                for number in range(1, len(blocks) + 1):
-                    Path(folder, f"{page.stem}_{number}.py").write_text(
-                        "\n".join(blocks[:number]), encoding="utf-8"
-                    )
-                Path(folder, f"{page.stem}.py").write_text("\n".join(blocks), encoding="utf-8")
+        if file := re.search(r"([A-Za-z]+)(?:_(\d+))?\.py", command):
+            name, count = file.groups()
+            page = HERE.parent / "README.md" if name == "README" else next(HERE.rglob(f"{name}.md"))
+            versions = stages(page.read_text(encoding="utf-8"))
+            code = versions[int(count) - 1] if count else versions[-1]
+            Path(folder, file[0]).write_text(code, encoding="utf-8")
         words = [sys.executable, "-m", "everyway", *command.split(), *more]
         subprocess.run(words, check=False, stdout=subprocess.DEVNULL, cwd=folder)
 
 
-PAGES = ("claims", "state-counts", "frontiers")
+PAGES = ("api", "options", "claims", "state-counts", "frontiers")
 
 
 if __name__ == "__main__":
@@ -348,6 +334,12 @@ if __name__ == "__main__":
         SUMMARIES.write_text(summaries(), encoding="utf-8")
     if "site" in asked:
         build_site()
+    if "api" in asked:
+        from everyway.docs.api_page import api_page
+
+        (HERE / "reference/api.md").write_text(api_page(), encoding="utf-8")
+    if "options" in asked:
+        (HERE / "reference/options.md").write_text(options_page(), encoding="utf-8")
     if "claims" in asked:
         (HERE / "reference/claims.md").write_text(claims_page(), encoding="utf-8")
     if "frontiers" in asked:

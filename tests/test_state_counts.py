@@ -50,7 +50,7 @@ def small_rows():
 
 @pytest.mark.parametrize("row", [*small_rows()])
 def test_small_models_have_the_counts_of_the_page(row):
-    name, variant, _, states, transitions, depth, _ = row
+    name, variant, _, states, transitions, depth = row
     kind = model(name).variants()[variant] if variant else model(name)
     statistics = check(kind).statistics
     assert (f"{statistics.states:,}", f"{statistics.transitions:,}", str(statistics.depth)) == (

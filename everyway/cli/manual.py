@@ -33,8 +33,6 @@ MOVED = {
 """The page, or the section of a page, that has replaced each page of an earlier release."""
 _SECTION_NAMES = {place: name for name, place in MOVED.items() if "#" in place}
 _LINK = re.compile(r"(!?)\[([^\]]*)\]\(([^)]*)\)")
-_TAG = re.compile(r"</?(?:details|summary|iframe)\b[^>]*>")
-"""HTML tags of the interactive runs, which only the website can show."""
 
 
 def pages() -> list[str]:
@@ -64,7 +62,7 @@ def page(name: str = "") -> str:
     text = _files()[file].read_text(encoding="utf-8")
     if anchor:
         text = _section(text, anchor)
-    return _LINK.sub(_as_text, _TAG.sub("", text))
+    return _LINK.sub(_as_text, text)
 
 
 def _section(text: str, anchor: str) -> str:

@@ -16,6 +16,9 @@ import pytest
 from attrs import evolve
 
 from everyway import Faults, Outcome, at_most, check
+from everyway.cli import manual
+from everyway.docs.listings import apply_listing, stages
+from everyway.docs.options_page import options_page
 
 ROOT = Path(__file__).resolve().parents[2]
 MODELS = (ROOT / "docs" / "how-to/models.md").read_text(encoding="utf-8")
@@ -41,8 +44,7 @@ def saved_as_module(page: str) -> Iterator[types.ModuleType]:
     module = types.ModuleType("example")
     sys.modules[module.__name__] = module  # attrs looks up the types of fields there
     try:
-        for example in re.findall(r"```python\n(.*?)```", page, re.S):
-            exec(example, vars(module))
+        exec(stages(page)[-1], vars(module))
         yield module
     finally:
         del sys.modules[module.__name__]
@@ -55,7 +57,9 @@ def saved_as_module(page: str) -> Iterator[types.ModuleType]:
         ("docs/learn/testing.md", 2),
         ("docs/how-to/frontier.md", 2),
         ("docs/learn/tutorial.md", 1),
-        ("docs/README.md", 0),
+        ("docs/reference/json.md", 0),
+        ("docs/how-to/bounds.md", 0),
+        pytest.param("docs/learn/classics.md", 0, marks=pytest.mark.slow),
         ("docs/learn/coming-from.md", 0),
         ("docs/applications/consistency.md", 0),
         ("docs/how-to/liveness.md", 0),
@@ -131,9 +135,44 @@ def test_each_backend_pattern_has_its_bug_and_its_fix() -> None:
         assert check(module.NumberedCron(), faults=Faults(crashes=1, restarts=1)).outcome is Outcome.HOLDS
 
 
-def test_every_embedded_run_page_is_generated() -> None:
-    pages = "".join(page.read_text(encoding="utf-8") for page in (ROOT / "docs").rglob("*.md"))
-    assert set(re.findall(r'src="../runs/([\w-]+)\.html"', pages)) == set(generator().RUNS)
+def read_page(name):
+    return (ROOT / "docs" / name).read_text(encoding="utf-8")
+
+
+def test_every_page_is_plain_markdown_and_can_be_found():
+    pages = [*ROOT.glob("docs/*/*.md"), ROOT / "docs/upgrading.md"]
+    assert sorted(page.stem for page in pages) == manual.pages()
+    for page in pages:
+        place = page.relative_to(ROOT / "docs").as_posix()
+        assert not re.search(r"<iframe|^::: ", read_page(place), re.M), place
+        assert f"({place})" in read_page("README.md")
+        assert f'"{place}"' in read_page("../zensical.toml")
+
+
+def test_the_options_are_up_to_date():
+    assert options_page() == read_page("reference/options.md"), "run `python docs/generate.py options`"
+
+
+def test_a_diff_must_match_one_place():
+    assert apply_listing("a\nb\n", "diff", " a\n-b\n+c\n") == "a\nc\n"
+    with pytest.raises(ValueError, match="matches 2 places"):
+        apply_listing("b\nb\n", "diff", "-b\n+c\n")
+
+
+@pytest.mark.parametrize("name", ["learn/classics.md", "learn/classics.zh.md"])
+def test_each_classic_statement_has_the_command_of_its_picture(name):
+    page = read_page(name)
+    shown = re.findall(r"^everyway (.*?)(?: --diagram \S+)?\n```\s+!\[.*/([\w-]+)\.svg\)", page, re.M)
+    assert len(shown) == page.count("\n> ")
+    assert shown == [(generator().PICTURES[picture], picture) for _, picture in shown]
+    assert stages(page) == stages(read_page("learn/classics.md"))
+
+
+def test_each_classic_of_the_readme_has_the_command_of_its_picture():
+    readme = read_page("../README.md")
+    shown = re.findall(r"/([\w-]+)\.svg\) \| `(.*?)(?: --diagram \S+)?` \|", readme)
+    assert len(shown) == readme.count(".svg) |") > 0
+    assert shown == [(picture, generator().PICTURES[picture]) for picture, _ in shown]
 
 
 @pytest.mark.parametrize(

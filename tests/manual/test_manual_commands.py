@@ -17,9 +17,10 @@ from attrs import frozen
 from typer.testing import CliRunner
 
 from everyway.cli.program import app
+from everyway.docs.listings import apply_listing
 
 ROOT = Path(__file__).resolve().parents[2]
-GENERATED = {"claims.md", "library.md"}
+GENERATED = {"api.md", "options.md", "claims.md", "library.md"}
 PAGES = [
     ROOT / "README.md",
     *sorted(page for page in ROOT.glob("docs/**/*.md") if page.name not in GENERATED),
@@ -70,8 +71,8 @@ def commands(page: Path) -> list[Command]:
     parts = BLOCK.split(page.read_text(encoding="utf-8"))
     for text, language, block in zip(parts[::3], [*parts[1::3], ""], [*parts[2::3], ""], strict=True):
         found += inline_commands(text, code)
-        if language == "python":
-            code += block + "\n"
+        if language in ("python", "diff"):
+            code = apply_listing(code, language, block)
         elif language == "console":
             found += console_commands(block, code)
     return [command for command in found if is_complete(command)]

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from everyway import Limits, Protocol, Shared, check
+from everyway.docs.listings import stages
 from everyway.explorer.slips import SLIP
 from everyway.testing import load_module
 
@@ -31,9 +32,7 @@ def test_the_promises_have_no_slips(name, tmp_path, monkeypatch):
     text = (ROOT / name).read_text(encoding="utf-8")
     # A copy outside the package counts as the user's code, which alone is examined.
     copy = tmp_path / f"copy_of_{re.sub(r'[^a-z]', '_', name.lower())}.py"
-    copy.write_text(
-        "\n".join(re.findall(r"```python\n(.*?)```", text, re.S)) if name in PAGES else text, "utf-8"
-    )
+    copy.write_text(stages(text)[-1] if name in PAGES else text, "utf-8")
     monkeypatch.setattr(sys, "path", [str((ROOT / name).parent), *sys.path])
     module = load_module(copy)
     classes = [

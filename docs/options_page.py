@@ -1,0 +1,59 @@
+"""Generates ``reference/options.md`` from the declarations of the commands."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from everyway.cli.program import COMMANDS, load
+
+from .tables import table
+
+INTRODUCTION = """\
+# Options
+
+```console
+everyway check 2pc --participants 3 --crashes 1:C -p agreement
+```
+
+A model's parameters, such as `--participants`, are options too; `everyway show MODEL` lists them.
+[Commands](commands.md) explains quantities, files and exit codes. This page is generated from the program's help."""
+
+
+def options_page() -> str:
+    """Return the text of the page. An option that a command shares with ``check`` is described only there."""
+    of_check = [_describe(parameter) for parameter in load(COMMANDS["check"]).params]
+    blocks = [INTRODUCTION]
+    for name, place in COMMANDS.items():
+        command = load(place)
+        own, shared = [], []
+        for parameter in command.params:
+            if parameter.hidden:
+                continue
+            row = _describe(parameter)
+            if name != "check" and row in of_check:
+                shared.append(f"`{_names(parameter)[0]}`")
+            else:
+                own.append(row)
+        blocks += [f"## {name}", command.help.partition("\n\n")[0]]
+        if own:
+            blocks.append(table(("option", "meaning"), own))
+        if shared:
+            blocks.append(f"As for [check](#check): {', '.join(shared)}.")
+    return "\n\n".join(blocks) + "\n"
+
+
+def _names(parameter: Any) -> list[str]:
+    if parameter.param_type_name == "argument":
+        return [parameter.metavar or parameter.name.upper()]
+    return [*parameter.opts, *parameter.secondary_opts]
+
+
+def _describe(parameter: Any) -> tuple[str, str]:
+    """Return the spelling and the meaning of an option or an argument."""
+    spelling = ", ".join(_names(parameter))
+    meaning = parameter.help or ""
+    if parameter.param_type_name == "option" and not parameter.is_flag:
+        spelling += f" {parameter.metavar or 'VALUE'}"
+        if parameter.default and "default" not in meaning.lower():
+            meaning += f" Default: {parameter.default}."
+    return f"`{spelling}`", meaning
