@@ -112,7 +112,10 @@ def _entry(name: str, found: Any, documented: set[str]) -> Iterator[str]:
         yield f"```py\n{signature}\n```"
     if found.docstring:
         yield _as_markdown(found.docstring.value)
-    if found.is_class and (rows := _members(found, documented)):
+    members = _members(found, documented) if found.is_class else []
+    if fields := [member for member, meaning in members if not meaning]:
+        yield textwrap.fill(f"Fields: {', '.join(fields)}.", WIDTH)
+    if rows := [(member, meaning) for member, meaning in members if meaning]:
         yield table(("member", "meaning"), rows)
 
 

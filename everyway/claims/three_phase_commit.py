@@ -291,7 +291,7 @@ CLAIMS = (
         Ruling.POSSIBLE,
         "This needs a premature timeout or a lost reply.",
         (
-            reachable(AsNoted(2), the_abort_came_too_late, timeouts="early"),
+            reachable(AsNoted(2), the_abort_came_too_late, premature=1),
             reachable(AsNoted(2), the_abort_came_too_late, "an acknowledgement is lost", losses=1),
         ),
         "Skeen 1981; Bernstein et al. 1987, section 7.5",

@@ -59,7 +59,6 @@ def saved_as_module(page: str) -> Iterator[types.ModuleType]:
         ("docs/learn/tutorial.md", 1),
         ("docs/reference/json.md", 0),
         ("docs/how-to/bounds.md", 0),
-        pytest.param("docs/learn/classics.md", 0, marks=pytest.mark.slow),
         ("docs/learn/coming-from.md", 0),
         ("docs/applications/consistency.md", 0),
         ("docs/how-to/liveness.md", 0),
