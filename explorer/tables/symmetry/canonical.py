@@ -136,7 +136,9 @@ class Canonicalizer:
             numbers = rows[:, word] >> shift & mask
             if new := list(set(numbers[terms[numbers, 0] == NONE].tolist())):
                 listed = self._listed_contributions
-                terms[new] = [listed.get((part, one)) or self._views(part, values[one]) for one in new]
+                with self._tables.time_limit:  # a single state can have thousands of partitions as successors
+                    views = [listed.get((part, one)) or self._views(part, values[one]) for one in new]
+                terms[new] = views
                 self._contributed[part] += len(new)
 
     def _contribution(self, part: int, value: int) -> list[int]:
