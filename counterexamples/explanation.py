@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from everyway.support.naming import counted, enumerated
 
@@ -28,6 +28,8 @@ HEADINGS = {
     "last way out": "avoidable",
 }
 """The heading shown for each section of ``Explanation.facts``. The section names are keys of the brief JSON."""
+MAIN_SECTIONS = ("what broke it", "what blocks it", "the mistake", "the variant")
+"""The sections that a report prints without ``--verbose``. They need no further checks."""
 
 
 @frozen
@@ -92,6 +94,13 @@ class Explanation:
         elif trace.is_violation and trace.loop is None and trace.steps:
             none = "no: a violation stays possible after every alternative step"
             yield "last way out", ["not computed" if self.ways_out is None else none]
+
+    def finished_facts(self, trace: Trace) -> Iterator[tuple[str, list[str]]]:
+        """Yield the ``facts`` without the experiments that did not finish."""
+        needs = tuple(need for need in self.needs if need.outcome != "unknown")
+        for name, lines in evolve(self, needs=needs).facts(trace):
+            if name != "last way out" or self.ways_out is not None:
+                yield name, lines
 
 
 def cause_sections(trace: Trace) -> Iterator[tuple[str, list[str]]]:

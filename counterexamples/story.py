@@ -63,7 +63,7 @@ def _reaction(action: Action, system: TransitionSystem | None) -> str:
     """Return a step's label as the predicate of a sentence, or else after a colon."""
     label, phrase = action.label, conjugate(action.label)
     is_handler_name = action.handler and label == spaced(action.handler)
-    if is_handler_name and not phrase.startswith(action.handler) and not _is_prose(action, system):
+    if is_handler_name and not _is_prose(action, system):
         return f": {action.handler}"
     if not phrase:
         return ""

@@ -20,13 +20,14 @@ from everyway.support.deprecation import accept_old_keywords, alias_attribute, d
 from everyway.support.naming import enumerated
 from everyway.support.printable import encodable, printable
 
+from .drawing.annotations import describe_continuation, shorten_cause
 from .drawing.layout import WRITES_HEADING, Mark, Route, lay_out, start_values
 from .drawing.metrics import cut, pieces
-from .explanation import HEADINGS, Explanation, cause_sections, describe_cause
+from .explanation import HEADINGS, MAIN_SECTIONS, Explanation, cause_sections, describe_cause
 from .folding import describe_fold
-from .labels import repeats_label
+from .labels import handler_place, repeats_label
 from .narration import format_steps
-from .stopped import Stopped
+from .stopped import Stopped, dangling_messages
 from .story import calm
 from .trace import Kind, Tone, Trace, TraceStep
 
@@ -161,6 +162,17 @@ _ASCII = str.maketrans(
 
 
 @frozen
+class Caption:
+    """The heading of a run that is part of a report. The report states the scope, so the run does not repeat it."""
+
+    title: str
+    promise: str = ""
+    is_known_limit: bool = False
+    is_verbose: bool = False
+    """Whether to add the whole explanation, and the messages that are still in flight."""
+
+
+@frozen
 class TerminalDiagram:
     """A rich renderable that draws a trace in the console's width, or in ``width`` if that is smaller."""
 
@@ -169,11 +181,29 @@ class TerminalDiagram:
     ascii_only: bool = False
     explanation: Explanation | None = None
     encoding: str = field(default="ascii", kw_only=True)
+    caption: Caption | None = field(default=None, kw_only=True)
 
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
         width = min(self.width or options.max_width, options.max_width)
         glyphs = evolve(PLAIN, encoding=self.encoding) if self.ascii_only else FINE
-        yield from _Painter(self.trace, width, glyphs, self.explanation).lines()
+        yield from _Painter(self.trace, width, glyphs, self.explanation, self.caption).lines()
+
+    def as_text(self) -> str:
+        """Return the drawing without colours."""
+        from rich.console import Console
+
+        # Without these arguments, the console would detect terminals, notebooks and colour support.
+        console = Console(
+            width=self.width,
+            file=io.StringIO(),
+            no_color=True,
+            force_terminal=False,
+            force_jupyter=False,
+            legacy_windows=False,
+        )
+        with console.capture() as capture:
+            console.print(self)
+        return capture.get()
 
 
 def to_terminal(
@@ -198,20 +228,7 @@ def to_terminal(
 
 def to_text(trace: Trace, width: int = 80, ascii_only: bool = False) -> str:
     """Return a trace as plain text without colours; the arguments are those of ``to_terminal``."""
-    from rich.console import Console
-
-    # Without these arguments, the console would detect terminals, notebooks and colour support.
-    console = Console(
-        width=width,
-        file=io.StringIO(),
-        no_color=True,
-        force_terminal=False,
-        force_jupyter=False,
-        legacy_windows=False,
-    )
-    with console.capture() as capture:
-        console.print(to_terminal(trace, width, ascii_only))
-    return capture.get()
+    return to_terminal(trace, width, ascii_only).as_text()
 
 
 @define
@@ -264,9 +281,27 @@ def _trimmed(line: Text) -> Text:
 class _Painter:
     """Paints the layout of one trace in one width."""
 
-    def __init__(self, trace: Trace, width: int, glyphs: Glyphs, explanation: Explanation | None) -> None:
+    def __init__(
+        self,
+        trace: Trace,
+        width: int,
+        glyphs: Glyphs,
+        explanation: Explanation | None,
+        caption: Caption | None,
+    ) -> None:
         self.trace, self.glyphs, self.explanation = trace, glyphs, explanation
-        self.layout = layout = lay_out(trace)
+        self.caption = caption
+        self.is_verbose = caption is None or caption.is_verbose
+        layout = lay_out(trace)
+        if not self.is_verbose:  # these take the place of the list of all messages in flight
+            stopped = tuple(
+                group for group in dangling_messages(trace) if group.is_late or group in layout.stopped
+            )
+            layout = evolve(layout, stopped=stopped, undelivered=())
+        self.layout = layout
+        self.places = {
+            step.number: place for step in trace.steps if caption and (place := handler_place(trace, step))
+        }
         self.page = max(width, 20)
         # Without any marked step, the writes of the promise's values are the best hint.
         self.highlighted = set(trace.marked or trace.blamed)
@@ -297,8 +332,8 @@ class _Painter:
             self._make_compact()
 
     def _needs_more_room(self) -> bool:
-        """Return whether the usual diagram would leave out changed fields, or shorten a text."""
-        if any(step.edits for step in self.trace.steps):
+        """Return whether the usual diagram would leave out changed fields, or shorten a text. Reports never use it."""
+        if self.caption or any(step.edits for step in self.trace.steps):
             return True
         if self.story or not self.is_diagram:
             return False
@@ -335,9 +370,13 @@ class _Painter:
 
     def lines(self) -> Iterator[Text]:
         yield from self._header()
-        yield from (
-            self._compact() if self.is_compact else self._diagram() if self.is_diagram else self._list()
-        )
+        if self.trace.steps or not (self.caption and self.trace.lifelines):
+            yield from (
+                self._compact() if self.is_compact else self._diagram() if self.is_diagram else self._list()
+            )
+        if self.caption and (self.is_verbose or not self.trace.steps):
+            for words in describe_continuation(self.trace):
+                yield from self._lines_of(words, "", "  ", " " * _MARGIN)
         if self.layout.undelivered:
             yield Text("\n", end="")
             yield from self._lines_of(" ".join(self.layout.undelivered), "dim", " " * _MARGIN, " " * _MARGIN)
@@ -352,22 +391,27 @@ class _Painter:
     def _header(self) -> Iterator[Text]:
         is_bad = self.trace.is_violation
         mark, style = (self.glyphs.cross, "bold red") if is_bad else (self.glyphs.good, "bold green")
-        yield from self._lines_of(f"{mark} {self.trace.title}", style)
-        yield from self._lines_of(self.trace.promise, "", "  ")
+        caption = self.caption or Caption(self.trace.title)
+        if caption.is_known_limit:
+            mark, style = "!", "bold magenta"
+        yield from self._lines_of(f"{mark} {caption.title}", style)
+        yield from self._lines_of(self.trace.promise if self.is_verbose else caption.promise, "", "  ")
         for note in self.trace.notes:
             yield from self._lines_of(note, "", "  ")
-        yield from self._lines_of(f"{self.trace.subject} · {self.trace.summary}", "dim", "  ")
+        if self.is_verbose:
+            yield from self._lines_of(f"{self.trace.subject} · {self.trace.summary}", "dim", "  ")
         yield Text("\n", end="")
 
     def _footer(self) -> Iterator[Text]:
         """Yield the explanation, with each section's heading on the left."""
-        sections = self.explanation.facts(self.trace) if self.explanation is not None else ()
+        sections = self.explanation.finished_facts(self.trace) if self.explanation is not None else ()
         is_analysed = self.trace.read or self.trace.root_causes
         if self.explanation is None and is_analysed:
             sections = cause_sections(self.trace)
         facts = [
-            (HEADINGS[name], [describe_cause(self.trace)] if name == "what broke it" else lines)
+            (HEADINGS[name], [self._cause()] if name == "what broke it" else lines)
             for name, lines in sections
+            if self.is_verbose or name in MAIN_SECTIONS
         ]
         if facts:
             yield Text("\n", end="")
@@ -378,6 +422,13 @@ class _Painter:
                 for line, text in enumerate(self.glyphs.wrapped(words, max(self.page - size, 20), "", "  ")):
                     yield Text.assemble((" " * size if line else lead, "dim"), f"{text}\n", end="")
 
+    def _cause(self) -> str:
+        """Return the tested causes. Unless verbose, the sentence does not repeat the rows of their steps."""
+        causes = self.trace.root_causes
+        if not self.is_verbose:
+            causes = tuple(evolve(cause, text=shorten_cause(self.trace, cause)) for cause in causes)
+        return describe_cause(evolve(self.trace, root_causes=causes))
+
     def _row(self, number: int, lines: Iterator[Text]) -> Iterator[Text]:
         """Yield a step's lines with its number and time, plus loop markers and changes of the specification's state."""
         repeated = self.trace.repeated
@@ -387,6 +438,8 @@ class _Painter:
         if number in self.trace.marked:
             stamp = Text(f">{number:>2}".ljust(_MARGIN), "bold red")
         time = self.glyphs.written(self.layout.times[number - 1]) if number else ""
+        if time:
+            time += " "  # keeps it apart from the mark of a cause
         for line in self._with_variables(number, lines):
             yield _trimmed(Text.assemble((f"{time:>{self.margin - _MARGIN}}", "cyan"), stamp, line, end=""))
             stamp, time = Text(" " * _MARGIN), ""
@@ -679,7 +732,7 @@ class _Painter:
             yield Text.assemble(left, text, end="")
 
     def _with_fates(self, step: TraceStep) -> str:
-        """Return a step's description, with what arrow labels add: a repeated delivery, and messages that vanish."""
+        """Return a step's description, with a repeated delivery, the messages that vanish, and the source line."""
         remarks = []
         for message in (route.message for route in self.layout.routes if route.end == step.number):
             if message.number != step.message:
@@ -688,6 +741,10 @@ class _Painter:
                 )
             elif message.copy_of is not None:
                 remarks.append("again")
+        if step.number in self.places:
+            file, line = self.places[step.number]
+            earlier = [name for number, (name, _) in self.places.items() if number < step.number]
+            remarks.append(f":{line}" if earlier[-1:] == [file] else f"{file}:{line}")
         return step.description + (f" ({'; '.join(remarks)})" if remarks else "")
 
     def _filled(self, items: Sequence[tuple[str, str]], room: int) -> list[Text]:

@@ -401,6 +401,9 @@ class Trace:
         """The numbers of the steps in the loop; empty if there is no loop."""
         return range(0) if self.loop is None else range(self.loop + 1, len(self.steps) + 1)
 
+    def __repr__(self) -> str:
+        return f"<Trace of length {len(self.steps)}: {self.title!r}>"
+
     def _repr_html_(self) -> str:
         """Return the picture of the run, for notebooks."""
         from .drawing.svg import to_svg

@@ -1,6 +1,6 @@
 """The pytest plugin: shows the counterexample of a failing assertion.
 
-The counterexample becomes a section of the test report, and its diagram is saved as SVG. The diagram's path is printed
+The exception carries the run; ``-v`` adds its explanation. Its diagram is saved as SVG. The diagram's path is printed
 at the end of the run and attached to the JUnit report; pytest-html shows it inline. This also works under pytest-xdist,
 where tests run and are reported in different processes.
 """
@@ -57,9 +57,9 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
             is_listing = isinstance(error, CounterexampleFound) and error.trace and error.trace.requests
             crash.message = str(error).partition("\n")[0] if is_listing else str(error)
     if isinstance(error, CounterexampleFound) and error.trace is not None:
-        _attach_counterexample(
-            item, report, error.trace, error.explain() if error.explain is not None else None
-        )
+        is_explained = item.config.getoption("verbose", 0) > 0
+        explanation = error.explain() if is_explained and error.explain is not None else None
+        _attach_counterexample(item, report, error.trace, explanation)
 
 
 def _attach_counterexample(
@@ -68,8 +68,8 @@ def _attach_counterexample(
     from everyway.counterexamples.drawing.svg import to_svg
     from everyway.support.output_files import write_file
 
-    if trace.requests is None:  # the message of a live test lists its schedule
-        report.sections.append(("counterexample", _render_trace(item.config, trace, explanation)))
+    if explanation is not None:
+        report.sections.append(("explanation", _render_explanation(trace, explanation)))
     svg = to_svg(trace, theme="light")
     try:
         path = _folder(item) / f"{_file_name(item.nodeid)}.svg"
@@ -85,22 +85,12 @@ def _attach_counterexample(
         report.extras = [*getattr(report, "extras", []), pytest_html.extras.html(f"<div>{svg}</div>")]  # type: ignore[attr-defined]
 
 
-def _render_trace(config: pytest.Config, trace: Trace, explanation: Explanation | None) -> str:
-    """Return the counterexample as terminal text, in colours where the terminal shows them."""
-    from rich.console import Console
+def _render_explanation(trace: Trace, explanation: Explanation) -> str:
+    from everyway.counterexamples.explanation import HEADINGS
+    from everyway.support.printable import printable
 
-    from everyway.counterexamples.terminal import to_terminal
-
-    terminal = config.get_terminal_writer()
-    in_colour = bool(terminal.hasmarkup) or config.getoption("color", "auto") == "yes"
-    width = max(60, min(terminal.fullwidth or 80, 120))
-    console = Console(
-        width=width, force_terminal=in_colour, no_color=not in_colour, file=None, legacy_windows=False
-    )
-    with console.capture() as capture:
-        console.print(to_terminal(trace, width=width, explanation=explanation))
-    text = capture.get()
-    return text if in_colour else re.sub(r"\x1b\[[0-9;]*m", "", text)
+    facts = explanation.finished_facts(trace)
+    return "\n".join(printable(f"{HEADINGS[name]}: {line}") for name, lines in facts for line in lines)
 
 
 def _folder(item: pytest.Item) -> Path:

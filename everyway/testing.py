@@ -5,12 +5,13 @@
 >>> assert_holds(TwoPhaseCommit(), "agreement", crashes=1).statistics.states
 190
 
-A failing assertion raises ``CounterexampleFound``, with a one-line message. The pytest plugin adds the counterexample
-to the test report and saves its diagram.
+A failing assertion raises ``CounterexampleFound``, with a one-line message and the run as a note. The pytest plugin
+saves its diagram.
 """
 
 from __future__ import annotations
 
+import sys
 import warnings
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -31,9 +32,9 @@ from everyway.explorer.vacuity import assumptions, notices
 from everyway.inspection.places import forbid_exit
 from everyway.invariants.property import PropertyKind
 from everyway.language import Budget, EverywayError, Faults, UsageError
-from everyway.language.transition_system import TransitionSystem
+from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.support.naming import counted
-from everyway.support.printable import printable_lines
+from everyway.support.printable import encodable, printable_lines
 from everyway.support.quantity import Count, Duration, parse_count
 
 if TYPE_CHECKING:
@@ -56,6 +57,8 @@ else:
         return sorted({*globals(), *__all__})
 
 
+_NOTE_COLUMNS = 72
+"""Leaves room for pytest's prefix in 80 columns."""
 _IN_PARTS = {
     "assert_explained": "everyway.recorded.testing",
     **dict.fromkeys(["NotProved", "PromiseViolated", "assert_proved"], "everyway.proofs.testing"),
@@ -89,6 +92,22 @@ class CounterexampleFound(AssertionError):
         self.trace = trace
         self.explain = explain
         """Computes the explanation of the violation, which runs further checks. None if there is no trace."""
+        if trace is not None and trace.requests is None:  # the message of a live test lists its schedule
+            self.add_note(_draw(trace))
+
+
+def _draw(trace: Trace) -> str:
+    """Return a run as ``everyway check`` prints it, in characters that a traceback can show."""
+    from everyway.counterexamples.terminal import FINE, Caption, TerminalDiagram
+
+    encoding = getattr(sys.stderr, "encoding", None) or "utf-8"
+    ascii_only = encodable(FINE.cross, encoding) != FINE.cross
+    caption = Caption(trace.title, trace.promise)
+    return (
+        TerminalDiagram(trace, _NOTE_COLUMNS, ascii_only, encoding=encoding, caption=caption)
+        .as_text()
+        .rstrip()
+    )
 
 
 class FindingWarning(UserWarning):
@@ -358,6 +377,8 @@ def _report_findings(system: TransitionSystem, findings: Sequence[Finding], *, s
     """Issue warnings for assumptions and notices at the line of the assertion. If strict, fail on notices."""
     __tracebackhide__ = True
     for finding in assumptions(findings):
+        if finding.code == "copy-withheld" and getattr(model_of(system), "merges_copies", False):
+            continue  # the protocol asks for this rule
         warnings.warn(
             AssumptionWarning(f"the verdict on {system} assumes: {finding.text}", finding), stacklevel=3
         )

@@ -16,7 +16,7 @@ CONTINUATION_HEADING = "What happens next, for example:"
 
 def step_notes(trace: Trace) -> dict[int, str]:
     """Return the note of each step that pictures mark, by step number."""
-    notes = {cause.step: _describe_cause(trace, cause) for cause in trace.root_causes}
+    notes = {cause.step: f"Cause: {shorten_cause(trace, cause)}." for cause in trace.root_causes}
     last = len(trace.steps)
     if trace.is_violation and trace.loop is None and last:
         effect = "Stuck from here on." if trace.is_stuck else "This step breaks the promise."
@@ -24,7 +24,7 @@ def step_notes(trace: Trace) -> dict[int, str]:
     return notes
 
 
-def _describe_cause(trace: Trace, cause: RootCause) -> str:
+def shorten_cause(trace: Trace, cause: RootCause) -> str:
     """Return the text of a cause without the descriptions of its steps, which the picture has already."""
     step = trace.steps[cause.step - 1]
     text = cause.text
@@ -34,10 +34,10 @@ def _describe_cause(trace: Trace, cause: RootCause) -> str:
         if description and text.lower().startswith(description.lower()):
             rest = text[len(description) :]
             if rest.startswith("; ") and not step.is_fault:
-                return f"Cause: {rest[2:]}."
+                return rest[2:]
             if not rest or rest.startswith((",", ";", ":", " (")):
-                return f"Cause: this {_noun(step)}{rest}."
-    return f"Cause: {text}."
+                return f"this {_noun(step)}{rest}"
+    return text
 
 
 def _noun(step: TraceStep) -> str:

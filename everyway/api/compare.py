@@ -77,6 +77,10 @@ class Comparison:
     undecided: tuple[str, ...]
     """The shared promises that one protocol breaks, and that could not be decided in time for the other."""
 
+    def __repr__(self) -> str:
+        different = [difference.promise for difference in self.differences]
+        return f"<{' and '.join(self.names)}: differences {different}, undecided {list(self.undecided)}>"
+
     @property
     def names(self) -> tuple[str, str]:
         """The titles of the two protocols."""

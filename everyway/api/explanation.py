@@ -105,6 +105,11 @@ def _decide(check: Check, limits: Limits, deadline: float) -> tuple[tuple[Verdic
     return try_until(deadline, run)
 
 
+def explain_variant(check: Check) -> Explanation:
+    """Return the part of an explanation that needs no further checks: how the variant differs from its protocol."""
+    return Explanation(*_describe_variant(model_of(check.system)))
+
+
 def _describe_variant(model: Any) -> tuple[str, bool]:
     """Return how a variant differs from its protocol, and whether it is known to be wrong."""
     if not isinstance(model, Model) or not type(model).variant:

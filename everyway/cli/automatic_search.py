@@ -243,7 +243,7 @@ def run_automatic_search(
     from everyway.reports.frontier_json import base_check_as_json, exit_code
 
     from .frontier_progress import search_progress
-    from .frontier_summary import print_frontier
+    from .frontier_summary import printing_frontier
 
     budget, max_memory = _Budget.of(climbing.within, max_work), memory_of(context.params.get("memory") or "")
     # --debug needs the traceback, which a worker process cannot pass on.
@@ -270,7 +270,12 @@ def run_automatic_search(
             trace_of(one, must_abort)
         explanation = None
         is_printed = not (report.json or report.quiet or report.brief or found.is_interrupted)
-        if is_printed and found.mistakes and found.main_break is not None:
+        if (
+            is_printed
+            and (report.verbose or pictures.graph)
+            and found.mistakes
+            and found.main_break is not None
+        ):
             explanation = explanation_of(found.main_break, must_abort)
         saved = _save_pictures(
             found, pictures, explanation, must_abort, lambda: _witnesses(subject, options, found, base_limits)
@@ -286,7 +291,8 @@ def run_automatic_search(
             )
         deadline = budget.final_deadline()
         timing = _timing_condition(found, _seconds_until(deadline) / 2)
-        if found.outcome is Outcome.HOLDS and not found.is_interrupted:
+        reports_strength = report.verbose or report.json or report.brief
+        if reports_strength and found.outcome is Outcome.HOLDS and not found.is_interrupted:
             progress.show_stage("testing whether the promises detect injected bugs", found)
             mutants = strength(
                 subject,
@@ -302,15 +308,17 @@ def run_automatic_search(
         report.json or report.quiet or report.brief or found.is_interrupted or found.check.timing
     ):
         proof = load(SUGGESTIONS["proof"])(subject, words_of(context, model))
-    print_frontier(found, report, words_of(context, model), mutants, timing, base, proof, explanation)
     silent = report.json or report.quiet
-    for line in () if silent else saved:
-        typer.echo(printable(line), file=results())
-    if page is not None:
-        words = context.meta.get(WORDS, [])
-        save_as_page(
-            lambda command: frontier_page(found, command=command, runs=runs), page, words, silent=silent
-        )
+    with printing_frontier(
+        found, report, words_of(context, model), mutants, timing, base, proof, explanation
+    ):
+        for line in () if silent else saved:
+            typer.echo(printable(line), file=results())
+        if page is not None:
+            words = context.meta.get(WORDS, [])
+            save_as_page(
+                lambda command: frontier_page(found, command=command, runs=runs), page, words, silent=silent
+            )
     return exit_code(found)
 
 

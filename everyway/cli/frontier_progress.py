@@ -67,12 +67,12 @@ class SearchProgress:
     def _set_table(self, frontier: Frontier) -> None:
         from rich.text import Text
 
-        from .frontier_summary import print_heading, print_standings
+        from .frontier_summary import summarize_standings
+        from .summary import print_body
 
-        out = console(sys.stderr)
+        out = console(sys.stderr, ascii_only=self._ascii_only)
         with out.capture() as captured:
-            print_heading(frontier, out, self._ascii_only)
-            print_standings(frontier, out, self._ascii_only)
+            print_body(summarize_standings(frontier, out), out)
         self._table = list(Text.from_ansi(captured.get().rstrip("\n")).split())
 
     def _show(self, status: str) -> None:

@@ -1,15 +1,15 @@
-"""Terminal output for the result of an automatic search.
-
-The most important parts come last, so that they stay on a small screen: first the statistics, then the
-counterexamples, the table of promises, and the verdict.
-"""
+"""Chooses what the terminal says about an automatic search."""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Mapping, Sequence
+import textwrap
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
+from attrs import evolve
+
+from everyway.api.explanation import explain_variant
 from everyway.api.frontier import trace_of
 from everyway.automatic.frontier.frontier import Break, Frontier, Standing
 from everyway.explorer import Outcome
@@ -21,26 +21,29 @@ from everyway.reports.frontier_wording import (
     LineKind,
     commands,
     deciding_commands,
+    describe_design,
     describe_outcome,
-    describe_setting,
     describe_standing,
     exempt_nodes,
     extent_sections,
     impossible_faults,
+    needs,
+    obstacle_lines,
     strength_lines,
     timing_lines,
-    title_of,
     untried_faults,
     visited_lines,
 )
+from everyway.reports.wording import describe_scope, other_assumptions
 from everyway.support.printable import printable
 
 from .options import ReportOptions
-from .summary import ASCII_MARKS, MARKS, STYLES, print_picture_hint, print_section
-from .terminal import console, plain_encoding, print_json, say, supports_unicode, to_plain
+from .summary import ASCII_MARKS, MARKS, MORE_HINT, STYLES, ResultLine, Sections, ShownRun, Summary, printing
+from .terminal import console, print_json, supports_unicode, to_plain
 
 if TYPE_CHECKING:
     from rich.console import Console
+    from rich.text import Text
 
     from everyway.automatic.mutation.strength import Strength
     from everyway.counterexamples.explanation import Explanation
@@ -54,7 +57,8 @@ _LINE_STYLES = {
 }
 
 
-def print_frontier(
+@contextmanager
+def printing_frontier(
     frontier: Frontier,
     options: ReportOptions,
     words: Sequence[str],
@@ -63,8 +67,8 @@ def print_frontier(
     base: Mapping[str, Any] | None = None,
     proof: Sequence[str] = (),
     explanation: Explanation | None = None,
-) -> None:
-    """Print the result of an automatic search, as text or as JSON.
+) -> Iterator[None]:
+    """Print the result as JSON or as text, in which the output of the block comes before the verdict.
 
     Args:
         frontier: the result.
@@ -78,6 +82,7 @@ def print_frontier(
     """
     if options.brief:
         print_json(frontier_in_brief(frontier, words, strength), ascii_only=options.ascii)
+        yield
         return
     if options.json:
         values = as_json(frontier) | {
@@ -85,99 +90,100 @@ def print_frontier(
             "timing": timing and {"property": timing[0], "holds": timing[1]},
         }
         print_json({**values, **(base or {})}, ascii_only=options.ascii)
+        yield
         return
     out = console(ascii_only=options.ascii)
-    ascii_only = options.ascii or not supports_unicode(out)
-    print_heading(frontier, out, ascii_only)
-    sections = {
-        "visited": visited_lines(frontier),
-        **extent_sections(frontier, is_beside_table=bool(rows(frontier)) and not options.verbose),
+    drawn = [] if options.quiet else _breaks_to_draw(frontier, is_verbose=options.verbose)
+    hint = f"{MORE_HINT}, --within 5m" if drawn else "-v, --within 5m"
+    remarks = {
+        **_coverage(frontier, is_verbose=options.verbose),
         "strength": strength_lines(strength),
-        "more": commands(frontier, words),
+        "timing": timing_lines(timing),
+        "faults": [*exempt_nodes(frontier), *impossible_faults(frontier), *untried_faults(frontier)],
+        "assumes": other_assumptions(frontier.findings),
+        "notice": frontier.notices,
+        "try": deciding_commands(frontier, words),
+        "prove": proof,
+        "more": commands(frontier, words) if options.verbose else [hint],
     }
-    for lead, lines in sections.items():
-        print_section(out, lead, lines, ascii_only=ascii_only)
-    if not options.quiet:
-        _print_counterexamples(frontier, out, ascii_only, explanation)
-    out.print()
-    print_standings(frontier, out, ascii_only, is_verbose=options.verbose)
-    out.print()
-    print_section(out, "timing", timing_lines(timing), ascii_only=ascii_only)
-    print_section(
-        out,
-        "faults",
-        [*exempt_nodes(frontier), *impossible_faults(frontier), *untried_faults(frontier)],
-        ascii_only=ascii_only,
+    summary = evolve(
+        summarize_standings(frontier, out, drawn, is_verbose=options.verbose),
+        runs=_runs(frontier, drawn, explanation),
+        remarks=remarks,
+        verdict=describe_outcome(frontier)
+        if frontier.standings
+        else "The model has no promises, so nothing was checked.",
+        outcome=frontier.outcome,
     )
-    print_section(out, "assumes", frontier.assumptions, "yellow", ascii_only=ascii_only)
-    print_section(out, "notice", frontier.notices, "yellow", ascii_only=ascii_only)
-    print_section(out, "try", deciding_commands(frontier, words), ascii_only=ascii_only)
-    print_section(out, "prove", proof, ascii_only=ascii_only)
-    style = "bold" if frontier.outcome is Outcome.HOLDS else STYLES[frontier.outcome]
-    print_section(out, "verdict", [describe_outcome(frontier)], style, ascii_only=ascii_only)
+    with printing(summary, out):
+        yield
 
 
-def print_heading(frontier: Frontier, out: Console, ascii_only: bool) -> None:
-    """Print the model and its environment, then an empty line."""
-    say(out, title_of(frontier), "bold", ascii_only=ascii_only)
-    if setting := describe_setting(frontier):
-        say(out, setting, "dim", ascii_only=ascii_only)
-    out.print()
-
-
-def print_standings(frontier: Frontier, out: Console, ascii_only: bool, *, is_verbose: bool = False) -> None:
-    """Print the table, then what else is known of each promise. Those with identical results share an entry."""
-    if not frontier.standings:
-        say(out, "The model has no promises, so nothing was checked.", "yellow")
+def summarize_standings(
+    frontier: Frontier, out: Console, drawn: Sequence[Break] = (), *, is_verbose: bool = False
+) -> Summary:
+    """Return the scope, the table, and what else is known of each promise. A running search shows only these."""
+    ascii_only = not supports_unicode(out)
     has_table = bool(rows(frontier) and columns(frontier))
-    if has_table:
-        _print_table(frontier, out, ascii_only)
-    groups: dict[tuple[tuple[str, str], tuple[tuple[str, LineKind], ...]], list[str]] = {}
+    results = []
     for standing in frontier.standings:
-        if lines := tuple(
-            describe_standing(frontier, standing, is_beside_table=has_table and not is_verbose)
-        ):
-            groups.setdefault((_mark(frontier, standing, ascii_only), lines), []).append(
-                standing.property.name
-            )
-    for ((mark, style), lines), names in groups.items():
-        say(out, ", ".join(names), "bold", lead=f" {mark}", lead_style=style, column=3, ascii_only=ascii_only)
-        for line, kind in lines:
-            words = re.sub(r"^(hold|survive)s ", r"\1 ", line) if len(names) > 1 else line
-            say(out, words, _LINE_STYLES[kind], column=5, ascii_only=ascii_only)
+        mark, style = _mark(frontier, standing, ascii_only)
+        is_short = has_table and not is_verbose
+        for text, kind in describe_standing(frontier, standing, is_beside_table=is_short, drawn=drawn):
+            is_in_table = is_short and standing in rows(frontier) and kind is LineKind.KNOWN_LIMIT
+            if not is_in_table:
+                results.append(
+                    ResultLine(mark, style, standing.property.name, "" if text == "possible" else text)
+                )
+    return Summary(
+        scope=[*describe_scope(frontier.check, frontier.findings), *describe_design(frontier)],
+        table=list(_table(frontier, out, ascii_only)) if has_table else (),
+        results=results,
+        is_verbose=is_verbose,
+    )
 
 
-def _print_table(frontier: Frontier, out: Console, ascii_only: bool) -> None:
-    """Print the promises against the kinds of faults. A name that does not fit gets a line of its own."""
+def _coverage(frontier: Frontier, *, is_verbose: bool) -> Sections:
+    if is_verbose:
+        return {"visited": visited_lines(frontier), **extent_sections(frontier)}
+    extent = extent_sections(frontier, is_beside_table=bool(rows(frontier)))
+    return {"covered": [*extent.get("covered", ()), *obstacle_lines(frontier)]}
+
+
+def _table(frontier: Frontier, out: Console, ascii_only: bool) -> Iterator[Text]:
+    """Yield the promises against the kinds of faults. A name that does not fit gets a line of its own."""
     from rich.text import Text
+
+    def wrapped(words: str, style: str) -> Iterator[Text]:
+        words = printable(_in_ascii(words, ascii_only))
+        for line in textwrap.wrap(to_plain(words, out) if ascii_only else words, max(out.width - 2, 1)):
+            yield Text(f"  {line}", style)
 
     kinds, standings = columns(frontier), rows(frontier)
     widths = {kind: 2 + max(3, *map(len, heading(kind))) for kind in kinds}
     longest = max(len(printable(one.property.name)) for one in standings)
-    indent = max(3, min(3 + longest, out.width - sum(widths.values())))
+    indent = max(2, min(2 + longest, out.width - sum(widths.values())))
     for line in zip(*map(heading, kinds), strict=True):
         if any(line):
-            out.print(Text(" " * indent + "".join(map(str.rjust, line, widths.values())), style="dim"))
+            yield Text(" " * indent + "".join(map(str.rjust, line, widths.values())).rstrip(), style="dim")
     for standing in standings:
         (mark, style), name = _mark(frontier, standing, ascii_only), printable(standing.property.name)
         if ascii_only:
             name = to_plain(name, out)
-        text = Text.assemble((f" {mark}".ljust(3), style), (name, "bold"))
+        text = Text.assemble((f"{mark} ", style), (name, "bold"))
         if len(text) > indent:
-            out.print(text)
+            yield text
             text = Text()
         text.pad_right(indent - len(text))
         for kind, width in widths.items():
             one = cell(standing, kind)
             text.append(_in_ascii(one.text, ascii_only).rjust(width), _LINE_STYLES[one.kind])
-        out.print(text)
+        yield text
         if (note := footnote(standing, kinds)) is not None:
-            say(out, _in_ascii(note[0], ascii_only), _LINE_STYLES[note[1]], column=5, ascii_only=ascii_only)
+            yield from wrapped(note[0], _LINE_STYLES[note[1]])
     cells = [cell(standing, kind) for standing in standings for kind in kinds]
     has_parameters = bool(frontier.grown) or any(one.combination.parameters for one in frontier.all_breaks)
-    words = legend(cells, has_parameters=has_parameters)
-    say(out, _in_ascii(words, ascii_only), "dim", column=3, ascii_only=ascii_only)
-    out.print()
+    yield from wrapped(legend(cells, has_parameters=has_parameters), "dim")
 
 
 def _in_ascii(text: str, ascii_only: bool) -> str:
@@ -193,37 +199,19 @@ def _mark(frontier: Frontier, standing: Standing, ascii_only: bool) -> tuple[str
     return (ASCII_MARKS if ascii_only else MARKS)[standing.outcome], STYLES[standing.outcome]
 
 
-def _print_counterexamples(
-    frontier: Frontier, out: Console, ascii_only: bool, explanation: Explanation | None
-) -> None:
-    """Draw the smallest bug; without one, each known limit, fewest faults first. Equal runs are drawn once."""
-    distinct: dict[Any, Break] = {}
-    for one in frontier.mistakes or frontier.known_limits:
-        if trace_of(one) is not None:
-            distinct.setdefault(one.verdict.path, one)
-    shown = list(distinct.values())[: 1 if frontier.mistakes else None]
-    for one in shown:
-        title = "" if one.is_mistake else "known limit, outside the protocol's assumptions"
-        print_trace(one, out, ascii_only, title, explanation if one is frontier.main_break else None)
-    if shown:
-        print_picture_hint(out, ascii_only)
-        out.rule(style="dim", characters="-" if ascii_only else "─")
+def _breaks_to_draw(frontier: Frontier, *, is_verbose: bool) -> list[Break]:
+    """Return the smallest bug, or else the first known limit; if verbose, one for each promise."""
+    first: dict[str, Break] = {}
+    for found in frontier.mistakes or frontier.known_limits:
+        if trace_of(found) is not None:
+            first.setdefault(found.verdict.property.name, found)
+    return list(first.values())[: None if is_verbose else 1]
 
 
-def print_trace(
-    found: Break, out: Console, ascii_only: bool, title: str = "", explanation: Explanation | None = None
-) -> None:
-    """Print the counterexample of a break below a rule with a title."""
-    from rich.text import Text
-
-    from everyway.counterexamples.terminal import to_terminal
-
-    trace = trace_of(found)
-    if trace is None:
-        return
-    out.print()
-    label = Text(printable(title), style=KNOWN_LIMIT_STYLE)
-    out.rule(label, style="dim", characters="-" if ascii_only else "─", align="left")
-    out.print(
-        to_terminal(trace, ascii_only=ascii_only, explanation=explanation, encoding=plain_encoding(out))
-    )
+def _runs(frontier: Frontier, drawn: Sequence[Break], explanation: Explanation | None) -> Iterator[ShownRun]:
+    for found in drawn:
+        if (trace := trace_of(found)) is not None:
+            own = explanation if found is frontier.main_break else None
+            yield ShownRun(
+                found.verdict, trace, own or explain_variant(found.check), needs(found), not found.is_mistake
+            )

@@ -273,7 +273,7 @@ class ReportOptions(FormatOptions):
         typer.Option(
             "--verbose",
             "-v",
-            help="Print how often each step was taken; without bounds, the combinations of faults.",
+            help="Show all runs, explanations and statistics.",
             rich_help_panel=_OUTPUT,
         ),
     ] = False

@@ -72,7 +72,7 @@ def legend(cells: list[Cell], *, has_parameters: bool) -> str:
     meanings = {
         LineKind.PLAIN: "N: survives N, and more are not decided",
         LineKind.BUG: "✗ N: broken by N",
-        LineKind.KNOWN_LIMIT: "! N: known limit, broken by N",
+        LineKind.KNOWN_LIMIT: "! N: broken by N, outside the design",
         LineKind.UNDECIDED: "?: not decided",
     }
     shown = {one.kind for one in cells if one.number != ANY}

@@ -31,14 +31,14 @@ from everyway.explorer.growth import RUN_STEPS
 from everyway.explorer.timed.search import DECIDED
 from everyway.explorer.vacuity import cannot_occur
 from everyway.invariants.property import PropertyKind
-from everyway.language import FAULT_KINDS, Model, Network, System
+from everyway.language import FAULT_KINDS, Network, System
 from everyway.language.faults import FAULTS
 from everyway.language.time.timing import Bounds
 from everyway.language.transition_system import TransitionSystem, fault_assumptions, fault_budgets, model_of
 from everyway.support.naming import counted, enumerated
 from everyway.support.shell import command_line
 
-from .wording import fairness_arguments, subject
+from .wording import fairness_arguments, short_subject
 
 if TYPE_CHECKING:
     from everyway.automatic.mutation.strength import Strength
@@ -173,13 +173,22 @@ def _listed(combinations: Sequence[Combination], *, has_faults: bool) -> str:
 
 def title_of(frontier: Frontier) -> str:
     """Return the name of the model and its parameters, without those that are 0 or off by default."""
-    system = frontier.check.system
-    model = model_of(system)
-    fields = attrs.fields(type(model)) if isinstance(model, Model) else ()
-    idle = {
-        f"{none} {one.name.replace('_', ' ')}" for one in fields if one.default == 0 for none in ("0", "no")
-    }
-    return ", ".join(part for part in subject(system).split(", ") if part not in idle)
+    return short_subject(frontier.check.system)
+
+
+def describe_design(frontier: Frontier) -> Iterator[str]:
+    """Yield the faults that the protocol declares that it is designed for."""
+    parts = []
+    for assumption in fault_assumptions(frontier.check.system):
+        relevant = [(kind, most) for kind, most in assumption.at_most if kind in _occurring(frontier)]
+        limits = [f"{plural(kind)} ≤ {most}" for kind, most in relevant if most]
+        if excluded := [plural(kind) for kind, most in relevant if not most]:
+            limits.insert(0, f"no {enumerated(excluded, 'or')}")
+        if limits and any(assumption.applies_to(prop.name) for prop in frontier.check.properties):
+            promises = f" ({', '.join(assumption.promises)})" if assumption.promises else ""
+            parts.append(", ".join(limits) + promises)
+    if parts:
+        yield f"designed for: {'; '.join(parts)}"
 
 
 def describe_setting(frontier: Frontier) -> str:
@@ -221,7 +230,10 @@ def describe_outcome(frontier: Frontier) -> str:
     if undecided:
         parts.append(f"not decided: {', '.join(undecided)}")
     if limits := [one.verdict.property.name for one in frontier.known_limits]:
-        parts.append(f"known limit{'s' * (len(limits) > 1)}: {', '.join(limits)}")
+        parts[0] = re.sub("no bug found( within the covered bounds)?", "no violation found inside", parts[0])
+        parts.insert(
+            0, f"{enumerated(limits)} {'breaks' if len(limits) == 1 else 'break'} outside the design"
+        )
     return "; ".join(parts)
 
 
@@ -238,16 +250,17 @@ def _partial_promises(frontier: Frontier) -> list[str]:
 
 
 def describe_standing(
-    frontier: Frontier, standing: Standing, *, is_beside_table: bool = False
+    frontier: Frontier, standing: Standing, *, is_beside_table: bool = False, drawn: Sequence[Break] = ()
 ) -> Iterator[tuple[str, LineKind]]:
-    """Yield the lines that describe the result for one promise; beside the table, only what that omits."""
+    """Yield the lines that describe the result for one promise, except what the table or a drawn bug shows."""
     describe = _size if frontier.ended_by is None else cause  # the breaks of a preview cannot be replayed
     bugs = [one for one in standing.breaks if one.is_mistake]
     if standing.property.kind is PropertyKind.POSSIBLE:
         yield describe_goal(standing)
         return
     for one in bugs[:MAX_LISTED]:
-        yield f"broken {describe(one)}", LineKind.BUG
+        if one not in drawn:
+            yield f"broken {describe(one)}", LineKind.BUG
         if one is bugs[0] and one.verdict.why:
             yield one.verdict.why, LineKind.PLAIN
     if len(bugs) > MAX_LISTED:
@@ -427,6 +440,15 @@ def visited_lines(frontier: Frontier) -> Iterator[str]:
     if frontier.grown and frontier.mistakes:  # otherwise the sizes are listed as covered
         sizes = [f"{name.replace('_', ' ')} = {value}" for name, value in frontier.grown.items()]
         yield f"also searched completely, without faults: {enumerated(sizes, 'and')}"
+    yield from obstacle_lines(frontier)
+    if frontier.is_interrupted:
+        yield "interrupted before the search was finished"
+    elif frontier.ended_by in _ENDINGS:
+        yield _ENDINGS[frontier.ended_by].format(work=_larger_budget(frontier))
+
+
+def obstacle_lines(frontier: Frontier) -> Iterator[str]:
+    """Yield what kept a search from using its budget well."""
     if frontier.stuck_call:
         yield f"{frontier.stuck_call} in time: look for an endless loop"
     if frontier.growth is not None:
@@ -436,10 +458,6 @@ def visited_lines(frontier: Frontier) -> Iterator[str]:
         )
     if frontier.is_out_of_memory:
         yield "the memory limit ended some checks: --memory sets another limit"
-    if frontier.is_interrupted:
-        yield "interrupted before the search was finished"
-    elif frontier.ended_by in _ENDINGS:
-        yield _ENDINGS[frontier.ended_by].format(work=_larger_budget(frontier))
 
 
 def _larger_budget(frontier: Frontier) -> str:

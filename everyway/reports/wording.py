@@ -4,24 +4,31 @@ from __future__ import annotations
 
 import inspect
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
 
 import attrs
 
 from everyway.api.report import Report
-from everyway.explorer import CountedAction, Outcome, Path, Verdict
+from everyway.explorer import Check, CountedAction, Finding, Outcome, Path, Verdict
 from everyway.explorer.control.memory import format_size
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.portfolio import reducing_engine
 from everyway.explorer.searching import RESUMABLE_REASONS
 from everyway.invariants.property import PropertyKind
-from everyway.language import Fairness, Kind, System, Timeouts, World
+from everyway.language import Fairness, Kind, Model, Network, System, Timeouts, World
 from everyway.language.fairness import Strength, declared_fairness
-from everyway.language.transition_system import TransitionSystem, fault_budgets
+from everyway.language.time.timing import Bounds
+from everyway.language.transition_system import TransitionSystem, fault_budgets, model_of
 from everyway.models.catalogue import PLACES, model
 from everyway.support.errors import ModelError
 from everyway.support.naming import counted, enumerated, hyphenated, spaced
 
+if TYPE_CHECKING:
+    from everyway.counterexamples.trace import Trace
+
+COPY_WITHHELD = "copy-withheld"
+"""The code of the assumption that nearly every protocol with retries has. It is stated as part of the scope."""
 MIN_STATES_TO_SUGGEST_REDUCTIONS, MIN_SECONDS_TO_SUGGEST_REDUCTIONS = 1_000_000, 15
 """The report of a search that reaches either names ``--reduce``."""
 MIN_STATES_FOR_MEMORY_LINE = 10_000
@@ -82,26 +89,53 @@ def violations(report: Report) -> list[tuple[Verdict, list[str]]]:
     return sorted(by_path.values(), key=lambda drawn: drawn[0].length or 0)
 
 
-def describe_conditions(report: Report, room: int) -> str:
-    """Return the bounds to print after "holds in all ... states", or "" if they do not fit in ``room`` columns.
+def describe_violation(trace: Trace, faults: str = "") -> str:
+    """Return the headline of a counterexample. ``faults`` are those that it needs, such as "by 1 crash"."""
+    when = f"in {counted(len(trace.steps), 'step')}" if trace.steps else "from the start"
+    violated = f"violated {faults}" if faults else "violated"
+    return f"{trace.property}: {violated} {when}: {trace.sentence}"
 
-    The header of the report states them in any case.
-    """
-    if not isinstance(report.system, System):
+
+def short_subject(system: TransitionSystem) -> str:
+    """Return the name of the model and its parameters, without those that are 0 or off by default."""
+    model = model_of(system)
+    fields = attrs.fields(type(model)) if isinstance(model, Model) else ()
+    names = [field.name.replace("_", " ") for field in fields if field.default == 0]
+    idle = {f"{none} {name}" for name in names for none in ("0", "no")}
+    return ", ".join(part for part in subject(system).split(", ") if part not in idle)
+
+
+def describe_faults(system: TransitionSystem) -> str:
+    """Return the fault budgets and the exempt nodes; empty for a model without nodes."""
+    if not isinstance(system, System):
         return ""
-    system = report.system
-    conditions = system.fault_bounds
-    if report.check.timing:
-        conditions = f"{conditions}, {report.check.timing}"
-    elif system.timeouts is Timeouts.LATE:
-        conditions += f", no {'other ' if system.faults.premature else ''}early timeouts"
-    elif system.timeouts is Timeouts.NEVER:
-        conditions += ", no timeouts"
-    held = [
-        describe_verdict(report, v) for v in report.verdicts if v.outcome is Outcome.HOLDS and v.path is None
-    ]
-    longest = max(map(len, held), default=0) + len(f" ({conditions})")
-    return f" ({conditions})" if longest <= room else ""
+    if Network.SET in system.networks and not any(budget for _, budget in system.faults):
+        return "only the network's faults"
+    return system.fault_bounds
+
+
+def describe_scope(check: Check, findings: Sequence[Finding], faults: str = "") -> list[str]:
+    """Return the first lines of a report: the model and its faults, the network and timeouts, and the fairness."""
+    system = check.system
+    lines = [short_subject(system) + (f"; {faults}" if faults else "")]
+    if isinstance(system, System):
+        timeouts = system.timeouts.description
+        if check.timing:
+            timeouts = Bounds(system, check.timing).describe()
+        elif system.timeouts is Timeouts.LATE:
+            timeouts = "no other early timeouts" if system.faults.premature else "no early timeouts"
+            if not faults:  # the automatic search adds early ones as faults
+                timeouts = "early timeouts are faults"
+        rules = [timeouts, system.network_conditions]
+        if any(finding.code == COPY_WITHHELD for finding in findings):
+            rules.append("no resend while in flight")
+        lines.append("; ".join(rules))
+    return [*lines, check.fairness] if check.fairness else lines
+
+
+def other_assumptions(findings: Sequence[Finding]) -> list[str]:
+    """Return the assumptions that ``describe_scope`` does not state."""
+    return [finding.text for finding in findings if finding.is_assumption and finding.code != COPY_WITHHELD]
 
 
 def describe_statistics(report: Report) -> Iterator[str]:
@@ -142,8 +176,6 @@ def describe_statistics(report: Report) -> Iterator[str]:
     elif statistics.reduction_obstacle:
         yield f"dead messages were not removed: {statistics.reduction_obstacle}"
     yield from _describe_symmetry(report)
-    if statistics.checkpoint_error:
-        yield statistics.checkpoint_error
 
 
 def _describe_symmetry(report: Report) -> Iterator[str]:
@@ -190,7 +222,17 @@ def describe_coverage(report: Report) -> Iterator[str]:
         yield f"the whole space under these bounds{boundary}" + (
             ", for every timing that they allow" if report.check.timing else ""
         )
-    else:
+    yield from describe_limits(report)
+    if report.statistics.engine != "reduced":
+        for kind, budget in fault_budgets(report.system):
+            if budget and not budget.is_unlimited:
+                spent = report.statistics.spent[kind]
+                yield f"{kind} ≤ {budget}: used up in {spent:,} of {states}"
+
+
+def describe_limits(report: Report) -> Iterator[str]:
+    """Yield what a search has left open, and how to get further."""
+    if not report.is_complete:
         yield f"not the whole space: {report.stopped}"
         if report.growth:
             yield str(report.growth)
@@ -226,11 +268,8 @@ def describe_coverage(report: Report) -> Iterator[str]:
         longer = [f"'{one.property.name}'" for one in report.verdicts if one.length and not one.is_shortest]
         if longer:
             yield f"a shorter schedule may exist for {enumerated(longer)}"
-    if report.statistics.engine != "reduced":
-        for kind, budget in fault_budgets(report.system):
-            if budget and not budget.is_unlimited:
-                spent = report.statistics.spent[kind]
-                yield f"{kind} ≤ {budget}: used up in {spent:,} of {states}"
+    if report.statistics.checkpoint_error:
+        yield report.statistics.checkpoint_error
 
 
 def _should_suggest_reductions(report: Report) -> bool:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from everyway.api.report import Report
+from everyway.cli.check_summary import printing_report
 from everyway.cli.options import FormatOptions, ReportOptions
-from everyway.cli.summary import COLUMN, print_report
-from everyway.cli.terminal import console, print_json, say, supports_unicode
+from everyway.cli.terminal import console, print_json, supports_unicode
 from everyway.counterexamples.terminal import to_terminal
 from everyway.explorer import Check, Finding, Limits, Outcome
 from everyway.explorer.control.stop_reason import StopReason
@@ -51,12 +51,10 @@ def print_refinement(
         return
     out = console(ascii_only=output.ascii)
     ascii_only = output.ascii or not supports_unicode(out)
-    print_report(report, ReportOptions(ascii=ascii_only, quiet=True))
-    for number, line in enumerate(describe_size(comparison)):
-        lead = "" if number else "theory"
-        say(out, line, lead=lead, lead_style="dim", column=COLUMN, ascii_only=ascii_only)
-    if not quiet:
-        draw_first(report, out, ascii_only=ascii_only)
+    options = ReportOptions(ascii=ascii_only, quiet=True)
+    with printing_report(report, options, advice={"theory": describe_size(comparison)}):
+        if not quiet:
+            draw_first(report, out, ascii_only=ascii_only)
 
 
 def draw_first(report: Report, console: Console, *, ascii_only: bool) -> None:

@@ -114,8 +114,8 @@ def test_the_strict_option_changes_the_exit_code():
     assert everyway("simulate", "Silent", "--losses", "1", "--walks", "2", "--strict").exit_code == 1
     done = everyway("check", "Silent", "--losses", "1", "--strict")
     assert done.exit_code == 1
-    assert "\nstrict    the check fails because of 1 notice below\n" in done.stdout
-    assert done.stdout.endswith(f"notice    {NO_LOSSES}\n")
+    assert " ".join(done.stdout.split()).endswith("--strict fails because of 1 notice")
+    assert f"notice    {NO_LOSSES}\n" in done.stdout
     values = json.loads(everyway("check", "Silent", "--losses", "1", "--strict", "--json").stdout)
     assert (values["outcome"], values["exit_code"], values["notices"]) == ("violated", 1, [NO_LOSSES])
 

@@ -48,7 +48,7 @@ def test_a_counterexample_is_reported_and_stored(everyway, tmp_path):
     words, test = ["check", "2pc", "-p", "non-blocking", "--crashes", "any:C"], tmp_path / "test_it.py"
     report = json.loads(everyway(*words, "--json", "--as-test", test).stdout)
     assert report["bounds"]["faults"]["crashes"] == {"count": "any", "only": ["C"]}
-    assert "a crash: without one the promise holds" in everyway(*words).stdout
+    assert "a crash: without one the promise holds" in everyway(*words, "-v").stdout
     assert 'crashes="any:C"' in test.read_text(encoding="utf-8")
     defined = {}
     exec(test.read_text(encoding="utf-8"), defined)

@@ -25,14 +25,15 @@ def transfer():
 def test_a_bug_is_reported_with_its_fewest_faults_and_its_counterexample(everyway, transfer):
     result = everyway("check", transfer, "--within", "100s")
     assert result.exit_code == 1
-    assert " ✗ no money from nowhere\n     broken by 1 duplicate, 4 steps:" in result.stdout
-    assert "4 steps · 1 duplicate · shortest" in result.stdout
+    assert "✗ no money from nowhere: violated by 1 duplicate in 4 steps:" in result.stdout
+    assert "ann: transfer (transfer.py:20)" in result.stdout
+    assert "bob receives deposit from ann: receive (:26)" in result.stdout
     assert max(map(len, result.stdout.splitlines())) <= 80
 
 
 def test_a_bug_has_the_explanation_and_the_run_page_of_a_single_check(everyway, transfer, tmp_path):
     def explanation(*options):
-        output = everyway("check", transfer, *options).stdout
+        output = everyway("check", transfer, "-v", *options).stdout
         return output[output.index("caused by") :].partition("\n\n")[0]
 
     page = tmp_path / "run.html"
@@ -44,11 +45,12 @@ def test_a_bug_has_the_explanation_and_the_run_page_of_a_single_check(everyway, 
 
 @pytest.mark.slow
 def test_a_known_limit_has_its_own_mark_and_counterexample(everyway, transfer):
-    result = everyway("check", transfer, "--variant", "careful", "--within", "100s", "--ascii")
+    result = everyway("check", transfer, "--variant", "careful", "--within", "100s", "--ascii", "-v")
     assert result.exit_code == 0
-    assert " ! no money from nowhere\n" in result.stdout
+    assert "! no money from nowhere: violated by 1 duplicate in 4 steps" in result.stdout
     assert "known limit: broken by 1 duplicate, 4 steps:" in result.stdout
-    assert "known limit, outside the protocol's assumptions ---" in result.stdout
+    assert "designed for: no duplicates\n" in result.stdout
+    assert "no money from nowhere breaks outside the design; no violation found inside" in result.stdout
     assert "transfer.py --variant careful --duplicates 1 -p no-money-from-nowhere" in " ".join(
         result.stdout.replace("'", "").split()
     )
@@ -103,7 +105,7 @@ def test_json_has_the_frontier(everyway, transfer):
 @pytest.mark.slow
 def test_a_violation_by_a_premature_timeout_comes_with_the_timing_condition(everyway):
     arguments = ("check", "redlock", "--servers", 1, "--premature", 1, "--climb", "--within", "60s")
-    result = everyway(*arguments, "-p", "mutual-exclusion", "--on", 1)
+    result = everyway(*arguments, "-p", "mutual-exclusion", "--on", 1, "-v")
     assert "everyway timing redlock -p mutual-exclusion" in result.stdout
     assert "holds if and only if server > client - 2·dmin" in " ".join(result.stdout.split())
 
@@ -115,7 +117,7 @@ def test_climb_starts_at_the_given_bounds(everyway, transfer):
 
 
 def test_a_bound_selects_a_single_check(everyway, transfer):
-    assert "holds in all" in everyway("check", transfer, "--crashes", "0").stdout
+    assert "1 holds with no faults (all " in everyway("check", transfer, "--crashes", "0").stdout
 
 
 def test_invalid_and_incompatible_options_are_refused(everyway, transfer):
@@ -150,8 +152,8 @@ def test_json_also_has_the_base_check(everyway, transfer):
 
 def test_the_verdict_and_the_table_come_last(everyway, transfer):
     lines = everyway("check", transfer, "--on", 1).stdout.splitlines()
-    assert lines[-1] == "verdict   bug found: “no money from nowhere” is broken by 1 duplicate"
-    assert " ✗ no money from nowhere" in lines[-8:]
+    assert lines[-1] == "bug found: “no money from nowhere” is broken by 1 duplicate"
+    assert "✗ no money from nowhere   any        ✗ 1    any      any        any" in lines[-8:]
 
 
 def test_known_limits_are_in_the_json_and_the_exit_code_is_0(everyway, transfer):
@@ -214,15 +216,6 @@ def test_a_terminal_shows_the_table_while_it_fills_in(transfer):
     assert shown.index(b"holds without faults") < shown.index(b"broken by 1 duplicate")
     assert b"holds without faults" not in final
     assert process.returncode == 1
-
-
-@pytest.mark.parametrize(("lines", "tables"), [(24, 2), (100, 1)])
-def test_a_single_check_repeats_verdicts_that_scrolled_off_the_screen(everyway, monkeypatch, lines, tables):
-    monkeypatch.setenv("TTY_COMPATIBLE", "1")
-    monkeypatch.setenv("FORCE_COLOR", "1")
-    monkeypatch.setenv("LINES", str(lines))
-    result = everyway("check", "job-table", "--variant", "read-then-write")
-    assert result.stdout.count("violated in 6 steps") == tables
 
 
 def test_the_memory_limit_applies_to_the_automatic_search(everyway, transfer):

@@ -17,8 +17,7 @@ import everyway as package
 def test_zero_when_everything_holds(everyway):
     result = everyway("check", "2pc", "--crashes", "0")
     assert result.exit_code == 0
-    assert "holds in all" in result.stdout
-    assert "the whole space under these bounds" in result.stdout
+    assert "5 hold with no faults (all 39 states, " in result.stdout
     assert result.stderr == ""
 
 
@@ -51,7 +50,7 @@ def test_possible_promises_affect_the_exit_code(everyway, jugs):
     result = everyway("check", jugs)
     assert result.exit_code == 0
     assert "reached in 6 steps" in result.stdout
-    assert "holds in all 16 states" in result.stdout
+    assert " hold (all 16 states, " in result.stdout
 
 
 def test_an_infinite_space_stops_and_names_what_grows(everyway, counting):

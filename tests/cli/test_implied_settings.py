@@ -55,17 +55,18 @@ NAME_FAULTS = "Name the faults too, such as --crashes 1 --losses 1 --duplicates 
 @pytest.mark.parametrize(
     ("options", "outcome", "cause", "advice"),
     [
-        ("--max-seconds 60", "holds, but", "--max-seconds", "use --within in place of --max-seconds"),
-        ("--max-depth 2", "undecided, and", "--max-depth", NAME_FAULTS),
-        ("--search dfs", "holds, but", "--search", NAME_FAULTS),
-        ("--no-symmetry", "holds, but", "--no-symmetry", NAME_FAULTS),
-        ("--network fifo", "holds, but", "--network", "add --climb"),
-        ("--participants 1", "holds, but", "a model parameter", "add --climb"),
+        ("--max-seconds 60", "5 hold", "--max-seconds", "use --within in place of --max-seconds"),
+        ("--max-depth 2", "5 undecided", "--max-depth", NAME_FAULTS),
+        ("--search dfs", "5 hold", "--search", NAME_FAULTS),
+        ("--no-symmetry", "5 hold", "--no-symmetry", NAME_FAULTS),
+        ("--network fifo", "5 hold", "--network", "add --climb"),
+        ("--participants 1", "5 hold", "a model parameter", "add --climb"),
     ],
 )
 def test_the_verdict_says_that_no_fault_was_tried(everyway, options, outcome, cause, advice):
     output = " ".join(everyway("check", "2pc", *options.split()).stdout.split())
-    assert f"verdict {outcome} no fault was tried: {cause} selects one check." in output
+    assert f"{outcome} with no faults" in output
+    assert f"; no fault was tried: {cause} selects one check." in output
     assert output.endswith(advice)
 
 

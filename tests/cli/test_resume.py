@@ -57,8 +57,8 @@ def test_the_hint_names_a_model_that_is_not_of_the_library(everyway, tmp_path):
         "from everyway.models import two_phase_commit as base\nclass Own(base.TwoPhaseCommit): pass\n"
     )
     hint = f"everyway resume {folder} {model}\n"
-    assert everyway("check", model, "--crashes", 1, STATES, 20, "--checkpoint", folder).stdout.endswith(hint)
-    assert everyway("resume", folder, model, STATES, 40).stdout.endswith(hint)
+    assert hint in everyway("check", model, "--crashes", 1, STATES, 20, "--checkpoint", folder).stdout
+    assert hint in everyway("resume", folder, model, STATES, 40).stdout
 
 
 @pytest.mark.parametrize("options", [["--crashes", 1, STATES, 20], ["--within", "0s", "--on", 1]])
@@ -78,7 +78,7 @@ def test_the_error_for_a_folder_in_use_has_a_resume_command_that_works(everyway,
 def test_a_stopped_search_prints_the_resume_command(everyway, tmp_path):
     folder = tmp_path / "kept here"
     stopped = everyway("check", "gray-lamport", STATES, 20, "--checkpoint", folder)
-    assert stopped.stdout.endswith(f"to go on, add a greater --max-states to:\neveryway resume '{folder}'\n")
+    assert f"to go on, add a greater --max-states to:\neveryway resume '{folder}'\n" in stopped.stdout
     assert "to go on" not in everyway("resume", folder, STATES, 1000).stdout
     shallow = everyway("check", "gray-lamport", "--max-depth", 2, "--checkpoint", tmp_path / "shallow")
     assert "to go on" not in shallow.stdout  # the depth remains

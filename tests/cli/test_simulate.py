@@ -17,32 +17,23 @@ BROKEN = ("simulate", "3pc", "--timeouts", "early", "--walks", "1000")
 def test_the_report_of_a_simulation(everyway):
     result = everyway("simulate", "2pc", "--crashes", "1", "--walks", "500", "--quiet")
     assert (result.exit_code, result.stderr) == (1, "")
-    assert re.sub(r"in \d+\.\d\d s.*", "in 0.05 s", result.stdout) == (
-        "2pc, 2 participants\n"
-        "crashes ≤ 1; messages may be reordered\n"
-        "timeouts fire only when nothing else can happen\n"
+    assert re.sub(r"\d+\.\d s", "0.1 s", result.stdout) == (
+        "2pc, 2 participants; crashes ≤ 1\n"
+        "no early timeouts; messages may be reordered; no resend while in flight\n"
         "\n"
-        " ? agreement           unknown: not violated in 500 random walks of at most 200\n"
-        "                       steps\n"
-        " ? commit validity     unknown: not violated in 500 random walks of at most 200\n"
-        "                       steps\n"
-        " ? decision stability  unknown: not violated in 500 random walks of at most 200\n"
-        "                       steps\n"
-        " ✗ non-blocking        violated in 2 steps: P1 and P2 wait for ever while C is\n"
-        "                       down\n"
-        " ✓ commit is possible  possible: reached in 7 steps\n"
-        "\n"
-        "walked    500 walks, 3,175 steps, the longest 8\n"
-        "          500 ran to completion\n"
-        "          287 distinct states from 1 initial state, in 0.05 s\n"
+        "? agreement, commit validity, decision stability: unknown: not violated in 500\n"
+        "  random walks of at most 200 steps\n"
+        "✗ non-blocking: violated in 2 steps: P1 and P2 wait for ever while C is down\n"
+        "✓ commit is possible: reached in 7 steps\n"
         "covered   not the whole space: 500 random walks of at most 200 steps, seed 0,\n"
         "          fault rate 0.1\n"
         "          a violating walk is shrunk; a shorter schedule may exist, and\n"
         "          `everyway check` would find it\n"
-        "          crashes ≤ 1: used up in 215 of 287 states\n"
-        "so far    message inquire was sent, but never received\n"
-        "          coordinator: handler answer never did anything\n"
+        "1 violated, 3 undecided, 1 holds with crashes ≤ 1 (287 states, 0.1 s)\n"
     )
+    verbose = everyway("simulate", "2pc", "--crashes", "1", "--walks", "500", "-qv").stdout
+    assert "walked    500 walks, 3,175 steps, the longest 8\n" in verbose
+    assert "crashes ≤ 1: used up in 215 of 287 states\n" in verbose
 
 
 @pytest.mark.slow
@@ -58,10 +49,10 @@ def test_the_report_fits_80_columns(everyway, words):
 def test_exit_code_is_one_when_a_promise_is_violated(everyway):
     result = everyway(*BROKEN)
     assert result.exit_code == 1
-    assert "agreement           violated in 8 steps: C committed although P1 aborted" in result.stdout
-    assert "  Agreement: No two nodes decide differently" in result.stdout
+    assert "agreement: violated in 8 steps: C committed although P1 aborted" in result.stdout
+    assert "  No two nodes decide differently" in result.stdout
     assert "a shorter schedule may exist" in result.stdout
-    assert "───" not in everyway(*BROKEN, "--quiet").stdout
+    assert "┃" not in everyway(*BROKEN, "--quiet").stdout
 
 
 @pytest.mark.slow
@@ -164,7 +155,7 @@ def test_ctrl_c_reports_partial_results(start, counting, tmp_path):
             "        return self.become(count=self.count + 1)",
         )
     )
-    process = start("simulate", counting, "--walks", "10", "--steps", "100000000")
+    process = start("simulate", counting, "--walks", "10", "--steps", "100000000", "-v")
     while not started.exists():
         assert process.poll() is None, process.stderr.read()
         time.sleep(0.02)
@@ -179,7 +170,7 @@ def test_ctrl_c_reports_partial_results(start, counting, tmp_path):
 def test_a_terminated_walk_can_violate_a_liveness_property(everyway):
     result = everyway("simulate", "ring-election", "-p", "all-know-at-last", "--losses", "1", "--walks", "50")
     assert result.exit_code == 1
-    assert "all know at last  violated: after 6 steps the run ends" in result.stdout
-    assert "he run can stop after step 6" in result.stdout
+    assert "all know at last: violated in 6 steps" in result.stdout
+    assert "he run can stop after step 6" in " ".join(result.stdout.split())
     assert "weak fairness of deliveries" in result.stdout
     assert "premise" not in result.stdout

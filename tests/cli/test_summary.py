@@ -25,34 +25,69 @@ def test_no_line_is_wider_than_the_terminal(everyway, words, how):
 
 
 def test_the_full_report_of_two_phase_commit(everyway):
-    text = everyway("check", "2pc", "--crashes", "1", "--quiet").stdout
-    assert re.sub(r"in \d+\.\d\d s(,\s+[\d,]+\s+(transitions|states)/s)?", "in 0.05 s", text) == (
-        "2pc, 2 participants\n"
-        "crashes ≤ 1; messages may be reordered\n"
-        "timeouts fire only when nothing else can happen\n"
-        "\n"
-        " ✓ agreement           holds in all 190 states (crashes ≤ 1, no early timeouts)\n"
-        " ✓ commit validity     holds in all 190 states (crashes ≤ 1, no early timeouts)\n"
-        " ✓ decision stability  holds in all 190 states (crashes ≤ 1, no early timeouts)\n"
-        " ✗ non-blocking        violated in 2 steps: P1 waits for ever while C is down\n"
-        " ✓ commit is possible  possible: reached in 7 steps\n"
-        "\n"
-        "assumes   an unchanged node does not resend a message that is still in flight\n"
-        "\n"
-        "visited   190 states, 377 transitions, depth 8\n"
-        "          1 initial state, 45 states where a run ends, in 0.05 s\n"
-        "          states that differ only in the names of P1 and P2 count as one\n"
-        "covered   the whole space under these bounds\n"
-        "          crashes ≤ 1: used up in 151 of 190 states\n"
-        "unused    message inquire was sent, but never received\n"
-        "          coordinator: handler answer never did anything\n"
-    )
+    text = everyway("check", "2pc", "--crashes", "1").stdout
+    assert re.sub(r"\d+\.\d s", "0.4 s", text) == BLOCKING
 
 
-def test_violations_are_drawn_shortest_first(everyway):
-    text = everyway("check", "2pc", "--variant", "commit-on-majority", "--participants", "3").stdout
-    drawn = re.findall(r"^  ([A-Z][a-z ]+): .*\n", text.partition("─" * 80)[2], re.MULTILINE)
-    assert drawn == ["Commit validity", "Agreement"]
+BLOCKING = """\
+2pc, 2 participants; crashes ≤ 1
+no early timeouts; messages may be reordered; no resend while in flight
+
+✗ non-blocking: violated in 2 steps: P1 waits for ever while C is down.
+  Every participant that is up can decide, even if crashed or cut-off nodes
+  never come back.
+
+     C   P1  P2
+> 1  ✗   ┃   ┃  C asks for votes, but crashes before sending prepare to P2
+> 2  ┊╰─▶●   ┃  P1 receives prepare from C and votes yes   [Prepared]
+
+caused by  step 1: this crash; then step 2: from then on P1.phase = prepared,
+             which disables “P1 times out and stops waiting (nothing from C)”
+
+✓ agreement, commit validity, decision stability
+✓ commit is possible: reached in 7 steps
+more      --diagram run.svg, --report run.html, -v
+1 violated, 4 hold with crashes ≤ 1 (all 190 states, 0.4 s)
+"""
+
+
+def test_verbose_adds_the_remaining_facts(everyway):
+    text = " ".join(everyway("check", "2pc", "--crashes", "1", "-v").stdout.split())
+    facts = [
+        "Still in flight: yes from P1 to C.",
+        "needs a crash: without one the promise holds in all 39 states",
+        "visited 190 states, 377 transitions, depth 8 1 initial state, 45 states where a run ends",
+        "states that differ only in the names of P1 and P2 count as one",
+        "covered the whole space under these bounds crashes ≤ 1: used up in 151 of 190 states",
+        "unused message inquire was sent, but never received",
+    ]
+    assert [fact for fact in facts if fact not in text] == []
+
+
+def test_the_verdict_follows_the_names_of_saved_files(everyway, tmp_path):
+    lines = everyway("check", "2pc", "--losses", 1, "--diagram", tmp_path / "run.svg").stdout.splitlines()
+    assert len(lines) == 7
+    assert lines[-2].startswith("saved ")
+    assert lines[-1].startswith("5 hold with losses ≤ 1 (all 106 states, ")
+
+
+def test_a_depth_bound_says_what_it_has_established(everyway):
+    text = everyway("check", "2pc", "--crashes", 1, "--max-depth", 3).stdout
+    assert "? agreement, commit validity, decision stability: no violation within 3 steps\n" in text
+    assert "? non-blocking, commit is possible: need longer runs\n" in text
+
+
+def test_a_trap_at_the_start_shows_what_happens_next(everyway):
+    text = everyway("check", "paxos", "--variant", "as-noted", "--crashes", 0, "-p", "can finish").stdout
+    assert "prepare" in text.partition("What happens next")[2]
+    assert "no faults" not in text  # the network loses messages
+
+
+@pytest.mark.parametrize(("options", "runs"), [([], 1), (["-v"], 2)])
+def test_violations_are_drawn_shortest_first(everyway, options, runs):
+    text = everyway("check", "2pc", "--variant", "commit-on-majority", "--participants", 3, *options).stdout
+    assert re.findall(r"^✗ ([a-z ]+): ", text, re.MULTILINE) == ["commit validity", "agreement"]
+    assert text.count("C asks for votes ") == runs
 
 
 TWINS = '''
@@ -87,15 +122,15 @@ def twins(tmp_path):
 
 
 def test_one_schedule_that_breaks_two_promises_is_drawn_once(everyway, twins):
-    text = everyway("check", twins).stdout
-    assert text.count("─" * 80) == 1
-    assert "The same schedule breaks: below three, never three." in text
+    text = everyway("check", twins, "-v").stdout
+    assert text.count(" start ") == 1
+    assert re.findall(r"✗ (.*): violated in 3 steps", text) == ["below three", "never three"]
 
 
 def test_an_unreachable_state_violates_a_possible_promise(everyway, twins):
     text = everyway("check", twins).stdout
-    assert re.search(r"✗ nine +never reached in all 6 states$", text, re.MULTILINE)
-    assert re.search(r"✓ zero +possible: true from the start$", text, re.MULTILINE)
+    assert re.search(r"✗ nine: never reached in all 6 states$", text, re.MULTILINE)
+    assert re.search(r"✓ zero: true from the start$", text, re.MULTILINE)
 
 
 def test_names_of_any_length_and_kind_fit(everyway, twins):
@@ -106,7 +141,7 @@ def test_names_of_any_length_and_kind_fit(everyway, twins):
 
 def test_a_name_of_one_letter_fits_too(everyway, twins):
     text = everyway("check", twins, "--property", "n").stdout
-    assert text.splitlines()[2] == " ✓ n  holds in all 6 states"
+    assert text.splitlines()[2] == "✓ n"
 
 
 def test_a_plain_system_is_called_by_its_class(everyway, twins):
@@ -116,7 +151,7 @@ def test_a_plain_system_is_called_by_its_class(everyway, twins):
 
 
 def test_depth_first_says_that_a_shorter_schedule_may_exist(everyway):
-    words = " ".join(everyway("check", "2pc", "--crashes", "1", "--search", "dfs", "-q").stdout.split())
+    words = " ".join(everyway("check", "2pc", "--crashes", "1", "--search", "dfs", "-qv").stdout.split())
     assert "a shorter schedule may exist; --search bfs finds the shortest" in words
     assert "longest path" in words
 
@@ -127,7 +162,7 @@ def test_nothing_is_called_shorter_where_no_schedule_is_shown(everyway):
 
 
 def test_an_incomplete_search_reports_no_notices(everyway):
-    whole = everyway("check", "2pc", "--crashes", "0").stdout
+    whole = everyway("check", "2pc", "--crashes", "0", "-v").stdout
     assert "\nunused    " in whole
     part = everyway("check", "2pc", "--max-states", "5").stdout
     assert "\nso far    " in part
@@ -186,5 +221,5 @@ def test_a_state_constraint_that_was_meant_to_prune_gets_advice(everyway, counti
 @pytest.mark.parametrize("words", ["--crashes 1", "--crashes 1 --max-work 0.2 --on 1"])
 def test_a_counterexample_names_its_cause_and_how_to_save_it(everyway, words):
     text = everyway("check", "2pc", *words.split()).stdout
-    assert re.search(r"caused by +step 1: C .*crashes", text)
-    assert text.count("save it with --diagram run.png, or explore it with --report run.html") == 1
+    assert re.search(r"caused by +step 1: this crash", text)
+    assert text.count("--diagram run.svg, --report run.html") == 1

@@ -19,16 +19,16 @@ def test_a_counterexample_has_a_time_axis(everyway, tmp_path: Path) -> None:
     rows = [line.split() for line in result.stdout.splitlines()]
     assert ["5", "ms", "7"] in [row[:3] for row in rows]
     assert ["14", "ms", "9"] in [row[:3] for row in rows]
-    assert ["24", "ms", "10"] in [row[:3] for row in rows]
+    assert ["24", "ms", ">10"] in [row[:3] for row in rows]
     drawn = picture.read_text()
     for time in ("0 ms", "1 ms", "2 ms", "3 ms", "4 ms", "5 ms", "14 ms", "24 ms"):
         assert drawn.count(f">{time}</text>") == 1
 
 
 def test_where_it_holds_the_report_says_that_zones_decided_it(everyway) -> None:
-    result = everyway(*LATE_NO, "--timeout-of", "participant=30ms")
+    result = everyway(*LATE_NO, "--timeout-of", "participant=30ms", "-v")
     assert result.exit_code == 0
-    assert "agreement  holds in all 820 zones" in result.stdout
+    assert "agreement: holds in all 820 zones" in result.stdout
     assert "820 zones of 231 states" in result.stdout
     assert "a zone is a state together with a range of clock values" in result.stdout
 
@@ -38,7 +38,7 @@ def test_promises_that_zones_do_not_decide_stay_unknown(everyway) -> None:
         "check", "3pc", "--variant", "as-noted", "--delay", "1..10ms", "--timeout-of", "participant=30ms"
     )
     assert result.exit_code == 3
-    assert "non-blocking        unknown: time bounds decide promises about states and" in result.stdout
+    assert "non-blocking: unknown: time bounds decide promises about states and" in result.stdout
 
 
 @pytest.mark.slow

@@ -198,8 +198,8 @@ def test_shared_variables_stand_beside_the_changed_fields():
 
 MIGRATION = """\
      app migrator
-> 1  ┃   ●  migrator reads   row none → 0
-  2  ●   ┃  app writes   old = 1, last = 1
+> 1  ┃   ●  migrator: read   row none → 0
+  2  ●   ┃  app: write   old = 1, last = 1
 > 3  ┃   ●  migrator: copy   new = 0
 > 4  ┃   ●  migrator: cut_over   flag = new\
 """

@@ -165,7 +165,7 @@ def test_a_value_is_followed_to_the_step_that_introduced_it():
     trace = counterexample(Market(Broker()))
     assert trace.root_causes == ()
     assert [(origin.step, origin.text) for origin in trace.origins] == [
-        (1, "seller offers; from here -5 is copied to buyer.price by steps 2 and 3")
+        (1, "seller: offer; from here -5 is copied to buyer.price by steps 2 and 3")
     ]
 
 

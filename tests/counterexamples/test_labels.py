@@ -31,7 +31,7 @@ def test_a_message_names_its_fields_but_is_stored_without_them():
         ("second_write", "second write", "W: second_write"),
         ("retry", "retry", "W: retry"),
         ("election", "election", "W: election"),
-        ("vote", "vote", "W votes"),
+        ("vote", "vote", "W: vote"),
         ("vote", "give up", "W gives up"),
         ("write", "second write", "W: second write"),
     ],

@@ -205,7 +205,7 @@ def test_a_value_is_followed_through_a_message_that_was_overtaken():
     trace = counterexample(Names(), "coherent")
     assert causes(trace) == [
         "step 2: zone receives fetch from resolver: look_up (reads host = old)",
-        "step 5: resolver receives address host=old from zone and remembers, acting on zone.host = old as read in "
+        "step 5: resolver receives address host=old from zone: remember, acting on zone.host = old as read in "
         "step 2, although step 3 has written host = new (a stale read); it comes after the newer purge (step 4)",
     ]
     assert trace.sentence == "resolver.records[www] = old and zone.host = new."

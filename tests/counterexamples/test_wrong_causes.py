@@ -97,7 +97,7 @@ def test_a_message_that_only_an_altered_state_sends_is_not_called_disabled():
 def test_a_duplicate_races_with_the_step_before_it_and_not_with_its_original():
     assert causes(counterexample(Trade(), "earned", duplicates=1)) == [
         "step 3: The network duplicates receipt number=1 from shop to buyer",
-        "step 6: buyer receives receipt number=1 from shop and files, after step 5 (buyer orders); in the other order "
+        "step 6: buyer receives receipt number=1 from shop: file, after step 5 (buyer: order); in the other order "
         "the promise holds",
     ]
 
@@ -105,7 +105,7 @@ def test_a_duplicate_races_with_the_step_before_it_and_not_with_its_original():
 def test_the_steps_that_an_observer_recorded_show_its_changes_and_are_no_writers():
     trace = counterexample(Trade(), "few")
     sections = dict(cause_sections(trace))
-    assert sections["observed steps"] == ["step 1: buyer orders (tally.orders 0 → 1)"]
+    assert sections["observed steps"] == ["step 1: buyer: order (tally.orders 0 → 1)"]
     assert sections["last writes"] == ["step 4: observer('tally').is_too_many = yes"]
     assert trace.blamed_edits(4) == ("tally.orders 1 → 2", "tally.is_too_many no → yes")
 
@@ -148,7 +148,7 @@ class Mirroring(Protocol):
 def test_an_overtaken_message_names_the_step_before_which_it_is_harmless():
     assert causes(counterexample(Mirroring())) == [
         "step 5: mirror receives order number=1 (sent in step 1) after order number=2 (sent in step 2) and after "
-        "step 4 (mirror prunes); before that step it is harmless"
+        "step 4 (mirror: prune); before that step it is harmless"
     ]
 
 

@@ -28,8 +28,7 @@ def election(tmp_path):
 def test_a_model_that_refines_its_theory(everyway):
     result = everyway("bridge", "gray-lamport", "--managers", "3")
     assert result.exit_code == 0
-    assert re.search(r"✓ refines theory +holds in all 288 states", result.stdout)
-    assert re.search(r"✓ goal consistency +holds in all 288 states", result.stdout)
+    assert re.search(r"✓ refines theory, .*goal consistency.* \(all 288 states", squeezed(result.stdout))
     assert "288 distinct states of the theory, 653 distinct steps" in result.stdout
     assert "761 transitions of the model are such steps, 384 leave the theory's state unchanged" in squeezed(
         result.stdout
@@ -41,7 +40,7 @@ def test_a_step_that_the_theory_forbids_is_drawn(everyway, tmp_path):
     result = everyway("bridge", "2pc", "--variant", "abort-after-yes", "--crashes", "1", "--diagram", picture)
     assert result.exit_code == 1
     text = squeezed(result.stdout)
-    assert "refines theory violated in 3 steps" in text
+    assert "refines theory: violated in 3 steps" in text
     assert "no action of the theory does that; the nearest, receive-abort(P1), needs abort_sent" in text
     assert "specification: prepare(P1)" in text
     assert picture.read_text().startswith("<svg")
@@ -69,7 +68,7 @@ def test_a_state_limit_makes_the_result_unknown(everyway):
 def test_a_bridge_in_a_file_is_checked(everyway, election):
     result = everyway("bridge", election)
     assert result.exit_code == 0
-    assert "refines theory holds in all 9 states" in squeezed(result.stdout)
+    assert re.search(r"✓ refines theory.* \(all 9 states", squeezed(result.stdout))
     assert "vote 6, count 6" in result.stdout
     result = everyway("prove", f"{election}:Vote")
     assert result.exit_code == 0

@@ -19,13 +19,13 @@ def test_the_summary_is_one_line(session, blocked):
     )
 
 
-def test_the_counterexample_is_a_section_of_the_report(session, blocked):
-    result = session(blocked, "--everyway-diagrams", "pictures")
+def test_the_counterexample_is_in_the_report_and_verbose_explains_it(session, blocked):
+    result = session(blocked, "-vv", "--everyway-diagrams", "pictures")
     result.stdout.fnmatch_lines(
         [
-            "*- counterexample -*",
             "*P1 waits for ever while C is down*",
-            "*prepare*",
+            "E *> 2 *P1 receives prepare*",
+            "*- explanation -*",
             "*needs*a crash: without one the promise holds*",
             "*avoidable*until step 2, if instead: P1 receives prepare from C and votes no*",
         ]
@@ -141,7 +141,7 @@ def test_a_usage_error_has_no_everyway_frames(session, text):
     assert line.startswith(f"FAILED test_model.py::test_it - {text}")
     assert "find_property(" not in result.stdout.str()
     assert "as_system(" not in result.stdout.str()
-    assert "- counterexample -" not in result.stdout.str()
+    assert "- counterexample diagram -" not in result.stdout.str()
 
 
 def test_an_unknown_verdict_appears_in_the_summary(session):
@@ -154,7 +154,7 @@ def test_an_unknown_verdict_appears_in_the_summary(session):
 def test_other_failures_are_left_alone(session):
     result = session("def test_other():\n    assert 1 == 2\n")
     result.assert_outcomes(failed=1)
-    assert "- counterexample -" not in result.stdout.str()
+    assert "- counterexample diagram -" not in result.stdout.str()
 
 
 def test_a_test_that_expects_the_counterexample_passes_in_silence(session):
@@ -167,7 +167,7 @@ def test_it():
 """
     )
     result.assert_outcomes(passed=1)
-    assert "- counterexample -" not in result.stdout.str()
+    assert "- counterexample diagram -" not in result.stdout.str()
     assert "= counterexamples =" not in result.stdout.str()
 
 
@@ -196,7 +196,7 @@ def test_it(checked):
 """
     )
     result.assert_outcomes(errors=1)
-    result.stdout.fnmatch_lines(["*- counterexample -*", "*= counterexamples =*", "*.svg"])
+    result.stdout.fnmatch_lines(["*- counterexample diagram -*", "*= counterexamples =*", "*.svg"])
 
 
 @pytest.mark.slow

@@ -165,3 +165,17 @@ def test_an_undecorated_predicate_is_refused():
         assert_holds(TwoPhaseCommit(), [lambda world: True])
     with pytest.raises(UsageError, match="property"):
         assert_holds(TwoPhaseCommit(), lambda world: True)
+
+
+def test_a_failure_carries_its_run():
+    with pytest.raises(CounterexampleFound) as caught:
+        assert_holds(TwoPhaseCommit(), crashes=1)
+    (note,) = caught.value.__notes__
+    assert "P1 receives prepare from C and votes yes" in note
+    assert repr(caught.value.trace) == "<Trace of length 2: 'P1 waits for ever while C is down.'>"
+
+
+@pytest.mark.filterwarnings("error")
+def test_a_protocol_that_declares_merged_copies_gets_no_warning_about_them():
+    report = assert_holds(TwoPhaseCommit(), "agreement", crashes=1)
+    assert [finding.code for finding in report.assumptions] == ["copy-withheld"]

@@ -29,6 +29,7 @@ from everyway.language.faults import FAULTS, Scope
 from everyway.language.finding import Finding
 from everyway.language.transition_system import fault_budgets
 from everyway.support.naming import counted, enumerated
+from everyway.support.printable import printable
 from everyway.support.truth_value import true_with_warning
 
 from .axes import ANY
@@ -123,6 +124,9 @@ class Break:
     reports: list[Any] = field(factory=list, init=False, eq=False, repr=False)
     """Cache of ``report_of``: empty, or the report."""
 
+    def __repr__(self) -> str:
+        return printable(f"<{self.verdict.property.name} broken with {self.combination.describe()}>")
+
     @property
     def length(self) -> int:
         """The number of steps of the counterexample."""
@@ -183,6 +187,12 @@ class Standing:
 
     def __bool__(self) -> bool:
         return true_with_warning(self.outcome is Outcome.HOLDS, self.outcome.value)
+
+    def __repr__(self) -> str:
+        limit = (
+            ", but breaks outside the design" if self.outcome is Outcome.HOLDS and self.known_limits else ""
+        )
+        return printable(f"<{self.property.name} {self.outcome.value}{limit}>")
 
     @builtins.property
     def known_limits(self) -> tuple[Break, ...]:
@@ -261,6 +271,9 @@ class Frontier:
 
     def __bool__(self) -> bool:
         return true_with_warning(self.outcome is Outcome.HOLDS, self.outcome.value)
+
+    def __repr__(self) -> str:
+        return printable(f"<{self.check.system}: {', '.join(map(repr, self.standings))}>")
 
     @property
     def not_tried(self) -> tuple[str, ...]:

@@ -97,6 +97,9 @@ class Strength:
     seconds: float
     is_interrupted: bool = False
 
+    def __repr__(self) -> str:
+        return f"<mutants: {len(self.noticed)} detected, {len(self.unnoticed)} undetected, {self.left} not tried>"
+
     @property
     def breaks_all_promises(self) -> bool:
         """Whether the model breaks all of its promises without any mutation."""

@@ -23,6 +23,7 @@ from everyway.cli.automatic_search import (
     wants_automatic_search,
 )
 from everyway.cli.check_help import CheckCommand
+from everyway.cli.check_summary import printing_report
 from everyway.cli.command import command
 from everyway.cli.options import (
     SEARCH,
@@ -67,8 +68,8 @@ from everyway.cli.preparation import (
 )
 from everyway.cli.progress import progress
 from everyway.cli.ranks import MPI_PREFIX, is_started_by_mpi, ranks_of_search, relaunch_under_mpi
-from everyway.cli.summary import print_report, print_section
-from everyway.cli.terminal import console, results
+from everyway.cli.summary import MORE_HINT
+from everyway.cli.terminal import results
 from everyway.cli.time_bounds import declared_timing, timing_of
 from everyway.cli.trust import resume_command, suggesting_resume
 from everyway.explorer import DEFAULT_MAX_STATES, Limits, Outcome
@@ -79,7 +80,7 @@ from everyway.explorer.searching import RESUMABLE_REASONS
 from everyway.explorer.time_limit import reserving
 from everyway.language import UsageError
 from everyway.reports.check_json import exit_code
-from everyway.reports.wording import describe_missing_restarts
+from everyway.reports.wording import describe_missing_restarts, violations
 from everyway.support.printable import printable
 
 
@@ -241,33 +242,29 @@ def check(
     with interruptible():  # a block of its own, so that an interrupted search is still explained
         if found.stopped_by == StopReason.DECIDED:
             found = attrs.evolve(found, findings=found.assumptions)  # notices need a complete search
-        print_report(found, report, words_of(context, model), is_hint_wanted=not (pictures.diagram or page))
-        silent, is_over = report.json or report.quiet, overtime(found.drawing_deadline)
-        if not (report.json or report.brief):
-            _print_what_was_left_out(context, subject, found, ascii_only=report.ascii)
-        if pictures.diagram or pictures.graph:
-            _draw_in_time(is_over, "pictures", lambda: save_pictures(found, pictures, silent=silent))
-        save_test(found, as_test, silent=silent)
-        if page is not None:
-            words = context.meta.get(WORDS, [])
-            _draw_in_time(is_over, "page", lambda: save_page(found, page, words, silent=silent))
-        if checkpoint is not None and not (report.json or report.quiet):
-            _print_resume_hint(found, resume_hint)
+        silent = report.json or report.quiet
+        has_hint = not (silent or report.verbose or pictures.diagram or page) and violations(found)
+        advice = {"next": _next_steps(context, subject, found), "more": [MORE_HINT] if has_hint else []}
+        caveat = "" if found.outcome is Outcome.VIOLATED else untried_faults(context, found.system)
+        with printing_report(found, report, words_of(context, model), advice=advice, caveat=caveat):
+            is_over = overtime(found.drawing_deadline)
+            if pictures.diagram or pictures.graph:
+                _draw_in_time(is_over, "pictures", lambda: save_pictures(found, pictures, silent=silent))
+            save_test(found, as_test, silent=silent)
+            if page is not None:
+                words = context.meta.get(WORDS, [])
+                _draw_in_time(is_over, "page", lambda: save_page(found, page, words, silent=silent))
+            if checkpoint is not None and not (report.json or report.quiet):
+                _print_resume_hint(found, resume_hint)
     return exit_code(found)
 
 
-def _print_what_was_left_out(
-    context: typer.Context, subject: Any, report: Report, *, ascii_only: bool
-) -> None:
-    """Print what the command line has excluded without naming it, if that may have decided the outcome."""
-    out = console(ascii_only=ascii_only)
+def _next_steps(context: typer.Context, subject: Any, report: Report) -> list[str]:
+    """Return what the command line has excluded without naming it, if that may have decided the outcome."""
     if report.outcome is Outcome.VIOLATED:
-        print_section(out, "next", describe_missing_restarts(report))
-    elif untried := untried_faults(context, report.system):
-        outcome = "holds, but" if report.outcome is Outcome.HOLDS else "undecided, and"
-        print_section(out, "verdict", [f"{outcome} {untried}"], "yellow")
-    elif report.outcome is Outcome.HOLDS and (hint := untried_parameters(context, subject)):
-        print_section(out, "next", [hint])
+        return list(describe_missing_restarts(report))
+    hint = untried_parameters(context, subject)
+    return [hint] if hint and report.outcome is Outcome.HOLDS else []
 
 
 def _draw_in_time(must_abort: Callable[[], bool], what: str, draw: Callable[[], None]) -> None:

@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from everyway.api.frontier import trace_of
 from everyway.cli.automatic_search import ClimbOptions, parse_workers
 from everyway.cli.command import command
 from everyway.cli.frontier_progress import climb_status
-from everyway.cli.frontier_summary import print_trace
 from everyway.cli.options import (
     EnvironmentOptions,
     FormatOptions,
@@ -19,7 +19,7 @@ from everyway.cli.options import (
 )
 from everyway.cli.parameters import default_instance
 from everyway.cli.preparation import environment_of
-from everyway.cli.summary import COLUMN
+from everyway.cli.summary import COLUMN, print_run
 from everyway.cli.target import find_target
 from everyway.cli.terminal import console, print_json, say, supports_unicode
 from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
@@ -113,7 +113,9 @@ def _print(found: Comparison, out: Console) -> None:
             write(words)
     if found.differences:
         one = found.differences[0]
-        print_trace(one.broken, out, not supports_unicode(out))
+        if (trace := trace_of(one.broken)) is not None:
+            out.print()
+            print_run(out, trace)
         if one.parting is not None:
             out.print()
             instead = one.parting.instead or "this does not happen"

@@ -9,6 +9,7 @@ import typer
 
 from everyway.api.simulate import Simulation
 from everyway.api.simulate import simulate as run
+from everyway.cli.check_summary import printing_report
 from everyway.cli.command import command
 from everyway.cli.options import (
     DeadlockOption,
@@ -32,7 +33,6 @@ from everyway.cli.preparation import (
     words_of,
 )
 from everyway.cli.progress import progress
-from everyway.cli.summary import print_report
 from everyway.explorer.control.interrupts import interruptible
 from everyway.language.transition_system import fault_budgets
 from everyway.reports.check_json import exit_code
@@ -96,13 +96,9 @@ def simulate(
                 on_progress=show_progress,
                 **options,
             )
-        print_report(
-            found,
-            report,
-            words_of(context, model),
-            {"walked": _describe_walks(found), "covered": _coverage(found)},
-        )
-        save_pictures(found, pictures, silent=report.json or report.quiet)
+        coverage = {"walked": _describe_walks(found) if report.verbose else (), "covered": _coverage(found)}
+        with printing_report(found, report, words_of(context, model), coverage=coverage):
+            save_pictures(found, pictures, silent=report.json or report.quiet)
     return exit_code(found)
 
 
@@ -116,6 +112,7 @@ def _describe_walks(report: Simulation) -> Iterator[str]:
     yield f"{statistics.ends:,} ran to completion{cut}"
     rate = f", {report.steps_taken / statistics.seconds:,.0f} steps/s" if statistics.seconds > 0.5 else ""
     yield f"{_states(report)} from {counted(statistics.starts, 'initial state')}, in {statistics.seconds:.2f} s{rate}"
+    yield from _spent_budgets(report)
 
 
 def _states(report: Simulation) -> str:
@@ -124,10 +121,14 @@ def _states(report: Simulation) -> str:
 
 
 def _coverage(report: Simulation) -> Iterator[str]:
-    """Yield lines about what the verdicts cover, and how often each fault budget was used up."""
+    """Yield lines about what the verdicts cover."""
     yield f"not the whole space: {report.stopped}"
     if any(verdict.path is not None and verdict.length for verdict in report.verdicts):
         yield "a violating walk is shrunk; a shorter schedule may exist, and `everyway check` would find it"
+
+
+def _spent_budgets(report: Simulation) -> Iterator[str]:
+    """Yield how often each fault budget was used up."""
     first = "the first " if report.distinct is None else ""
     for kind, budget in fault_budgets(report.system):
         if budget and not budget.is_unlimited:

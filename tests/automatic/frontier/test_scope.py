@@ -26,7 +26,7 @@ from everyway import (
 from everyway.api.frontier import trace_of
 from everyway.automatic.frontier import tasks
 from everyway.automatic.frontier.cached_checker import UNLIMITED_WIDTH
-from everyway.cli.frontier_summary import print_frontier
+from everyway.cli.frontier_summary import printing_frontier
 from everyway.cli.options import ReportOptions
 from everyway.explorer import Limits
 from everyway.language import Faults
@@ -96,8 +96,8 @@ def test_every_output_names_the_exempt_node(capsys):
     assert describe_outcome(found).endswith("; no fault strikes client or its messages")
     assert as_json(found)["exempt"] == {"never_fail": ["client"], "never_crash": []}
     assert "no fault strikes client" in frontier_page(found)
-    print_frontier(found, ReportOptions(), ["m.py"])
-    assert "can_fail = False exempts client" in capsys.readouterr().out
+    with printing_frontier(found, ReportOptions(), ["m.py"]):
+        assert "can_fail = False exempts client" in capsys.readouterr().out
 
 
 def test_a_promise_with_undecided_faults_is_marked_and_fails_a_strict_search(capsys):
@@ -109,8 +109,8 @@ def test_a_promise_with_undecided_faults_is_marked_and_fails_a_strict_search(cap
     )
     assert as_json(found)["promises"][0]["undecided_faults"] == list(found.kinds)
     assert f"~ {limited}" in frontier_page(found)
-    print_frontier(found, ReportOptions(), ["m.py"])
-    assert " ~ bounded\n" in capsys.readouterr().out
+    with printing_frontier(found, ReportOptions(), ["m.py"]):
+        assert "\n~ bounded: " in capsys.readouterr().out
     assert exit_code(search(Upload(), max_work=1e-9, strict=True)) == 1
 
 

@@ -219,7 +219,7 @@ def test_a_path_that_may_not_be_the_shortest_says_so(monkeypatch):
     monkeypatch.setattr(search, "MIN_PATH_WORK", 0)
     monkeypatch.setattr(search, "PATH_WORK_SHARE", 0)
     words = ["check", "2pc", "--variant", "abort-after-yes", "--losses", "1", "-p", "agreement"]
-    result = CliRunner().invoke(app, [*words, "--engine", "diagrams"])
+    result = CliRunner().invoke(app, [*words, "--engine", "diagrams", "-qv"])
     assert result.exit_code == 1
     assert "a shorter schedule may exist for 'agreement'" in result.stdout
     assert "counted by decision diagrams, without symmetry reduction" in result.stdout

@@ -1,0 +1,179 @@
+"""Chooses what the terminal says about a single check or a simulation."""
+
+from __future__ import annotations
+
+import time
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from typing import TYPE_CHECKING
+
+from everyway.api.report import Report
+from everyway.explorer import Outcome, Verdict
+from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.vacuity import Unused
+from everyway.invariants.property import PropertyKind
+from everyway.language import System
+from everyway.reports.check_json import as_json
+from everyway.reports.wording import (
+    describe_action,
+    describe_coverage,
+    describe_faults,
+    describe_limits,
+    describe_scope,
+    describe_statistics,
+    describe_verdict,
+    other_assumptions,
+    violations,
+)
+from everyway.support.naming import counted
+
+from .options import ReportOptions
+from .summary import STYLES, ResultLine, Sections, ShownRun, Summary, mark_of, printing
+from .terminal import console, print_json
+
+if TYPE_CHECKING:
+    from rich.console import Console
+
+_SAFETY_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.EVERY_STEP)
+
+
+@contextmanager
+def printing_report(
+    report: Report,
+    options: ReportOptions,
+    model: Sequence[str] = (),
+    *,
+    coverage: Sections | None = None,
+    advice: Sections | None = None,
+    caveat: str = "",
+) -> Iterator[None]:
+    """Print a report as JSON or as text, in which the output of the block comes before the verdict.
+
+    Args:
+        report: the report.
+        options: the output options.
+        model: the arguments to repeat in suggested commands.
+        coverage: the sections that replace "visited" and "covered".
+        advice: further sections.
+        caveat: an addition to the verdict.
+    """
+    if options.brief or options.json:
+        from everyway.reports.brief_json import report_in_brief
+
+        print_json(
+            report_in_brief(report, model) if options.brief else as_json(report), ascii_only=options.ascii
+        )
+        yield
+        return
+    out = console(ascii_only=options.ascii)
+    runs = [] if options.quiet else list(_runs(report, is_verbose=options.verbose))
+    drawn = [run.verdict.property for run in runs]
+    others = [verdict for verdict in report.verdicts if verdict.property not in drawn]
+    if coverage is None:
+        coverage = _coverage(report, is_verbose=options.verbose)
+    summary = Summary(
+        scope=describe_scope(report.check, report.assumptions, describe_faults(report.system)),
+        runs=runs,
+        results=[_result(report, verdict, out, is_verbose=options.verbose) for verdict in others],
+        remarks={
+            **coverage,
+            **(_details(report) if options.verbose else {}),
+            **_findings(report),
+            **(advice or {}),
+        },
+        verdict=_conclusion(report) + (f"; {caveat}" if caveat else ""),
+        outcome=report.outcome,
+        is_verbose=options.verbose,
+    )
+    with printing(summary, out):
+        yield
+
+
+def _runs(report: Report, *, is_verbose: bool) -> Iterator[ShownRun]:
+    """Yield the shortest counterexample, which pictures show too; if verbose, all of them."""
+    for verdict, _ in violations(report)[: None if is_verbose else 1]:
+        from everyway.api.explanation import explain_variant  # a passing check does not load this
+
+        trace = report.trace(verdict)
+        explanation = report.explanation(verdict, trace) if is_verbose else explain_variant(report.check)
+        yield ShownRun(verdict, trace, explanation)
+
+
+def _result(report: Report, verdict: Verdict, out: Console, *, is_verbose: bool) -> ResultLine:
+    text = describe_verdict(report, verdict).removeprefix("possible: ")
+    if verdict.outcome is Outcome.HOLDS and verdict.path is None and not is_verbose:
+        text = ""
+    elif verdict.outcome is Outcome.UNKNOWN and verdict.why == report.stopped:
+        text = _established(report, verdict)
+    return ResultLine(mark_of(out, verdict.outcome), STYLES[verdict.outcome], verdict.property.name, text)
+
+
+def _established(report: Report, verdict: Verdict) -> str:
+    """Return what a search that a limit has stopped says about an undecided promise."""
+    depth = report.check.limits.max_depth
+    if depth is None or report.stopped_by != StopReason.MAX_DEPTH:
+        return "unknown"
+    if verdict.property.kind not in _SAFETY_KINDS:
+        return "needs longer runs"
+    return f"no violation within {counted(depth, 'step')}"
+
+
+def _coverage(report: Report, *, is_verbose: bool) -> Sections:
+    if is_verbose:
+        return {"visited": describe_statistics(report), "covered": describe_coverage(report)}
+    return {"covered": describe_limits(report)}
+
+
+def _findings(report: Report) -> Sections:
+    is_final = report.is_complete or report.stopped_by == StopReason.AUDIT
+    return {
+        "assumes": other_assumptions(report.assumptions),
+        "notice" if is_final else "so far": [finding.text for finding in report.notices],
+    }
+
+
+def _details(report: Report) -> Sections:
+    """Return how often each kind of step was taken, and the distinct values of each part of the state."""
+    statistics = report.statistics
+    steps = ["how often each kind of step was taken, over all transitions"]
+    for action, times in sorted(statistics.action_counts.items(), key=lambda item: (-item[1], str(item[0]))):
+        node = f"{action.node} " if action.node else ""
+        steps.append(f"{times:>9,}  {node}{describe_action(action)}")
+    if isinstance(report.system, System):
+        calls = counted(report.system.handler_calls, "distinct input")
+        steps.append(f"handlers ran on {calls}; all other results came from the cache")
+    values = [f"{count:>9,}  {name}" for name, count in Counter(statistics.values).most_common() if count > 1]
+    return {
+        "steps": steps,
+        "values": ["how many distinct values each part of the state took", *values] if values else [],
+        "unused": [finding.text for finding in report.findings if isinstance(finding, Unused)],
+    }
+
+
+def _conclusion(report: Report) -> str:
+    """Return the last line, e.g. "1 violated, 4 hold with crashes ≤ 1 (all 190 states, 0.4 s)"."""
+    counts = Counter(verdict.outcome for verdict in report.verdicts)
+    verbs = {
+        Outcome.VIOLATED: "violated",
+        Outcome.UNKNOWN: "undecided",
+        Outcome.HOLDS: "holds" if counts[Outcome.HOLDS] == 1 else "hold",
+    }
+    text = ", ".join(f"{counts[outcome]} {verb}" for outcome, verb in verbs.items() if counts[outcome])
+    if not text:
+        text = "The model promises nothing, so there was nothing to decide"
+    elif faults := describe_faults(report.system):
+        text += f" with {faults}"
+    unit = "zone" if report.check.timing else "state"
+    states = counted(
+        report.statistics.states, f"reduced {unit}" if report.statistics.engine == "reduced" else unit
+    )
+    if report.is_complete:
+        states = f"all {states}"
+    if report.statistics.pruned:
+        states += " within the model's boundary"
+    seconds = max(report.statistics.seconds, time.monotonic() - report.began)
+    text += f" ({states}, {seconds:.1f} s)"
+    if report.fails_on_notices:
+        text += f"; --strict fails because of {counted(len(report.notices), 'notice')}"
+    return text
