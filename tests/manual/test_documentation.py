@@ -6,6 +6,7 @@ import doctest
 import importlib
 import re
 import sys
+import traceback
 import types
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -19,6 +20,7 @@ from everyway import Faults, Outcome, at_most, check
 from everyway.cli import manual
 from everyway.docs.listings import apply_listing, stages
 from everyway.docs.options_page import options_page
+from everyway.testing import CounterexampleFound, assert_holds, load_module
 
 ROOT = Path(__file__).resolve().parents[2]
 MODELS = (ROOT / "docs" / "how-to/models.md").read_text(encoding="utf-8")
@@ -146,6 +148,18 @@ def test_every_page_is_plain_markdown_and_can_be_found():
         assert not re.search(r"<iframe|^::: ", read_page(place), re.M), place
         assert f"({place})" in read_page("README.md")
         assert f'"{place}"' in read_page("../zensical.toml")
+
+
+def test_the_failure_on_the_page_about_tests_is_real(tmp_path):
+    file = tmp_path / "test_transfer.py"
+    file.write_text(stages(read_page("../README.md"))[-1], encoding="utf-8")
+    with pytest.raises(CounterexampleFound) as failure:
+        assert_holds(load_module(file).Transfer(), duplicates=1)
+    printed = " ".join("".join(traceback.format_exception_only(failure.value)).split())
+    quoted = re.findall(r"^E +(.+?)(?: \.\.\.)?$", read_page("learn/testing.md"), re.M)
+    assert quoted
+    for line in quoted:
+        assert " ".join(line.split()) in printed
 
 
 def test_the_options_are_up_to_date():
