@@ -32,7 +32,7 @@ FINDERS = (
 
 
 def test_every_code_of_a_finding_is_documented():
-    explorer = DOCUMENT.parent.parent / "explorer"
+    explorer = DOCUMENT.parents[2] / "explorer"
     source = "".join((explorer / name).read_text(encoding="utf-8") for name in FINDERS)
     constants = "DEAD_ACTION|ENGINE_FAULT|FAIR_REPAIRS|SATISFIED_BY_FAULT|SLIP|SEARCH_PRUNED"
     codes = set(re.findall(rf'(?:Finding\(\s*|(?:{constants}) = )"([a-z-]+)"', source))
