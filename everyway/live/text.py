@@ -26,7 +26,9 @@ def excerpt(text: str, others: Iterable[str], length: int) -> str:
     if len(text) <= length:
         return text
     beginning = text[: length - CONTEXT_CHARACTERS]
-    places = {common_length(text, other) for other in others if other != text and other.startswith(beginning)}
+    alike = [other for other in others if other.startswith(beginning)]
+    # ``format_bytes`` collapses white space, so a value that is read may differ in that from the one that was written.
+    places = {common_length(text, other) for other in alike if other.split() != text.split()}
     if not places:
         return truncate(text, length)
     end = length - 2 * CONTEXT_CHARACTERS
