@@ -40,7 +40,7 @@ def add_schedule_to_error(error: ModelError, system: TransitionSystem, path: Pat
     except Exception:  # any type: a plain system may return something that is not iterable
         steps = [f"{number:>3}. {visit.action}" for number, visit in enumerate(path[1:], 1)]
         if steps:
-            error.args = ("\n".join([str(error), "This schedule leads to it:", *steps]),)
+            error.args = ("\n".join([str(error), "It occurs in the step after this schedule:", *steps]),)
         return True
     return False
 

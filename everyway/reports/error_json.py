@@ -25,7 +25,7 @@ def error_as_json(error: Exception, message: str) -> dict[str, Any]:
         error: the exception.
         message: its message, as the command line would print it.
     """
-    message, _, schedule = message.partition("\nThis schedule leads to it:\n")
+    message, _, schedule = message.partition("\nIt occurs in the step after this schedule:\n")
     file, line = _location(error, message)
     what, *rest = message.split("\n", 1) if "\n" in message else _END_OF_SENTENCE.split(message, maxsplit=1)
     return {

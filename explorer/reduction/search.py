@@ -269,7 +269,7 @@ class ReducedSearch(BoundedSearch):
 
     def _why_not_real(self, prop: Property) -> str:
         if self.is_over_approximation:
-            return "it depends on timeouts being late"
+            return "the reduced run needs an early timeout"
         if prop.kind is PropertyKind.EVERY_STEP:
             return "it forbids steps that change nothing"
         return "its run could not be replayed, which is a bug in everyway"

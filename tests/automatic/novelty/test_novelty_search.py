@@ -175,7 +175,7 @@ def test_an_error_of_a_handler_is_reported_although_messages_were_dropped():
         def nodes(self):
             return {"A": Failing(), "B": Deaf()}
 
-    with pytest.raises(ModelError, match=r"(?s)too far.*This schedule leads to it:.*3\. A"):
+    with pytest.raises(ModelError, match=r"(?s)too far.*It occurs in the step after this schedule:.*3\. A"):
         NoveltySearch(System(FailingGreeting()), [], STRATEGIES[0]).advance(1)
 
 

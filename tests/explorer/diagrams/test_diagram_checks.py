@@ -274,7 +274,10 @@ def test_options_of_the_table_engine_are_refused(option, tmp_path):
 
 
 def test_an_error_of_the_model_comes_with_its_schedule():
-    with pytest.raises(ModelError, match=r"(?s)ZeroDivisionError.*schedule leads to it:\n  1. up\n  2. up$"):
+    with pytest.raises(
+        ModelError,
+        match=r"(?s)ZeroDivisionError.*It occurs in the step after this schedule:\n  1. up\n  2. up$",
+    ):
         check(Counter(fails_at=2), natural, engine="diagrams")
 
 

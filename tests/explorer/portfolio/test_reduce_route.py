@@ -86,7 +86,7 @@ def test_ordered_networks_are_reduced():
 def test_a_violation_that_needs_an_early_timeout_is_reported_only_for_early_ones(timeouts, outcome):
     report = check(ThreePhaseCommit(), "agreement", timeouts=timeouts, reduce=True)
     assert report.outcome is outcome
-    assert ("it depends on timeouts being late" in report.statistics.engine_note) == (timeouts == "late")
+    assert ("the reduced run needs an early timeout" in report.statistics.engine_note) == (timeouts == "late")
 
 
 def test_calls_are_left_to_the_table_engine():
@@ -175,7 +175,7 @@ def test_an_error_of_a_handler_is_reported_with_its_schedule():
         def nodes(self):
             return {"A": Divider()}
 
-    with pytest.raises(ModelError, match=r"(?s)ZeroDivisionError.*This schedule leads to it"):
+    with pytest.raises(ModelError, match=r"(?s)ZeroDivisionError.*It occurs in the step after this schedule"):
         check(Division(), always(lambda world: True, name="anything"), reduce=True)
 
 

@@ -188,7 +188,7 @@ def test_a_wrong_prediction_changes_no_result(monkeypatch, spoil):
 def test_an_error_in_a_predicted_state_is_reported_with_its_schedule():
     messages = []
     for search in (Exploration, TableSearch):
-        with pytest.raises(ModelError, match="This schedule leads to it") as raised:
+        with pytest.raises(ModelError, match="It occurs in the step after this schedule") as raised:
             search(Chase(fails_at=60)).run()
         messages.append(str(raised.value))
     assert messages[0] == messages[1]

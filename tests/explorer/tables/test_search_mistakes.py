@@ -64,6 +64,6 @@ def test_a_handler_that_raises_is_reported_with_the_schedule_that_leads_to_it(wa
 
     told = complaint(TableSearch, **way)
     assert told == complaint(Exploration)
-    schedule = told.partition("This schedule leads to it:\n")[2].splitlines()
+    schedule = told.partition("It occurs in the step after this schedule:\n")[2].splitlines()
     assert len(schedule) == 3
     assert schedule[1] == "  2. the network duplicates order from A to B"
