@@ -11,9 +11,7 @@ from typing import Any
 
 import griffe
 
-from .tables import table
-
-WIDTH = 110
+WIDTH = 120
 SECTIONS = [
     (
         "Nodes",
@@ -57,14 +55,56 @@ SECTIONS = [
 ]
 """The title of each section, its module, and the names that it documents."""
 
+GUIDES = {
+    "Nodes": "how-to/models.md#handlers",
+    "Protocols": "how-to/models.md",
+    "Shared variables": "how-to/shared-variables.md",
+    "Promises": "how-to/models.md#promises",
+    "Production code": "applications/check-your-code.md",
+}
+"""The page that explains a section. Its entries here have only their summary, arguments and members."""
+
+DESCRIBED_MEMBERS = {
+    "Envelope": "",
+    "Step": "send call answer hang_up named because weighted sending_first",
+    "Protocol": "name variant fairness promises configured variants network links timeouts timing merges_copies "
+    "assumes may_be_unused nodes in_flight variables observers interchangeable is_final state_constraint",
+    "Network": "",
+    "Timeouts": "",
+    "Fairness": "exempt per parsed updated",
+    "Timing": "",
+    "Shared": "may_be_unused variables interchangeable",
+    "World": "cut_links nodes live is_up in_flight observer is_partitioned sides can_reach faults_left",
+    "Action": "node handler envelope about sent unsent writes crashed is_false is_fault is_repair resets_node",
+    "Kind": "DROP OTHER",
+    "Property": "",
+    "Report": "check is_complete stopped stopped_by outcome notices assumptions trace draw explanation",
+    "System": "",
+    "Faults": "heals",
+    "Limits": "",
+    "LiveReport": "outcome why schedules steps returned conflicts notices not_explored schedule as_json save",
+    "explanation.Conflict": "pattern target description steps",
+}
+"""For these classes, the members that get a description. The others are only named: they mainly serve everyway
+itself, or another entry or page explains them."""
+
 INTRODUCTION = """\
 # Python API
+
+```python
+from everyway import Outcome, check
+
+report = check("2pc", crashes=1)
+assert report["agreement"].outcome is Outcome.HOLDS
+assert report["non-blocking"].length == 2
+```
 
 **This page defines the public API**, together with the commands, the [JSON schemas](json.md), the library's protocols
 and the names that this manual imports. Every other module and name is internal and may change.
 [Upgrading](../upgrading.md) lists deprecated names.
 
-The page is generated from the docstrings. `help(Node.send)` prints the full text for a member."""
+Any function may raise `UsageError` for an invalid argument, and `ModelError` for an invalid model. The page is
+generated from the docstrings; `help(everyway.check)` prints a whole one, with its examples."""
 
 OTHER_MODULES = """\
 ## Other public modules
@@ -81,8 +121,9 @@ reusable promises, [consistency checkers](../applications/consistency.md) |
 | `everyway.json_report` | `as_json`, `trace_as_json`, `exit_code` |
 """
 
-_EXAMPLE = re.compile(r"^>>> .*(?:\n.+)*", re.M)
-_SECTION = re.compile(r"^(Args|Attributes|Raises|Warns):\n((?:    .*\n?)+)", re.M)
+_SECTION = re.compile(r"(Args|Attributes|Raises|Warns):\n(.*)", re.S)
+_GENERAL_ERRORS = ("EverywayError", "ModelError", "UsageError")
+_OMITTED_PARAGRAPHS = (">>>", *(f"Raises `{error}`" for error in _GENERAL_ERRORS))
 
 
 def api_page() -> str:
@@ -93,7 +134,8 @@ def api_page() -> str:
     documented = {name for _, _, names in SECTIONS for name in names.split()}
     blocks = [INTRODUCTION]
     for title, module, names in SECTIONS:
-        blocks += [f"## {title}", f"From `{module}`."]
+        guide = f" See [the guide](../{GUIDES[title]})." if title in GUIDES else ""
+        blocks += [f"## {title}", f"From `{module}`.{guide}"]
         for name in names.split():
             found = package[f"{module}.{name}".removeprefix("everyway.")]
             if found.is_module:  # griffe prefers a submodule to the function of the same name
@@ -101,39 +143,84 @@ def api_page() -> str:
                 found = package[f"{home}.{name}".removeprefix("everyway.")]
             if found.is_alias:
                 found = found.final_target
-            blocks += _entry(name, found, documented)
+            blocks += _entry(name, found, documented, has_guide=title in GUIDES)
     return "\n\n".join([*blocks, OTHER_MODULES])
 
 
-def _entry(name: str, found: Any, documented: set[str]) -> Iterator[str]:
+def _entry(name: str, found: Any, documented: set[str], *, has_guide: bool) -> Iterator[str]:
     yield f"### `{name}`"
     if found.is_function:
-        signature = textwrap.fill(_signature(found), WIDTH, subsequent_indent="    ")
-        yield f"```py\n{signature}\n```"
+        yield _wrap(_spelling(found))
     if found.docstring:
-        yield _as_markdown(found.docstring.value)
-    members = _members(found, documented) if found.is_class else []
-    if fields := [member for member, meaning in members if not meaning]:
-        yield textwrap.fill(f"Fields: {', '.join(fields)}.", WIDTH)
-    if rows := [(member, meaning) for member, meaning in members if meaning]:
-        yield table(("member", "meaning"), rows)
+        yield from _paragraphs(found.docstring.value, has_guide)
+    if found.is_class:
+        yield from _member_lists(name, _members(found, documented))
 
 
-def _members(kind: Any, documented: set[str]) -> list[tuple[str, str]]:
-    """Return the table rows of a class, with the members that it inherits from classes that have no entry."""
+def _paragraphs(docstring: str, has_guide: bool) -> Iterator[str]:
+    """Yield a docstring as Markdown, without its examples and the errors that any function may raise."""
+    summary, *rest = _as_markdown(docstring).split("\n\n")
+    yield summary
+    for paragraph in rest:
+        if section := _SECTION.fullmatch(paragraph):
+            if items := _items(section[1], section[2]):
+                yield "\n".join(items)
+        elif not has_guide and not paragraph.startswith(_OMITTED_PARAGRAPHS):
+            yield paragraph
+
+
+def _items(title: str, body: str) -> list[str]:
+    """Return a section of a docstring, such as ``Args``, as the items of a list."""
+    verb = f"{title} " if title in ("Raises", "Warns") else ""
+    items = []
+    for item in re.split(r"\n(?=\S)", textwrap.dedent(body)):
+        name, _, meaning = item.partition(": ")
+        if name not in _GENERAL_ERRORS and not meaning.startswith("deprecated"):
+            items.append(_wrap(f"- {verb}`{name}`: {meaning}", indent="  "))
+    return items
+
+
+def _member_lists(class_name: str, members: dict[str, Any]) -> Iterator[str]:
+    described = DESCRIBED_MEMBERS.get(class_name, " ".join(members)).split()
+    items, others = [], []
+    for name, member in members.items():
+        if name in described and member.docstring:
+            items.append(_wrap(f"- {_spelling(member)}: {_summary(member)}", indent="  "))
+        else:
+            others.append(f"`{name}`")
+    if items:
+        yield "\n".join(items)
+    if others:
+        yield _wrap(f"{'Also' if items else 'Members'}: {', '.join(others)}.")
+
+
+def _members(kind: Any, documented: set[str]) -> dict[str, Any]:
+    """Return the public members of a class, with those that it inherits from classes that have no entry."""
     members = dict(kind.members)
     for base in kind.mro():
         if base.name in documented:
             break
         members = base.members | members
-    rows = []
+    public = {}
     for name, member in members.items():
         if name.startswith("_") or member.is_alias:
             continue
-        summary = member.docstring.value.partition("\n\n")[0] if member.docstring else ""
-        if (summary or member.is_attribute) and not summary.startswith("Deprecated"):
-            rows.append((f"`{_signature(member) if member.is_function else name}`", _as_markdown(summary)))
-    return rows
+        if (member.docstring or member.is_attribute) and not _summary(member).startswith("Deprecated"):
+            public[name] = member
+    return public
+
+
+def _summary(member: Any) -> str:
+    return _as_markdown(member.docstring.value.partition("\n\n")[0]) if member.docstring else ""
+
+
+def _spelling(found: Any) -> str:
+    """Return a function's signature or an attribute's name, as code."""
+    # griffe takes a property for a method if its class has a field named ``property``.
+    is_called = found.is_function and not any(
+        str(mark.value).endswith("property") for mark in found.decorators
+    )
+    return f"`{_signature(found) if is_called else found.name}`"
 
 
 def _signature(function: Any) -> str:
@@ -148,19 +235,25 @@ def _signature(function: Any) -> str:
         elif parameter.kind is kinds.var_keyword:
             parts.append(f"**{parameter.name}")
         elif parameter.default is not None:
-            parts.append(f"{parameter.name}={parameter.default}")
+            parts.append(f"{parameter.name}={_default(function, str(parameter.default))}")
         elif parameter.name not in ("self", "cls"):
             parts.append(parameter.name)
     return f"{function.name}({', '.join(parts)})"
 
 
+def _default(function: Any, source: str) -> str:
+    """Return a default as a caller would write it: the value of a constant, and an ellipsis for a sentinel."""
+    if source.startswith("_"):
+        return "..."
+    if source.startswith("DEFAULT_"):
+        return repr(getattr(import_module(function.module.path), source))
+    return source
+
+
 def _as_markdown(docstring: str) -> str:
     text = docstring.replace("``", "`").replace("::\n", ":\n")
-    text = _SECTION.sub(_as_list, text)
-    return _EXAMPLE.sub(r"```pycon\n\g<0>\n```", text)
+    return re.sub(r"`docs/(\S+/(\S+)\.md)`", r"[\2](../\1)", text)
 
 
-def _as_list(section: re.Match[str]) -> str:
-    title, body = section.groups()
-    items = re.sub(r"^(\S[^:\n]*):", r"- `\1`:", textwrap.dedent(body), flags=re.M)
-    return items if title == "Args" else f"{title}:\n\n{items}"
+def _wrap(text: str, indent: str = "") -> str:
+    return textwrap.fill(" ".join(text.split()), WIDTH, subsequent_indent=indent, break_on_hyphens=False)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from everyway.cli.program import COMMANDS, load
+from everyway.language.faults import FAULT_KINDS
 
 from .tables import table
 
@@ -16,7 +17,8 @@ everyway check 2pc --participants 3 --crashes 1:C -p agreement
 ```
 
 A model's parameters, such as `--participants`, are options too; `everyway show MODEL` lists them.
-[Commands](commands.md) explains quantities, files and exit codes. This page is generated from the program's help."""
+[Commands](commands.md) explains quantities, files and exit codes, and [Upgrading](../upgrading.md#old-names) lists
+deprecated options. This page is generated from the program's help."""
 
 
 def options_page() -> str:
@@ -27,7 +29,7 @@ def options_page() -> str:
         command = load(place)
         own, shared = [], []
         for parameter in command.params:
-            if parameter.hidden:
+            if parameter.hidden or (parameter.help or "").startswith("Deprecated"):
                 continue
             row = _describe(parameter)
             if name != "check" and row in of_check:
@@ -38,8 +40,16 @@ def options_page() -> str:
         if own:
             blocks.append(table(("option", "meaning"), own))
         if shared:
-            blocks.append(f"As for [check](#check): {', '.join(shared)}.")
+            blocks.append(f"As for [check](#check): {', '.join(_abbreviate_faults(shared))}.")
     return "\n\n".join(blocks) + "\n"
+
+
+def _abbreviate_faults(options: list[str]) -> list[str]:
+    """Replace the fault budgets by one phrase, if all of them are among the options."""
+    faults = {f"`--{kind}`" for kind in FAULT_KINDS}
+    if not faults <= set(options):
+        return options
+    return [*(option for option in options if option not in faults), "and all fault budgets"]
 
 
 def _names(parameter: Any) -> list[str]:

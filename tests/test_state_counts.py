@@ -1,32 +1,24 @@
-"""The state counts in ``docs/reference/library.md`` match what the checker finds."""
+"""The state counts in ``docs/reference/state-counts.csv`` match what the checker finds."""
 
 from __future__ import annotations
 
 import re
-from pathlib import Path
 
 import pytest
 
-from everyway import check
+from everyway.docs import state_counts
 from everyway.invariants.property import PropertyKind
 from everyway.models.catalogue import PLACES, model
 
-PAGE = Path(__file__).resolve().parent.parent / "docs" / "reference/library.md"
 TINY, SMALL = 60, 1_000
 """Models below these state counts are checked in the quick run and in the slow run, respectively."""
 
-ROWS = [
-    [cell.strip() for cell in line.strip("|").split("|")]
-    for line in PAGE.read_text(encoding="utf-8").partition("## State counts")[2].splitlines()
-    if re.match(r"\| [a-z0-9]", line) and not line.startswith("| model")
-]
+COUNTS = state_counts.stored_counts()
 
 
 def test_every_model_and_variant_has_a_row():
     wanted = [(name, variant) for name in PLACES for variant in ["", *model(name).variants()]]
-    assert sorted((row[0], row[1]) for row in ROWS) == sorted(wanted), (
-        "run `python docs/generate.py state-counts --model NAME`"
-    )
+    assert sorted(COUNTS) == sorted(wanted), "run `python docs/generate.py state-counts --model NAME`"
 
 
 def test_every_model_and_variant_has_a_reachability_property():
@@ -41,20 +33,19 @@ def test_every_model_and_variant_has_a_reachability_property():
 
 def small_rows():
     """Yield the rows of small models as pytest's parameters."""
-    for row in ROWS:
-        states = int(row[3].replace(",", "")) if row[3][0].isdigit() else SMALL
-        if states < SMALL:
-            marks = [] if states < TINY else [pytest.mark.slow]
-            yield pytest.param(row, id=" ".join(row[:2]).strip(), marks=marks)
+    for (name, variant), (states, _, _) in COUNTS.items():
+        if states.isdigit() and int(states) < SMALL:
+            marks = [] if int(states) < TINY else [pytest.mark.slow]
+            yield pytest.param(name, variant, id=f"{name} {variant}".strip(), marks=marks)
 
 
-@pytest.mark.parametrize("row", [*small_rows()])
-def test_small_models_have_the_counts_of_the_page(row):
-    name, variant, _, states, transitions, depth = row
+@pytest.mark.parametrize(("name", "variant"), [*small_rows()])
+def test_small_models_have_the_stored_counts(name, variant):
     kind = model(name).variants()[variant] if variant else model(name)
-    statistics = check(kind).statistics
-    assert (f"{statistics.states:,}", f"{statistics.transitions:,}", str(statistics.depth)) == (
-        states,
-        transitions,
-        depth,
-    )
+    assert state_counts.count(kind) == COUNTS[name, variant]
+
+
+def test_regenerating_one_model_keeps_the_others(monkeypatch):
+    stored = state_counts.FILE.read_text(encoding="utf-8")
+    monkeypatch.setattr(state_counts, "count", lambda _: ["new"])
+    assert state_counts.state_counts(["2pc"]) == re.sub(r"^(2pc,[^,]*),.*", r"\1,new", stored, flags=re.M)

@@ -18,6 +18,7 @@ from attrs import evolve
 
 from everyway import Faults, Outcome, at_most, check
 from everyway.cli import manual
+from everyway.docs.library_page import library_page
 from everyway.docs.listings import apply_listing, stages
 from everyway.docs.options_page import options_page
 from everyway.testing import CounterexampleFound, assert_holds, load_module
@@ -60,6 +61,8 @@ def saved_as_module(page: str) -> Iterator[types.ModuleType]:
         ("docs/how-to/frontier.md", 2),
         ("docs/learn/tutorial.md", 1),
         ("docs/reference/json.md", 0),
+        ("docs/reference/api.md", 0),
+        ("docs/reference/library.md", 0),
         ("docs/how-to/bounds.md", 0),
         ("docs/learn/coming-from.md", 0),
         ("docs/applications/consistency.md", 0),
@@ -164,6 +167,10 @@ def test_the_failure_on_the_page_about_tests_is_real(tmp_path):
 
 def test_the_options_are_up_to_date():
     assert options_page() == read_page("reference/options.md"), "run `python docs/generate.py options`"
+
+
+def test_the_library_is_up_to_date():
+    assert library_page() == read_page("reference/library.md"), "run `python docs/generate.py library`"
 
 
 def test_a_diff_must_match_one_place():

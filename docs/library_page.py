@@ -1,0 +1,55 @@
+"""Generates ``reference/library.md`` from the declarations of the library's models."""
+
+from __future__ import annotations
+
+from everyway.language import Model
+from everyway.models.catalogue import GROUPS, PLACES, model
+from everyway.reports.wording import first_sentence
+
+from .tables import table
+
+INTRODUCTION = """\
+# The protocol library
+
+```console
+everyway show 2pc                               # its roles, messages, parameters, promises and variants
+everyway check 2pc                              # the faults that it survives
+everyway check 2pc --variant abort-after-yes    # the bug of a variant
+```
+
+In Python, each class below is in `everyway.models`:
+
+```python
+from everyway import Outcome, check
+from everyway.models.two_phase_commit import TwoPhaseCommit
+
+variant = TwoPhaseCommit.variants()["abort-after-yes"]
+assert check(variant(participants=3), "agreement", losses=1).outcome is Outcome.VIOLATED
+```
+
+Variants in *italics* have a deliberate bug. The others are alternative designs, which may break promises too;
+`as-noted` follows a [commonly taught summary](../learn/classics.md). This page is generated.
+
+[state-counts.csv](state-counts.csv) has the size of each model and variant with its default parameters, all promises,
+symmetry and no faults."""
+
+
+def library_page() -> str:
+    """Return the text of the page."""
+    blocks = [INTRODUCTION]
+    for title, names in GROUPS.items():
+        blocks += [f"## {title}", table(("model", "summary", "promises", "variants"), map(_row, names))]
+    return "\n\n".join(blocks) + "\n"
+
+
+def _row(name: str) -> tuple[str, str, str, str]:
+    kind = model(name)
+    path = PLACES[name].removeprefix("everyway.models.").replace(":", ".")
+    promises = ", ".join(promise.name for promise in kind().promises())
+    variants = ", ".join(_variant_label(variant) for variant in kind.variants().values())
+    return f"**{name}** `{path}`", first_sentence(kind), promises, variants
+
+
+def _variant_label(kind: type[Model]) -> str:
+    is_wrong = (kind.__doc__ or "").startswith("Wrong")
+    return f"*{kind.variant}*" if is_wrong else kind.variant
