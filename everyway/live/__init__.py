@@ -16,6 +16,11 @@ From a test to its verdict:
 6. ``explanation/`` finds the cause of a failure, ``pictures/`` draws it, and ``report.py`` has the result.
 
 ``serial/`` is the oracle that needs no check, and ``races/`` applies it to the requests of existing tests.
+
+Two shortcuts make the search affordable. The reduction asks the servers what a step has touched: PostgreSQL by its
+locks, Redis by its table of commands and by ``MONITOR`` for scripts. The cache stops forking an actor once two
+processes have reacted alike to the same answers, unless it writes a file or starts a program; the servers still execute
+every schedule.
 """
 
 from .errors import UnsupportedError

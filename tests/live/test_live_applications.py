@@ -70,8 +70,11 @@ def test_the_terminal_output_is_the_snapshot_and_leads_with_the_conflict(output)
         servers = {step["server"] for step in report["steps"]} - {None}
         assert [one for one in [*servers, "cause"] if f">{one}</text>" not in picture] == []
 
-    lead = snapshot(output / "checkout.txt").partition("\n\nThe check reads")[0]
-    assert lead.partition("\n")[2] in (DOCS / "applications/live.md").read_text(encoding="utf-8")
+    manual = (DOCS / "applications/live.md").read_text(encoding="utf-8")
+    quoted = manual.partition("```text\n")[2].partition("```")[0]
+    lead, experiment = quoted.split("...\n")
+    assert lead.partition("\n")[2] in snapshot(output / "checkout.txt")
+    assert experiment in snapshot(output / "checkout.txt")
     assert (output / "checkout.auto.svg").read_bytes() == PICTURE.read_bytes()
 
 

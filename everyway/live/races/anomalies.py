@@ -1,4 +1,8 @@
-"""Decides whether the outcome of two concurrent requests does harm, compared with their serial orders."""
+"""Decides whether the outcome of two concurrent requests does harm, compared with their serial orders.
+
+A second request counts as refused if it gets another class of status than the first. It also does if it has no effect,
+or sends only a part of its writes, and gets another body, redirect or cookie, apart from generated values.
+"""
 
 from __future__ import annotations
 

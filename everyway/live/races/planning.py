@@ -1,4 +1,12 @@
-"""Decides which requests are alike, and which are worth racing against each other."""
+"""Decides which requests are alike, and which are worth racing against each other.
+
+A request is raced if its route, its writing statements or its aggregate queries are new, if it is the first to read a
+table that it writes, or if it takes a column to zero. Limits and stocks are decided in those requests.
+
+Two requests of one test are paired if each writes a table that the other uses; two ``GET`` requests are not, nor a
+redirect and the page after it. A refused request is paired with the latest one that had the same route or wrote a table
+that it read.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Proposes the correction of a tested cause, unless the data contradicts it or the application has applied it."""
+"""Proposes the correction of a tested cause, unless the data contradicts it or the application has applied it.
+
+A unique constraint is proposed only if the race violates it, and neither the test's rows nor a serial order do. It is a
+partial index where the check tests a flag, ``NULL`` or a status. If the check counts rows, or selects them only by
+their parent, a lock comes first: a user with one key in the test may have several in production. An increment is
+mentioned only if the serial orders add up.
+"""
 
 from __future__ import annotations
 
