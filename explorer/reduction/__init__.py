@@ -1,6 +1,6 @@
 """The reduced search: decides promises about nodes and observers exactly, with far fewer states.
 
-It combines four reductions: dead messages, symmetry, covering and lazy steps. ``docs/reference/semantics.md``
+It combines four reductions: dead messages, symmetry, covering and lazy steps. ``docs/internals/reductions.md``
 states each one, its conditions, and why it is exact.
 
 - ``search.py`` runs the attempts, validates their guesses, and gives the verdicts.

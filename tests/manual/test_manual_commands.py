@@ -150,6 +150,8 @@ def working_in(folder: Path) -> Iterator[None]:
 
 
 def expected_exit_codes(command: Command) -> set[int]:
+    if shown := re.search(r'"exit_code": (\d)', "".join(command.output)):
+        return {int(shown[1])}
     if re.search(r"\b(violated|refute[ds])\b", command.claim):
         return {1}
     if re.search(r"\b(holds|prove[ds])\b", command.claim):
