@@ -297,6 +297,21 @@ def _with_values(expression: ast.expr, scope: Scope) -> ast.expr:
     return ast.Name(shorten_value(format_value(scope.evaluate(expression))))
 
 
+def _reduced_items(argument: ast.expr, scope: Scope, *, is_sum: bool) -> list[str]:
+    """Return the items that ``sum`` or a similar function got. For a sum that counts, return what it counted."""
+    reduced = scope.evaluate(argument)
+    if isinstance(reduced, Mapping):
+        return [format_value(reduced)]
+    items = list(reduced)
+    match argument:
+        case ast.GeneratorExp(term, [loop]) | ast.ListComp(term, [loop]) if is_sum:
+            is_count = ast.unparse(term) == "1" or all(isinstance(item, bool) for item in items)
+            if is_count and isinstance(loop.target, ast.Name):
+                counted = (inner for inner in scope.iterations([loop]) if inner.evaluate(term))
+                items = [inner.values[loop.target.id] for inner in counted]
+    return sorted(map(format_value, items))
+
+
 def _operands(expression: ast.expr, scope: Scope) -> Iterator[Operand]:
     """Yield an expression's value, and the values that it is computed from. Literals and nodes are left out."""
     if isinstance(expression, (ast.Tuple, ast.List, ast.Set)):
@@ -319,12 +334,7 @@ def _operands(expression: ast.expr, scope: Scope) -> Iterator[Operand]:
         case ast.Subscript(value=whole, slice=ast.Slice()):
             operand = evolve(operand, whole=next(_operands(whole, scope), None))
         case ast.Call(func=func, args=[argument]) if scope.evaluate(func) in _REDUCERS:
-            reduced = scope.evaluate(argument)
-            items = (
-                [format_value(reduced)]
-                if isinstance(reduced, Mapping)
-                else sorted(map(format_value, reduced))
-            )
+            items = _reduced_items(argument, scope, is_sum=scope.evaluate(func) is sum)
             more = [f"{len(items) - MAX_ITEMS} more"] if len(items) > MAX_ITEMS else []
             if "query(" not in operand.source and items != [
                 operand.value

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
 from attrs import evolve, frozen
@@ -118,17 +117,20 @@ def cause_sections(trace: Trace) -> Iterator[tuple[str, list[str]]]:
 
 
 def describe_cause(trace: Trace) -> str:
-    """Return the tested causes as one sentence: the last fault and the last race or write, and any others by number."""
-    last_of_kind = {cause.is_fault: cause for cause in trace.root_causes}
-    told = sorted(last_of_kind.values(), key=lambda cause: cause.step)
-    sentence = "; then ".join(f"step {cause.step}: {cause.text}" for cause in told)
-    others = [str(cause.step) for cause in trace.root_causes if cause not in told]
-    unmentioned = [number for number in others if not re.search(rf"\bstep {number}\b", sentence)]
-    if not unmentioned:
-        return sentence
-    return (
-        f"{sentence}; it also takes {'step' if len(unmentioned) == 1 else 'steps'} {enumerated(unmentioned)}"
-    )
+    """Return the tested causes as one sentence: the faults, and then the last race or write."""
+    faults = [cause for cause in trace.root_causes if cause.is_fault]
+    others = [cause for cause in trace.root_causes if not cause.is_fault]
+    phrases = []
+    for fault in faults:
+        name, which, effect = fault.text.partition(", which ")
+        phrases.append(f"{name} in step {fault.step}{which}{effect}")
+    has_clause = any(", which " in phrase for phrase in phrases)
+    if not others:
+        return ", and ".join(phrases) if has_clause else enumerated(phrases)
+    last = others[-1]
+    if faults and not has_clause and faults[-1].step < last.step:
+        return f"{enumerated(phrases)}: {last.text}"
+    return ", and ".join([*phrases, f"step {last.step}: {last.text}"])
 
 
 def observed_steps(trace: Trace) -> Iterator[tuple[int, str]]:

@@ -36,7 +36,7 @@ def format_value(value: Any) -> str:
     if isinstance(value, Node):
         return value.id
     if isinstance(value, Mapping):
-        return f"{{{', '.join(f'{shown(key)}: {format_value(item)}' for key, item in value.items())}}}"
+        return f"{{{', '.join(f'{format_value(key)}: {format_value(item)}' for key, item in value.items())}}}"
     if isinstance(value, (set, frozenset)):
         return f"{{{', '.join(map(format_value, sorted(value, key=order_key)))}}}"
     if isinstance(value, (list, MappingView)) or type(value) is tuple:
@@ -49,6 +49,8 @@ def format_value(value: Any) -> str:
         names = (field.name for field in attrs.fields(type(value)))
         fields = ", ".join(f"{name}={format_value(getattr(value, name))}" for name in names)
         return f"{hyphenated(type(value).__name__)}({fields})"
+    if value is None or isinstance(value, bool):
+        return str(value)
     if value is ...:
         return "..."
     return value.__name__ if isinstance(value, type) else shown(value) or "''"

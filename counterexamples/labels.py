@@ -96,7 +96,7 @@ def describe_change(name: str, old: Any, new: Any) -> str:
     """Return a change of one field as text.
 
     >>> describe_change("log", (), (1,)), describe_change("votes", {"a": 1}, {"a": 1, "b": 2})
-    ('log () → (1,)', 'votes[b] none → 2')
+    ('log () → (1,)', 'votes[b] None → 2')
     >>> describe_change("log", tuple(range(10)), tuple(range(11)))
     'log += (10,)'
     """
@@ -128,6 +128,11 @@ def describe_values(name: str, value: Any, other: Any) -> str:
         if keys:
             return ", ".join(f"{name}[{format_value(key)}] = {format_value(value[key])}" for key in keys)
     return f"{name} = {format_value(value)}"
+
+
+def describe_writes(action: Action) -> tuple[str, ...]:
+    """Return the shared variables that a node's step wrote, e.g. "owner = P1"."""
+    return tuple(str(evolve(write, value=format_value(write.value))) for write in action.writes)
 
 
 def describe_changes(action: Any, before: Any, after: Any, first: Collection[str] = ()) -> tuple[str, ...]:

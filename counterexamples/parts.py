@@ -12,7 +12,6 @@ from everyway.language.copying import with_fields
 from everyway.language.node import Node, is_managed_field
 from everyway.language.shared import State
 from everyway.language.world import World
-from everyway.support.naming import shown
 
 from .expressions import format_value
 
@@ -85,7 +84,7 @@ def distinguishing_parts(start: Any, initial: Iterable[Any]) -> Parts:
     varied: set[str] = set()
     for other in map(_fields_of, initial):
         varied.update(name for name, value in own.items() if other.get(name) != value)
-    return tuple((name, shown(value)) for name, value in own.items() if name in varied)
+    return tuple((name, format_value(value)) for name, value in own.items() if name in varied)
 
 
 def _fields_of(state: Any) -> Mapping[str, Any]:

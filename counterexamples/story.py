@@ -7,13 +7,14 @@ from collections.abc import Collection
 from typing import Any
 
 from everyway.language.action import Action, Kind
+from everyway.language.message import Message
 from everyway.language.shared import Act
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.naming import enumerated, spaced
 
-from .expressions import format_value
-from .labels import is_built_in, with_labels
+from .expressions import format_value, inherits_str
+from .labels import describe_writes, is_built_in, message_label, with_labels
 from .trace import Cause
 
 UNCHANGED = " (no step changed it)"
@@ -39,12 +40,13 @@ def told(action: Any, system: TransitionSystem | None = None, *, with_writes: bo
     action = with_labels(action)
     words: str = action.describe_event(in_prose=True)
     if action.kind is not Kind.OTHER:
-        words += _reaction(action, system)
+        reaction = _reaction(action, system)
+        words = (words if reaction.startswith(" ") else words.removesuffix(",")) + reaction
     reason = action.note.removeprefix("timeout: ")
     is_new = reason not in (action.label, "timeout", "") and reason not in words
     details = [reason] if is_new else []
     if action.writes and with_writes:
-        details.append(", ".join(map(str, action.writes)))
+        details.append(", ".join(describe_writes(action)))
     if action.outcome and action.sent and action.label == spaced(action.handler):
         # The handler's alternative steps share one label, so distinguish them by what they send.
         details.append(f"sends {enumerated(list(dict.fromkeys(one.message for one in action.sent)))}")
@@ -57,6 +59,37 @@ def told(action: Any, system: TransitionSystem | None = None, *, with_writes: bo
             f", but crashes before sending {action.unsent_description}" if action.unsent else ", and crashes"
         )
     return words
+
+
+def name_event(action: Any, *, with_fields: bool = True) -> str:
+    """Return what triggers a step as a noun phrase: "prepare from C", "the timeout of P1", "client.retry"."""
+    if not isinstance(action, Action):
+        return told(action) if isinstance(action, Act) else f"“{action}”"
+    if action.envelope:
+        message = action.envelope.message
+        label = message_label(message)
+        if not with_fields and inherits_str(message, Message):
+            label = label.split()[0]
+        return f"{label} from {action.envelope.sender}"
+    if action.kind is not Kind.CHOICE:
+        return f"the {action.kind.value} {'by' if action.about else 'of'} {action.node}"
+    is_handler_name = action.label == spaced(action.handler)
+    return f"{action.node}.{action.handler}" if is_handler_name else f"“{action.label}” by {action.node}"
+
+
+def describe_disabled(action: Any, system: TransitionSystem) -> str:
+    """Say that a step cannot be taken, e.g. "P1 can no longer abort on a timeout"."""
+    if not isinstance(action, Action):
+        return f"{name_event(action)} is disabled"
+    trigger = " on a timeout" if action.kind is Kind.TIMEOUT else ""
+    if _is_prose(action, system) and conjugate(action.label) != action.label:
+        if action.envelope:
+            trigger = f" on {name_event(action)}"
+        return f"{action.node} can no longer {action.label}{trigger}"
+    sent = list(dict.fromkeys(message_label(envelope.message) for envelope in action.sent))
+    if sent:  # the handler may still run, and send something else
+        return f"{action.node}.{action.handler} is kept from sending {enumerated(sent)}"
+    return f"{action.node}.{action.handler} is disabled"
 
 
 def _reaction(action: Action, system: TransitionSystem | None) -> str:
@@ -132,7 +165,7 @@ def describe_write(cause: Cause) -> str:
         return calm(f"{node} {value}", [node])
     if not node:
         return f"{field} = {value}"
-    if value in ("yes", "no"):
+    if value in ("True", "False"):
         return f"{node}: {field} = {value}"
     if held := re.fullmatch(r"\{([^:]+)\}", value):
         return f"{node}'s {field} holds {held[1]}"

@@ -20,7 +20,7 @@ from everyway.support.deprecation import accept_old_keywords, alias_attribute, d
 from everyway.support.naming import enumerated
 from everyway.support.printable import encodable, printable
 
-from .drawing.annotations import describe_continuation, shorten_cause
+from .drawing.annotations import describe_continuation
 from .drawing.layout import WRITES_HEADING, Mark, Route, lay_out, start_values
 from .drawing.metrics import cut, pieces
 from .explanation import HEADINGS, MAIN_SECTIONS, Explanation, cause_sections, describe_cause
@@ -409,7 +409,7 @@ class _Painter:
         if self.explanation is None and is_analysed:
             sections = cause_sections(self.trace)
         facts = [
-            (HEADINGS[name], [self._cause()] if name == "what broke it" else lines)
+            (HEADINGS[name], [describe_cause(self.trace)] if name == "what broke it" else lines)
             for name, lines in sections
             if self.is_verbose or name in MAIN_SECTIONS
         ]
@@ -417,17 +417,13 @@ class _Painter:
             yield Text("\n", end="")
         size = max((cell_len(heading) for heading, _ in facts), default=0) + 2
         for heading, texts in facts:
+            hanging = "  " if len(texts) > 1 else ""
             for number, words in enumerate(texts):
                 lead = f"{'' if number else self.glyphs.written(heading):<{size}}"
-                for line, text in enumerate(self.glyphs.wrapped(words, max(self.page - size, 20), "", "  ")):
+                for line, text in enumerate(
+                    self.glyphs.wrapped(words, max(self.page - size, 20), "", hanging)
+                ):
                     yield Text.assemble((" " * size if line else lead, "dim"), f"{text}\n", end="")
-
-    def _cause(self) -> str:
-        """Return the tested causes. Unless verbose, the sentence does not repeat the rows of their steps."""
-        causes = self.trace.root_causes
-        if not self.is_verbose:
-            causes = tuple(evolve(cause, text=shorten_cause(self.trace, cause)) for cause in causes)
-        return describe_cause(evolve(self.trace, root_causes=causes))
 
     def _row(self, number: int, lines: Iterator[Text]) -> Iterator[Text]:
         """Yield a step's lines with its number and time, plus loop markers and changes of the specification's state."""

@@ -224,7 +224,7 @@ class RootCause:
 
     step: int
     text: str
-    """E.g. "S2 crashes, which erases voted_for = S1"."""
+    """A noun phrase for a fault, such as "the crash of S2, which erases voted_for = S1"; otherwise a clause."""
     is_fault: bool = False
     """Whether it is a fault or an early timeout, as opposed to a race."""
     fields: tuple[str, ...] = ()

@@ -12,6 +12,7 @@ from everyway.counterexamples.expressions import format_value
 from everyway.counterexamples.folding import causal_past
 from everyway.counterexamples.trace import Fate, Kind, RootCause, TraceMessage, TraceStep
 from everyway.language.action import Action
+from everyway.language.faults import FAULTS
 from everyway.language.message import Envelope
 from everyway.support.naming import enumerated
 
@@ -77,9 +78,7 @@ def _stopped_messages(run: Run, step: TraceStep) -> Iterator[tuple[int, Envelope
 
 def _describe_fault(run: Run, step: TraceStep) -> RootCause:
     """Describe a fault, with the values that it erased and that a later step or the promise would have read."""
-    text = step.description
-    if step.kind is Kind.TIMEOUT:
-        text += _describe_awaited(run, step)
+    text = _name_fault(run, step)
     if step.mark is not None or not getattr(step.action, "resets_node", False):
         return RootCause(step.number, text, True)
     flow = run.flow
@@ -98,9 +97,33 @@ def _describe_fault(run: Run, step: TraceStep) -> RootCause:
             readers += [reader] if reader else []
     if erased:
         values = enumerated([f"{name} = {format_value(before[node, name])}" for node, name in erased])
-        text += f"{'; the crash' if step.action.crashed else ', which'} erases {values}"
+        text += f", which erases {values}"
         text += f" before step {min(readers)} reads it" if readers else ""
     return RootCause(step.number, text, True, tuple(name for _, name in erased))
+
+
+def _name_fault(run: Run, step: TraceStep) -> str:
+    """Return a fault as a noun phrase, such as "the loss of abort from C to P1"."""
+    action = step.action
+    kinds = [kind for kind in FAULTS.values() if isinstance(action, Action) and kind.is_spent_by(action)]
+    if not kinds:
+        return f"the fault “{step.description}”"
+    if step.crashed:
+        return f"the crash of {step.node}"
+    if step.kind is Kind.TIMEOUT:
+        return _name_timeout(run, step)
+    if step.sides:
+        return "the partition " + " | ".join(" ".join(side) for side in step.sides)
+    if step.link:
+        target = "the link from {} to {}".format(*step.link)
+    elif step.message is not None:
+        message = run.messages[step.message]
+        target = f"{name_of(message)} from {message.sender} to {message.to}"
+    elif step.kind is Kind.SUSPICION:
+        target = f"{action.about} by {step.node}"
+    else:
+        target = str(step.node)
+    return f"the {kinds[0].singular} of {target}"
 
 
 def early_timeout(run: Run) -> list[RootCause]:
@@ -118,7 +141,7 @@ def early_timeout(run: Run) -> list[RootCause]:
         step, rest = run.step(number), run.actions(run.after(number))
         awaited = [delivery_of(run.envelope(message)) for message in _awaited_messages(run, step)]
         if run.experiments.avoidance(number - 1, [*awaited, *rest], last=step.action):
-            return [RootCause(number, step.description + _describe_awaited(run, step), True)]
+            return [RootCause(number, _name_timeout(run, step), True)]
     return []
 
 
@@ -154,8 +177,8 @@ def _awaited_messages(run: Run, timeout: TraceStep) -> list[TraceMessage]:
     ]
 
 
-def _describe_awaited(run: Run, timeout: TraceStep) -> str:
-    return "".join(
-        f", while {name_of(message)} from {message.sender} is in flight"
-        for message in _awaited_messages(run, timeout)[-1:]
-    )
+def _name_timeout(run: Run, timeout: TraceStep) -> str:
+    text = f"the early timeout of {timeout.node}"
+    if awaited := _awaited_messages(run, timeout):
+        text += f", which fires while {name_of(awaited[-1])} from {awaited[-1].sender} is in flight"
+    return text

@@ -15,7 +15,7 @@ from typing import Any
 
 from everyway.counterexamples.labels import describe_changes, describe_values, is_built_in
 from everyway.counterexamples.parts import Location, with_value
-from everyway.counterexamples.story import told
+from everyway.counterexamples.story import describe_disabled, told
 from everyway.counterexamples.trace import RootCause
 from everyway.inspection.source import definition_of
 from everyway.language.action import Action
@@ -71,11 +71,7 @@ def _point_of_no_return(run: Run) -> list[RootCause]:
                 other, after = path[1]
                 changes = ", ".join(describe_changes(other, before, after))
                 instead = told(other, experiments.system) + (f" ({changes})" if changes else "")
-                return [
-                    RootCause(
-                        number, f"{step.description}; the run could still go on with “{instead}” instead"
-                    )
-                ]
+                return [RootCause(number, f"the goal was still reachable by “{instead}” instead")]
     except Exception:  # too many states, or the model fails beyond its boundary
         pass
     return []
@@ -116,8 +112,7 @@ def _describe_blocker(run: Run, location: Location, earlier: Any, action: Any) -
     node, name = location
     writer = run.flow.writers(location)[-1]
     lasting = describe_values(f"{node}.{name}" if node else name, run.flow.values[-1][location], earlier)
-    disabled = f"“{told(action, run.experiments.system, with_writes=False)}”"
-    text = f"{run.step(writer).description}; from then on {lasting}, which disables {disabled}"
+    text = f"once {lasting}, {describe_disabled(action, run.experiments.system)}"
     return RootCause(writer, text + _describe_guard(run, action, name), fields=(name,))
 
 
@@ -159,7 +154,7 @@ def _describe_guard(run: Run, action: Any, name: str) -> str:
     reading = [
         test for test in tests if re.search(rf"\.{re.escape(name.partition('[')[0])}\b", test)
     ] or tests
-    return f" (if {truncate(reading[0], MAX_GUARD_CHARS)})" if len(reading) == 1 else ""
+    return f" by “if {truncate(reading[0], MAX_GUARD_CHARS)}”" if len(reading) == 1 else ""
 
 
 def _missed_chance(run: Run) -> Iterator[RootCause]:
@@ -173,8 +168,5 @@ def _missed_chance(run: Run) -> Iterator[RootCause]:
     if path:
         number = experiments.loop + looping.index(path[0][1]) + 1
         other = told(path[1][0], experiments.system, with_writes=False)
-        yield RootCause(
-            number,
-            f"{run.step(number).description}, although “{other}” could reach the goal in "
-            f"{counted(len(path) - 1, 'step')}; fairness does not force that",
-        )
+        steps = counted(len(path) - 1, "step")
+        yield RootCause(number, f"“{other}” could reach the goal in {steps}, but fairness does not force it")

@@ -16,6 +16,7 @@ from attrs import evolve
 from everyway.counterexamples.folding import causal_past
 from everyway.counterexamples.labels import describe_change, describe_values
 from everyway.counterexamples.parts import Location
+from everyway.counterexamples.story import name_event
 from everyway.counterexamples.trace import RootCause, TraceMessage, TraceStep
 
 from .experiments import Avoidance, delivery_of, is_handled
@@ -110,11 +111,11 @@ def _lost_update(run: Run, location: Location, lost: int, number: int) -> Iterat
     ):
         return
     name, stale = location[1], flow.values[max(readers) - 1][location]
-    step, message = run.step(number), run.received(number)
+    message = run.received(number)
     origin = f" for {message.sender}" if message else ""
     erased = "the value" if new == overwritten else describe_values(name, overwritten, old)
     text = (
-        f"{step.node or step.description} writes {describe_values(name, new, overwritten)}{origin} over "
+        f"{run.actor(number)} writes {describe_values(name, new, overwritten)}{origin} over "
         f"{erased} from step {lost}, based on {describe_values(name, stale, overwritten)} as read in step "
         f"{max(readers)} (a lost update)"
     )
@@ -139,22 +140,22 @@ def _stale_read_or_overtaking(run: Run, *, has_faults: bool) -> list[RootCause]:
             read, act = _describe_stale_read(run, race)
             if pair and pair[0].delivered_by == act.step:
                 newer = f"the newer {name_of(pair[1])} (step {pair[1].delivered_by})"
-                return [read, evolve(act, text=f"{act.text}; it comes after {newer}")]
+                return [read, evolve(act, text=f"after {newer}, {act.text}")]
             return [read, act, *overtaken]
     return overtaken
 
 
 def _describe_stale_read(run: Run, race: StaleRead) -> tuple[RootCause, RootCause]:
     """Describe the step that read a value, and the step that acted on it after it had changed."""
-    (node, name), reader, actor = race.location, run.step(race.reader), run.step(race.actor)
+    node, name = race.location
     old, new = (run.flow.values[at].get(race.location) for at in (race.reader - 1, race.writer))
     owned = f"{node}.{name}" if node else name
     text = (
-        f"{actor.description}, acting on {describe_values(owned, old, new)} as read in step {race.reader}, "
+        f"{run.actor(race.actor)} acts on {describe_values(owned, old, new)} as read in step {race.reader}, "
         f"although step {race.writer} has written {describe_values(name, new, old)} (a stale read)"
     )
     return (
-        RootCause(race.reader, f"{reader.description} (reads {describe_values(name, old, new)})"),
+        RootCause(race.reader, f"{run.actor(race.reader)} reads {describe_values(name, old, new)} too early"),
         RootCause(race.actor, text, fields=_fields_read(run, race.actor)),
     )
 
@@ -193,16 +194,14 @@ def _overtakings(run: Run) -> Iterator[tuple[TraceMessage, TraceMessage]]:
 
 
 def _describe_overtaking(run: Run, older: TraceMessage, newer: TraceMessage) -> RootCause:
-    old, new = (f"{name_of(message)} (sent in step {message.sent_by})" for message in (older, newer))
-    if older.delivered_by and newer.delivered_by:
-        text, number = f"{older.to} receives {old} after {new}", older.delivered_by
-        rival = _nearest_rival(run, newer.delivered_by, number, excused=run.actions([number]))
-        if rival == newer.delivered_by:
-            return RootCause(number, text)
-        text += f" and after step {rival} ({run.step(rival).description}); before that step it is harmless"
-        return RootCause(number, text, after=rival)
-    text = f"{older.to} receives {new} before {old}, which is still in flight"
-    return RootCause(newer.delivered_by or 0, text, message=older.number)
+    text = f"{name_of(newer)} overtakes {name_of(older)} on the way to {older.to}"
+    if not (older.delivered_by and newer.delivered_by):
+        return RootCause(newer.delivered_by or 0, text, message=older.number)
+    number = older.delivered_by
+    rival = _nearest_rival(run, newer.delivered_by, number, excused=run.actions([number]))
+    if rival == newer.delivered_by:
+        return RootCause(number, text)
+    return RootCause(number, f"{text}, and the latter would be harmless before step {rival}", after=rival)
 
 
 # Any other order.
@@ -221,12 +220,18 @@ def _decisive_order(run: Run) -> list[RootCause]:
             continue
         rival = _nearest_rival(run, first, second, excused=found.missed)
         if not _are_equal(run, rival, second):
-            text = (
-                f"{run.step(second).description}, after step {rival} ({run.step(rival).description}); "
-                f"in the other order the promise holds"
-            )
+            text = _describe_order(run, rival, second)
             return [RootCause(second, text, fields=_fields_read(run, second), after=rival)]
     return []
+
+
+def _describe_order(run: Run, first: int, second: int) -> str:
+    actions = run.actions([first, second])
+    earlier, later = (name_event(action, with_fields=False) for action in actions)
+    if earlier == later:
+        earlier, later = map(name_event, actions)
+    verb = f"reaches {run.actor(second)}" if run.received(second) else "comes"
+    return f"{later} {verb} only after {earlier} (step {first})"
 
 
 def _nearest_rival(run: Run, first: int, second: int, excused: Sequence[Any]) -> int:

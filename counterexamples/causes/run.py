@@ -47,6 +47,10 @@ class Run:
         """Return the step with a number."""
         return self.steps[number - 1]
 
+    def actor(self, number: int) -> str:
+        """Return the subject of a sentence about a step: its node, or else its action."""
+        return self.step(number).node or self.step(number).description
+
     def actions(self, numbers: Iterable[int]) -> list[Any]:
         """Return the actions of some steps."""
         return [self.step(number).action for number in numbers]

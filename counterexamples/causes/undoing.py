@@ -6,7 +6,7 @@ import itertools
 from collections.abc import Iterator
 from typing import Any
 
-from everyway.counterexamples.labels import describe_change
+from everyway.counterexamples.labels import describe_values
 from everyway.counterexamples.parts import Location
 from everyway.counterexamples.trace import RootCause
 
@@ -24,7 +24,7 @@ def undoing_write(run: Run) -> list[RootCause]:
         step = run.step(number)
         old, new = (run.flow.values[at][location] for at in (number - 1, number))
         if not step.is_fault and run.experiments.avoidance_without_write(number, location, old):
-            text = f"{step.description} ({describe_change(location[1], old, new)}), {remark}"
+            text = f"{run.actor(number)} writes {describe_values(location[1], new, old)}, {remark}"
             return [RootCause(number, text, fields=(location[1],))]
     return []
 

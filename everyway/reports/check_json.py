@@ -22,6 +22,8 @@ if TYPE_CHECKING:
     from everyway.counterexamples.trace import Trace, TraceStep
 
 SCHEMA = "everyway-check/2"
+_CONSTANTS = {str(value): shown(value) for value in (True, False, None)}
+"""The schema spells these "yes", "no" and "none"."""
 
 
 def exit_code(report: Report) -> int:
@@ -140,7 +142,7 @@ def trace_as_json(trace: Trace) -> dict[str, Any]:
         "specification": list(trace.shadow) or None,
         "nodes": [{"id": lifeline.node, "role": lifeline.role} for lifeline in trace.lifelines],
         "initial": dict(trace.initial),
-        "start": [{"name": name, "value": value} for name, value in trace.start],
+        "start": [{"name": name, "value": _CONSTANTS.get(value, value)} for name, value in trace.start],
         "evidence": list(trace.evidence),
         "guilty": list(trace.guilty),
         "steps": [_step(step) for step in trace.steps],

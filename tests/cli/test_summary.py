@@ -41,8 +41,8 @@ no early timeouts; messages may be reordered; no resend while in flight
 > 1  ✗   ┃   ┃  C asks for votes, but crashes before sending prepare to P2
 > 2  ┊╰─▶●   ┃  P1 receives prepare from C and votes yes   [Prepared]
 
-caused by  step 1: this crash; then step 2: from then on P1.phase = prepared,
-             which disables “P1 times out and stops waiting (nothing from C)”
+caused by  the crash of C in step 1: once P1.phase = prepared, P1 can no longer
+           stop waiting on a timeout
 
 ✓ agreement, commit validity, decision stability
 ✓ commit is possible: reached in 7 steps
@@ -221,5 +221,5 @@ def test_a_state_constraint_that_was_meant_to_prune_gets_advice(everyway, counti
 @pytest.mark.parametrize("words", ["--crashes 1", "--crashes 1 --max-work 0.2 --on 1"])
 def test_a_counterexample_names_its_cause_and_how_to_save_it(everyway, words):
     text = everyway("check", "2pc", *words.split()).stdout
-    assert re.search(r"caused by +step 1: this crash", text)
+    assert re.search(r"caused by +the crash of C in step 1", text)
     assert text.count("--diagram run.svg, --report run.html") == 1

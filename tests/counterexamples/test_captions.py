@@ -198,11 +198,10 @@ def test_shared_variables_stand_beside_the_changed_fields():
 
 MIGRATION = """\
      app migrator
-> 1  ┃   ●  migrator: read   row none → 0
+> 1  ┃   ●  migrator: read   row None → 0
   2  ●   ┃  app: write   old = 1, last = 1
 > 3  ┃   ●  migrator: copy   new = 0
-> 4  ┃   ●  migrator: cut_over   flag = new\
-"""
+> 4  ┃   ●  migrator: cut_over   flag = new"""
 
 
 def test_no_texts_overlap_in_the_picture(webhooks):

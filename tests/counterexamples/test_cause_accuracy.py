@@ -66,7 +66,7 @@ class FreeList(Shared):
 
 def test_a_restored_value_is_no_stale_read():
     [stale] = [one for one in causes(counterexample(FreeList())) if "a stale read" in one]
-    assert "acting on next[a] = b as read in step" in stale
+    assert "acts on next[a] = b as read in step" in stale
 
 
 @frozen
@@ -103,7 +103,7 @@ class Payment(Protocol):
 
 def test_a_crash_inside_a_handler_erases_what_the_handler_wrote():
     [crash] = [one for one in causes(counterexample(Payment(), crashes=1, restarts=1)) if "crash" in one]
-    assert "; the crash erases is_paid = yes before step " in crash
+    assert "the crash of payee, which erases is_paid = True before step " in crash
 
 
 def test_a_node_class_that_is_created_on_each_call_is_named():

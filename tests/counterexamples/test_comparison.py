@@ -108,7 +108,7 @@ def with_a_limit(limit, world):
         ),
         (lambda w: all([w["C"].pings == 0, w["B"].pings == 0]), "B.pings == 0 failed: B.pings = 1."),
         (lambda w: not any(n is not w["C"] and n.pings for n in w.nodes(Receiver)), "B.pings = 1."),
-        (with_locals, "B.pings = 1 and A.sent = yes."),
+        (with_locals, "B.pings = 1 and A.sent = True."),
         (with_a_loop, "B.pings > 0 is true: B.pings = 1."),
         (with_an_accumulator, "B.pings = 1."),
         (with_a_flag, "B.pings < LIMIT failed: B.pings = 1, LIMIT = 1."),
@@ -146,14 +146,14 @@ def test_a_condition_that_hides_the_fields_goes_into_a_note(predicate, condition
         (
             never(lambda w: w["B"].pings > 0, name="p", when=lambda w: w["A"].sent),
             "B.pings > 0 is true: B.pings = 1.",
-            ("Premise: A.sent = yes.",),
-            ["step 1: A: sent = yes", "step 2: B's pings = 1"],
+            ("Premise: A.sent = True.",),
+            ["step 1: A: sent = True", "step 2: B's pings = 1"],
         ),
         (
             always(lambda w: not w["A"].sent or w["B"].pings < 1, name="p"),
             "B.pings < 1 failed: B.pings = 1.",
-            ("Also: A.sent = yes.",),
-            ["step 1: A: sent = yes", "step 2: B's pings = 1"],
+            ("Also: A.sent = True.",),
+            ["step 1: A: sent = True", "step 2: B's pings = 1"],
         ),
         (
             every(Receiver)(is_idle),
@@ -178,7 +178,7 @@ def test_a_condition_that_hides_the_fields_goes_into_a_note(predicate, condition
         (
             leads_to(lambda w: w["A"].sent, lambda w: w["B"].pings == 2, name="p"),
             "B.pings == 2 failed: B.pings = 1; the run can stop after step 3.",
-            ("Premise after step 1: A.sent = yes.",),
+            ("Premise after step 1: A.sent = True.",),
             ["step 2: B.pings = 1 (no later step changed it)"],
         ),
         (
@@ -199,7 +199,7 @@ def test_recoverable_names_the_part_of_the_goal_that_stays_false():
     goal = recoverable(lambda w: all(w[name].is_served for name in ("C1", "C2")), name="all are served")
     trace = counterexample(Queue(), goal)
     assert not trace.states[-1]["C1"].is_served
-    assert trace.sentence == "C2.is_served = no; the goal is unreachable from here."
+    assert trace.sentence == "C2.is_served = False; the goal is unreachable from here."
 
 
 @frozen
@@ -209,7 +209,7 @@ class BoundedPings(Pings):
 
 
 @pytest.mark.parametrize(
-    ("when", "notes"), [(None, ()), (lambda w: w["A"].sent, ("Premise: A.sent = yes.",))]
+    ("when", "notes"), [(None, ()), (lambda w: w["A"].sent, ("Premise: A.sent = True.",))]
 )
 def test_the_state_constraint_is_not_shown_as_a_premise(when, notes):
     goal = recoverable(lambda w: w["B"].pings == 2, name="p", when=when)
@@ -272,7 +272,7 @@ def test_elsewhere_a_failed_assertion_is_a_model_error(promise):
 
 def test_the_start_is_shown_if_there_are_several():
     trace = counterexample(Link())
-    assert trace.notes == ("Start: broken_link = yes.",)
+    assert trace.notes == ("Start: broken_link = True.",)
     assert trace_as_json(trace)["start"] == [{"name": "broken_link", "value": "yes"}]
     assert counterexample(Migration()).start == ()
 

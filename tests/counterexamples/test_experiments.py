@@ -118,7 +118,7 @@ def test_a_fault_that_the_violation_does_not_need_is_no_cause():
 
 def test_a_timeout_that_would_do_something_else_earlier_is_no_race():
     trace = counterexample(ThreePhaseCommit(), "agreement", partitions=1)
-    assert causes(trace) == ["step 6: The network splits: C | P1 P2"]
+    assert causes(trace) == ["step 6: the partition C | P1 P2"]
 
 
 class Offer(Message):
@@ -200,7 +200,7 @@ class Mill(Shared):
 
 def test_a_loop_is_traced_to_the_write_that_disables_the_helpful_action():
     assert causes(counterexample(Mill())) == [
-        "step 1: jam; from then on is_jammed = yes, which disables “finish” (if not now.is_jammed)"
+        "step 1: once is_jammed = True, finish is disabled by “if not now.is_jammed”"
     ]
 
 
@@ -220,7 +220,7 @@ def test_a_loop_that_only_avoids_the_goal_has_no_cause():
     sections = dict(cause_sections(counterexample(ShyMill())))
     assert "what broke it" not in sections
     assert sections["what blocks it"] == [
-        "step 2: rotate, although “finish” could reach the goal in 1 step; fairness does not force that"
+        "step 2: “finish” could reach the goal in 1 step, but fairness does not force it"
     ]
 
 
@@ -246,5 +246,5 @@ class Workshop(Shared):
 def test_a_deadlock_is_dated_to_the_step_after_which_it_was_certain():
     report = check(Workshop())
     assert [(fact.step, fact.text) for fact in report.trace(report.shown()).obstacles] == [
-        (1, "choose; the run could still go on with “choose (route none → long)” instead")
+        (1, "the goal was still reachable by “choose (route None → long)” instead")
     ]

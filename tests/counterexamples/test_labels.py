@@ -20,7 +20,7 @@ class AckEpoch(Message):
 def test_a_message_names_its_fields_but_is_stored_without_them():
     message = AckEpoch(2, (1,), None)
     action = Action(Kind.DELIVERY, "S1", "count_ack", Envelope("S2", "S1", message), label="count ack")
-    assert message_label(message) == "ack-epoch epoch=2 log=(1,) vote=none not is_final"
+    assert message_label(message) == "ack-epoch epoch=2 log=(1,) vote=None not is_final"
     assert told(action) == f"S1 receives {message_label(message)} from S2: count_ack"
     assert spell(action) == "S1 receives ack-epoch 2 (1) not is_final from S2: count ack"
 
@@ -47,7 +47,7 @@ def test_an_action_can_be_searched_for():
 @pytest.mark.parametrize(
     ("old", "new", "text"),
     [
-        ("S1", None, "x S1 → none"),
+        ("S1", None, "x S1 → None"),
         (Map({"a": 1}, default=0), Map({"b": 2}, default=0), "x[a] 1 → 0, x[b] 0 → 2"),
         (frozenset(range(8)), frozenset(range(1, 9)), "x -= {0}, x |= {8}"),
         (tuple(range(8)), tuple(range(7)), "x (0, 1, 2, 3, 4, 5, 6, 7) → (0, 1, 2, 3, 4, 5, 6)"),

@@ -95,8 +95,7 @@ def is_free(world):
 def test_a_race_is_named_beside_a_fault(promise):
     trace = counterexample(Tcc(), promise, premature=1)
     assert describe_cause(trace) == (
-        "step 2: manager times out too soon: give_up; "
-        "then step 4: stock receives try (sent in step 1) after cancel (sent in step 2)"
+        "the early timeout of manager in step 2: cancel overtakes try on the way to stock"
     )
     assert (trace.marked, trace.obstacles) == ((2, 4), ())
 
@@ -201,12 +200,12 @@ class Outbox(Shared):
 def test_a_stale_read_is_one_sentence():
     trace = counterexample(Outbox())
     assert describe_cause(trace) == (
-        "step 4: publish, acting on table = {2} as read in step 2, "
-        "although step 3 has written table = {1, 2} (a stale read)"
+        "step 4: publish acts on table = {2} as read in step 2, although step 3 has written table = {1, 2} (a"
+        " stale read)"
     )
     assert trace.obstacles == ()
 
 
 def test_a_write_that_was_harmless_until_a_fault_is_no_cause():
     trace = counterexample(ThreePhaseCommit.variants()["as-noted"](), "non-blocking", losses=1)
-    assert describe_cause(trace) == "step 5: The network loses abort from C to P1"
+    assert describe_cause(trace) == "the loss of abort from C to P1 in step 5"

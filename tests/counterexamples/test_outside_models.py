@@ -19,9 +19,9 @@ FOLDER = Path(__file__).with_name("outside_models")
 CASES = {
     # The module: its model, the faults, the causes, the step that the wrong value comes from, and the wrong change.
     "zab": ("Zab", {}, [11], [10], "transaction_history (1,) → ()"),
-    "lease": ("Lease", {}, [4], [6], "current_holder alice → none"),
+    "lease": ("Lease", {}, [4], [6], "current_holder alice → None"),
     "chain": ("Chain", {}, [8], [3], "last_applied_sequence 2 → 1"),
-    "erased_vote": ("Election", {"crashes": 1, "restarts": 1}, [5], [7], "voted_for n1 → none"),
+    "erased_vote": ("Election", {"crashes": 1, "restarts": 1}, [5], [7], "voted_for n1 → None"),
     "lost_request": ("Shop", {"losses": 1}, [3], [], "order_status browsing → waiting"),
     "lost_update": ("Counter", {}, [8], [7], "page_views 1 → 1"),
     "diverged_log": ("Partition", {}, [], [2], "partition_log () → (2,)"),

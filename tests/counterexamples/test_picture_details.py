@@ -84,7 +84,7 @@ def test_steps_keep_their_order_if_another_one_would_violate_the_promise_earlier
 
 def test_a_stored_message_keeps_the_names_of_its_fields():
     trace = counterexample(Office(), never(lambda world: world["desk"].last is not None, name="called"))
-    assert trace.steps[-1].edits[0] == "last none → report(promised=none, accepted=5)"
+    assert trace.steps[-1].edits[0] == "last None → report(promised=None, accepted=5)"
 
 
 def test_the_message_that_a_partition_stops_is_drawn():
@@ -252,7 +252,7 @@ class Locking(Protocol):
 def test_a_lock_that_is_never_released_is_blamed_on_the_loss_and_not_on_its_grant():
     served = eventually(lambda world: all(user.phase == "done" for user in world.nodes(User)), name="served")
     sections = dict(cause_sections(counterexample(Locking(), served, losses=1)))
-    assert sections["what broke it"] == ["step 4: The network loses pong from S to A"]
+    assert sections["what broke it"] == ["step 4: the loss of pong from S to A"]
     assert "what blocks it" not in sections
 
 

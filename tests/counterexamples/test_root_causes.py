@@ -76,7 +76,7 @@ def test_no_step_is_named_if_the_run_is_stuck_from_the_start():
 def test_a_duplicate_is_a_cause_and_an_increment_is_no_lost_update():
     trace = counterexample(Bank(), "once", duplicates=1)
     assert [line.partition(": ")[2] for line in causes(trace)] == [
-        "The network duplicates credit cents=5 from teller to ledger",
+        "the duplicate of credit cents=5 from teller to ledger",
     ]
     assert "book_credit (again)" in to_text(trace, 120)
 
@@ -135,7 +135,7 @@ class ImpatientBank(Protocol):
 
 def test_a_timeout_is_a_cause_if_an_awaited_message_is_in_flight():
     assert causes(counterexample(ImpatientBank(), timeouts="early")) == [
-        "step 3: ledger times out: give_up (nothing from teller), while credit cents=5 from teller is in flight"
+        "step 3: the early timeout of ledger, which fires while credit cents=5 from teller is in flight"
     ]
 
 
@@ -163,5 +163,5 @@ class StaleCache(Protocol):
 
 def test_without_a_tested_cause_only_the_writes_are_listed():
     assert list(cause_sections(counterexample(StaleCache()))) == [
-        ("last writes", ["step 1: reader's found is none and cache = 10"])
+        ("last writes", ["step 1: reader's found is None and cache = 10"])
     ]

@@ -52,9 +52,11 @@ class Hospital(Shared):
 def test_write_skew_names_the_read_the_write_and_the_step_that_acted():
     trace = counterexample(Hospital())
     assert causes(trace) == [
-        "step 2: count_colleagues(anaesthetist_on_nights) (reads duty_roster[cardiologist_on_nights] = on call)",
-        "step 4: go_home(anaesthetist_on_nights), acting on duty_roster[cardiologist_on_nights] = on call as read in "
-        "step 2, although step 3 has written duty_roster[cardiologist_on_nights] = home (a stale read)",
+        "step 2: count_colleagues(anaesthetist_on_nights) reads duty_roster[cardiologist_on_nights] = on call"
+        " too early",
+        "step 4: go_home(anaesthetist_on_nights) acts on duty_roster[cardiologist_on_nights] = on call as "
+        "read in step 2, although step 3 has written duty_roster[cardiologist_on_nights] = home (a stale "
+        "read)",
     ]
     assert trace.marked == (2, 4)
 
@@ -97,9 +99,9 @@ class SpinLock(Shared):
 
 def test_a_stale_guard_is_found_although_the_promise_does_not_read_it():
     assert causes(counterexample(SpinLock())) == [
-        "step 2: look(b) (reads is_locked = no)",
-        "step 4: enter(b), acting on is_locked = no as read in step 2, although step 3 has written is_locked = yes "
-        "(a stale read)",
+        "step 2: look(b) reads is_locked = False too early",
+        "step 4: enter(b) acts on is_locked = False as read in step 2, although step 3 has written is_locked "
+        "= True (a stale read)",
     ]
 
 
@@ -131,8 +133,8 @@ class Wakeup(Shared):
 
 def test_a_lost_wakeup_is_a_stale_read():
     assert causes(counterexample(Wakeup())) == [
-        "step 1: poll (reads has_job = no)",
-        "step 3: sleep, acting on has_job = no as read in step 1, although step 2 has written has_job = yes "
+        "step 1: poll reads has_job = False too early",
+        "step 3: sleep acts on has_job = False as read in step 1, although step 2 has written has_job = True "
         "(a stale read)",
     ]
 
@@ -204,9 +206,9 @@ class Names(Protocol):
 def test_a_value_is_followed_through_a_message_that_was_overtaken():
     trace = counterexample(Names(), "coherent")
     assert causes(trace) == [
-        "step 2: zone receives fetch from resolver: look_up (reads host = old)",
-        "step 5: resolver receives address host=old from zone: remember, acting on zone.host = old as read in "
-        "step 2, although step 3 has written host = new (a stale read); it comes after the newer purge (step 4)",
+        "step 2: zone reads host = old too early",
+        "step 5: after the newer purge (step 4), resolver acts on zone.host = old as read in step 2, although"
+        " step 3 has written host = new (a stale read)",
     ]
     assert trace.sentence == "resolver.records[www] = old and zone.host = new."
     assert "Premise: no message is in flight." in trace.notes
@@ -273,9 +275,7 @@ class Replication(Protocol):
 
 
 def test_a_message_that_overtakes_one_of_another_class_is_the_cause():
-    assert causes(counterexample(Replication())) == [
-        "step 3: replica receives commit (sent in step 2) before data (sent in step 1), which is still in flight"
-    ]
+    assert causes(counterexample(Replication())) == ["step 3: commit overtakes data on the way to replica"]
 
 
 @frozen
@@ -297,5 +297,5 @@ def test_a_message_in_flight_that_would_only_disable_the_step_is_no_cause():
 
 def test_a_timeout_that_waits_for_everything_else_is_no_cause():
     assert causes(counterexample(Replication(is_patient=True), losses=1, network=Network.FIFO)) == [
-        "step 2: The network loses data from writer to replica",
+        "step 2: the loss of data from writer to replica",
     ]

@@ -43,7 +43,7 @@ def test_a_trap_at_the_start_shows_the_requests_that_are_ignored():
 def test_only_the_cause_and_the_breaking_step_are_marked():
     _, trace = run_of(ThreePhaseCommit(), "agreement", partitions=1)
     layout = lay_out_picture(trace)
-    assert layout.notes == {6: ["Cause: this partition."], 10: ["This step breaks the promise."]}
+    assert layout.notes == {6: ["Cause: the partition C | P1 P2."], 10: ["This step breaks the promise."]}
     assert [mark.row for mark in layout.marks if mark.is_blamed] == [10]
 
 

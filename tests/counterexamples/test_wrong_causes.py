@@ -89,16 +89,15 @@ class Trade(Protocol):
 
 def test_a_message_that_only_an_altered_state_sends_is_not_called_disabled():
     sections = dict(cause_sections(counterexample(Trade(), "settles", losses=1)))
-    assert sections["what broke it"] == ["step 3: The network loses receipt number=1 from shop to buyer"]
+    assert sections["what broke it"] == ["step 3: the loss of receipt number=1 from shop to buyer"]
     assert "what blocks it" not in sections
     assert "initial values" not in sections
 
 
 def test_a_duplicate_races_with_the_step_before_it_and_not_with_its_original():
     assert causes(counterexample(Trade(), "earned", duplicates=1)) == [
-        "step 3: The network duplicates receipt number=1 from shop to buyer",
-        "step 6: buyer receives receipt number=1 from shop: file, after step 5 (buyer: order); in the other order "
-        "the promise holds",
+        "step 3: the duplicate of receipt number=1 from shop to buyer",
+        "step 6: receipt from shop reaches buyer only after buyer.order (step 5)",
     ]
 
 
@@ -106,8 +105,8 @@ def test_the_steps_that_an_observer_recorded_show_its_changes_and_are_no_writers
     trace = counterexample(Trade(), "few")
     sections = dict(cause_sections(trace))
     assert sections["observed steps"] == ["step 1: buyer: order (tally.orders 0 → 1)"]
-    assert sections["last writes"] == ["step 4: observer('tally').is_too_many = yes"]
-    assert trace.blamed_edits(4) == ("tally.orders 1 → 2", "tally.is_too_many no → yes")
+    assert sections["last writes"] == ["step 4: observer('tally').is_too_many = True"]
+    assert trace.blamed_edits(4) == ("tally.orders 1 → 2", "tally.is_too_many False → True")
 
 
 @frozen
@@ -147,8 +146,8 @@ class Mirroring(Protocol):
 
 def test_an_overtaken_message_names_the_step_before_which_it_is_harmless():
     assert causes(counterexample(Mirroring())) == [
-        "step 5: mirror receives order number=1 (sent in step 1) after order number=2 (sent in step 2) and after "
-        "step 4 (mirror: prune); before that step it is harmless"
+        "step 5: order number=2 overtakes order number=1 on the way to mirror, and the latter would be "
+        "harmless before step 4"
     ]
 
 

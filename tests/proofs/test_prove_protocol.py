@@ -157,7 +157,7 @@ def test_small_checks_read_a_hint_with_all_messages_that_were_sent(everyway, mod
 def test_a_value_that_never_changed_is_listed_once(everyway, model):
     condition = 'not world["server"].heard or all(client.is_done for client in world.nodes(Client))'
     result = everyway("prove", model('all(world[name].is_done for name in world["server"].heard)', condition))
-    assert "never changed c1.is_done = no avoidable" in squeezed(result.stdout)
+    assert "never changed c1.is_done = False avoidable" in squeezed(result.stdout)
 
 
 def test_the_search_stops_at_the_memory_limit(everyway, model):

@@ -68,7 +68,7 @@ def test_text_from_a_model_is_escaped() -> None:
 def test_the_first_thing_to_read_is_what_went_wrong_and_why(browser: Browser) -> None:
     assert browser.text("h1") == "C committed although P1 aborted."
     assert browser.text("#promises [aria-current]") == "agreement"
-    assert browser.text("header + main .marked .reason") == "Cause: this partition."
+    assert browser.text("header + main .marked .reason") == "Cause: the partition C | P1 P2."
     cards = browser.text("main ~ #why")
     assert "C's phase is committed" in cards
     assert "A partition: without one the promise holds in all 68 states" in cards
@@ -159,7 +159,7 @@ def test_code_variables_and_the_start_are_shown_without_overlaps(tmp_path: Path)
     expected = [
         (Webhooks(), "#story li:last-child .source", "return await api.webhook(event)"),
         (Migration(), "#story li:nth-child(3) .writes .blamed", "new = 0"),
-        (Link(), "#end .note", "Start: broken_link = yes."),
+        (Link(), "#end .note", "Start: broken_link = True."),
     ]
     with Browser() as opened:
         for number, (protocol, selector, text) in enumerate(expected):
