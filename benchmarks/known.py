@@ -22,22 +22,3 @@ PAXOS = {
     (3, 3): (4_959_765, 45_559_377),
 }
 """States and transitions of Paxos with two values, by acceptors and proposers."""
-
-
-def orbits(managers: int) -> int:
-    """Return the number of states of Gray & Lamport's two-phase commit under symmetry reduction.
-
-    While the transaction manager waits, each resource manager has four possible conditions: working, aborted,
-    prepared, or known to be prepared. After a commit it has two. After an abort it has six, because a
-    prepared manager may have aborted since. That gives 4^n + 2^n + 6^n states. Under symmetry, only the
-    number of managers in each condition matters.
-    """
-
-    def spread(conditions: int) -> int:
-        """Return the number of ways to distribute identical managers over the conditions."""
-        ways = 1
-        for number in range(1, conditions):
-            ways = ways * (managers + number) // number
-        return ways
-
-    return spread(4) + spread(2) + spread(6)

@@ -1,36 +1,22 @@
-"""Builds and runs SPIN and rumur, and parses their output.
+"""Builds and runs SPIN, and parses its output.
 
-Each tool compiles a checker for the model, which is not timed. One run of that checker is measured. States,
-transitions, time and memory are taken from the tool's output where it reports them.
+SPIN compiles a checker for the model, which is not timed. All figures are those that this checker reports.
 """
 
 from __future__ import annotations
 
 import hashlib
-import json
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
 from attrs import frozen
 
-from everyway.support.naming import counted
-
 SPIN_FLAGS = ("-O2", "-DSAFETY", "-DNOREDUCE")
 """Safety only, and no partial-order reduction: all states are to be counted."""
-
-RUMUR_OPTIONS = (
-    *("--symmetry-reduction", "off"),
-    *("--deadlock-detection", "off"),
-    *("--bound", "0"),
-    *("--output-format", "machine-readable"),
-)
-RUMUR_FLAGS = ("-std=c11", "-O3", "-march=native", "-mcx16")
-"""The compiler flags that rumur's manual recommends."""
 
 
 @frozen
@@ -40,13 +26,12 @@ class Measurement:
     name: str
     """The tool's name."""
     states: int
-    transitions: int | None
-    """Number of steps taken, including self-loops. None if the tool does not report it."""
+    transitions: int
+    """Number of steps taken, including self-loops."""
     seconds: float
     """Time of the search alone, without compilation."""
-    bytes_per_state: float | None
+    bytes_per_state: float
     """Peak memory of the search per state, including the hash table and its free slots."""
-    note: str = ""
 
 
 class RivalMissing(Exception):
@@ -102,59 +87,7 @@ def run_spin(
         transitions=int(_extract(r"(\d+) transitions \(= stored\+matched\)", output)) - 1,
         seconds=float(_extract(r"pan: elapsed time ([\d.e+-]+) seconds", output)),
         bytes_per_state=mebibytes * 2**20 / states,
-        note=f"{_extract(r'Spin Version ([0-9.]+)', output)}, depth-first, -w{hash_bits}, 1 thread",
     )
-
-
-def run_rumur(model: Path, constants: Mapping[str, int], *, folder: Path, threads: int = 1) -> Measurement:
-    """Run rumur breadth-first, and return its figures.
-
-    rumur reports only whole seconds and no memory, so time and peak memory are measured for its whole
-    process.
-
-    Args:
-        model: the Murphi model.
-        constants: the constants to substitute in it, e.g. ``{"N": 9}``.
-        folder: a cache for the compiled checker.
-        threads: the number of search threads.
-
-    Raises:
-        RivalMissing: if rumur or a C compiler is not installed.
-        RivalFailed: if the search is not complete or finds an error.
-    """
-    rumur, compiler = _program("rumur", "rumur"), _program("gcc", "gcc")
-    settings = [f"{name}={value}" for name, value in constants.items()]
-    options = [*RUMUR_OPTIONS, "--threads", str(threads)]
-    version = _version(rumur, "--version")
-
-    def build(directory: Path) -> None:
-        source = directory / model.name
-        source.write_text(_with_constants(model, constants))
-        _run([rumur, *options, "--output", "checker.c", source.name], directory)
-        _run([compiler, *RUMUR_FLAGS, "-o", "checker", "checker.c", "-lpthread"], directory)
-
-    directory = _build_cached(folder, model, [version, *settings, *options, *RUMUR_FLAGS], build)
-    output, seconds, peak = _run_measured(["./checker"], directory)
-    if _extract(r'<summary [^>]*errors="(\d+)"', output) != "0":
-        raise RivalFailed(f"rumur did not complete {model.name} without an error:\n{output[-4000:]}")
-    states = int(_extract(r'<summary states="(\d+)"', output))
-    return Measurement(
-        name="rumur",
-        states=states,
-        transitions=int(_extract(r'<summary [^>]*rules_fired="(\d+)"', output)),
-        seconds=seconds,
-        bytes_per_state=peak / states,
-        note=f"{_extract(r'v?(20[0-9.]+)', version)}, breadth-first, {counted(threads, 'thread')}",
-    )
-
-
-def _with_constants(model: Path, constants: Mapping[str, int]) -> str:
-    text = model.read_text()
-    for name, value in constants.items():
-        text, times = re.subn(rf"(?m)^(\s*{re.escape(name)}\s*:\s*)\d+(\s*;)", rf"\g<1>{value}\g<2>", text)
-        if times != 1:
-            raise RivalFailed(f"{model.name} should have one constant {name}, written as '{name}: 3;'.")
-    return text
 
 
 def _program(name: str, package: str) -> str:
@@ -190,36 +123,6 @@ def _run(command: Sequence[str], directory: Path) -> str:
     if done.returncode:
         raise RivalFailed(f"{' '.join(command)} ended with {done.returncode}:\n{done.stdout}{done.stderr}")
     return done.stdout
-
-
-_STOPWATCH = """
-import json, os, sys, time
-begin = time.perf_counter()
-child = os.posix_spawn(sys.argv[1], sys.argv[1:], os.environ)
-_, status, usage = os.wait4(child, 0)
-seconds = time.perf_counter() - begin
-print(json.dumps([os.waitstatus_to_exitcode(status), seconds, usage.ru_maxrss]), file=sys.stderr)
-"""
-"""A script that runs a command and prints its exit code, seconds and peak memory in KiB.
-
-It runs in a small process of its own because a child inherits its parent's peak, and the benchmark's is
-large.
-"""
-
-
-def _run_measured(command: Sequence[str], directory: Path) -> tuple[str, float, int]:
-    """Run a command, and return its output, its running time in seconds, and its peak memory in bytes."""
-    done = subprocess.run(
-        [sys.executable, "-I", "-S", "-c", _STOPWATCH, *command],
-        cwd=directory,
-        capture_output=True,
-        text=True,
-        check=True,
-    )
-    code, seconds, kibibytes = json.loads(done.stderr.splitlines()[-1])
-    if code < 0:
-        raise RivalFailed(f"{' '.join(command)} was killed by signal {-code}.")
-    return done.stdout, float(seconds), int(kibibytes) * 1024
 
 
 def _extract(pattern: str, text: str) -> str:

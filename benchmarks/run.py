@@ -1,83 +1,123 @@
-"""The benchmarks: everyway, SPIN and rumur, side by side in one run.
-
-    python benchmarks/run.py                     everything, five rounds; writes benchmarks/results.md
-    python benchmarks/run.py --quick             small models, one round: a smoke test
-    python benchmarks/run.py --only paxos        one part of it
-
-The contestants take turns, round by round, so that changes in machine load affect all alike. Each runs in its own
-process. A count that differs from the known one ends the run. ``README.md`` explains what is measured and why the
-comparison is fair.
-"""
+"""Compares the speed and memory of everyway and SPIN on the same state spaces; ``README.md`` has the method."""
 
 from __future__ import annotations
 
 import argparse
-import json
-import os
 import sys
 import tempfile
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
+from concurrent.futures import ProcessPoolExecutor
+from multiprocessing import get_context
 from pathlib import Path
+from statistics import median
 
-import attrs
-from child import CHILDREN, HERE
-from conditions import conditions
-from measured import BenchmarkFailed
-from parts import gray_lamport, paxos, startup, symmetry
-from race import Settings
-from rich.console import Console
-from rivals import RivalFailed
-from tables import WIDTH, Part, as_markdown, show, tables_of
+from attrs import frozen
+from known import GRAY_LAMPORT, PAXOS
+from paxos import Paxos, agreement
+from rivals import Measurement, RivalFailed, RivalMissing, run_spin
 
-RESULTS = HERE / "results.md"
+from everyway import Limits, Outcome, Protocol, System
+from everyway.explorer import Check, explore
+from everyway.models.gray_lamport import TwoPhase, consistency
 
-
-PARTS: dict[str, Callable[[Settings], Part]] = {
-    "gray-lamport": gray_lamport,
-    "paxos": paxos,
-    "symmetry": symmetry,
-    "startup": startup,
-}
+HERE = Path(__file__).resolve().parent
+HEADER = """\
+| model | states | everyway, seconds | SPIN, seconds | everyway, bytes a state | SPIN, bytes a state |
+|---|--:|--:|--:|--:|--:|"""
 
 
-def main(arguments: Sequence[str] | None = None) -> int:
-    """Run the benchmarks; return the exit code."""
-    parser = argparse.ArgumentParser(description="Measure everyway beside SPIN and rumur.")
-    parser.add_argument("--repeat", type=int, help="how many rounds; by default 5, with --quick 1")
-    parser.add_argument("--only", nargs="+", choices=list(PARTS), help="only these parts")
-    parser.add_argument("--quick", action="store_true", help="a smoke test on small models")
-    parser.add_argument(
-        "--output",
-        type=Path,
-        help="the Markdown file for the results; by default benchmarks/results.md for a full run, and none "
-        "otherwise",
+class BenchmarkFailed(Exception):
+    """A tool gave a wrong result, so its figures cannot be compared."""
+
+
+@frozen
+class Case:
+    """One state space, as a model for each tool."""
+
+    title: str
+    protocol: Protocol
+    promela_file: str
+    macros: dict[str, int]
+    counts: tuple[int, int]
+    """The known numbers of states and transitions."""
+
+
+def two_phase_case(managers: int) -> Case:
+    """Return Gray & Lamport's two-phase commit."""
+    title = f"two-phase commit, {managers} managers"
+    return Case(title, TwoPhase(managers), "gray_lamport.pml", {"N": managers}, GRAY_LAMPORT[managers])
+
+
+def paxos_case(acceptors: int, proposers: int) -> Case:
+    """Return single-decree Paxos."""
+    title = f"Paxos, {acceptors} acceptors, {proposers} proposers"
+    macros = {"A": acceptors, "P": proposers}
+    return Case(title, Paxos(acceptors, proposers), "paxos.pml", macros, PAXOS[acceptors, proposers])
+
+
+def search(protocol: Protocol) -> Measurement:
+    """Check the invariant of a protocol with everyway, in this process."""
+    invariant = consistency if isinstance(protocol, TwoPhase) else agreement
+    explored = explore(Check(System(protocol), [invariant], limits=Limits(max_states=None), symmetry=False))
+    [verdict] = explored.verdicts()
+    if verdict.outcome is not Outcome.HOLDS:
+        raise BenchmarkFailed(f"everyway's verdict on {protocol} is {verdict.outcome.value}.")
+    found = explored.statistics
+    return Measurement(
+        "everyway", found.states, found.transitions, found.seconds, found.memory / found.states
     )
-    parser.add_argument("--child", help=argparse.SUPPRESS)
-    options = parser.parse_args(arguments)
-    if options.child:
-        task, its_arguments = json.loads(options.child)
-        print(json.dumps(attrs.asdict(CHILDREN[task](**its_arguments))))
-        return 0
-    rounds = options.repeat if options.repeat is not None else 1 if options.quick else 5
-    if rounds < 1:
-        parser.error(f"--repeat must be 1 or more, not {rounds}.")
-    output = options.output or (None if options.quick or options.only else RESULTS)
-    load = os.getloadavg()[0]
-    with tempfile.TemporaryDirectory(prefix="everyway-benchmarks-") as folder:
-        settings = Settings(rounds, options.quick, Path(folder), Console(stderr=True, highlight=False))
+
+
+def run_everyway(protocol: Protocol) -> Measurement:
+    """Search in a new process, after a small search has loaded the engine."""
+    with ProcessPoolExecutor(1, get_context("spawn")) as process:
+        process.submit(search, TwoPhase(3)).result()
+        return process.submit(search, protocol).result()
+
+
+def measure(case: Case, rounds: int, folder: Path) -> str:
+    """Run both tools in alternation, and return the row of the table."""
+    states, _ = case.counts
+    hash_bits = (states - 1).bit_length()
+    ours, spins = [], []
+    for _ in range(rounds):
+        spins.append(run_spin(HERE / case.promela_file, case.macros, hash_bits=hash_bits, folder=folder))
+        ours.append(run_everyway(case.protocol))
+        print(f"everyway {ours[-1].seconds:.1f} s, SPIN {spins[-1].seconds:.1f} s", file=sys.stderr)
+    return table_row(case, ours, spins)
+
+
+def table_row(case: Case, ours: Sequence[Measurement], spins: Sequence[Measurement]) -> str:
+    """Return the medians as Markdown. Raises ``BenchmarkFailed`` if a run has the wrong counts."""
+    for run in [*ours, *spins]:
+        counts = run.states, run.transitions
+        if counts != case.counts:
+            raise BenchmarkFailed(f"{run.name} counted {counts} states and transitions, not {case.counts}.")
+    cells = [case.title, f"{ours[0].states:,}"]
+    cells += [f"{median(run.seconds for run in runs):.1f}" for runs in (ours, spins)]
+    cells += [f"{median(run.bytes_per_state for run in runs):.0f}" for runs in (ours, spins)]
+    return f"| {' | '.join(cells)} |"
+
+
+def main() -> None:
+    """Print the table."""
+    cases = {"gray-lamport": two_phase_case(9), "paxos": paxos_case(3, 3)}
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--repeat", type=int, default=3, help="the number of rounds (default 3)")
+    parser.add_argument("--only", nargs="+", choices=cases, help="only these models")
+    parser.add_argument("--quick", action="store_true", help="a smoke test on small models")
+    options = parser.parse_args()
+    if options.repeat < 1:
+        parser.error(f"--repeat must be 1 or more, not {options.repeat}.")
+    if options.quick:
+        cases = {"gray-lamport": two_phase_case(5), "paxos": paxos_case(3, 2)}
+    with tempfile.TemporaryDirectory() as folder:
         try:
-            parts = [PARTS[name](settings) for name in options.only or PARTS]
-        except (BenchmarkFailed, RivalFailed) as reason:
-            settings.progress.print(f"\n{reason}", style="red", markup=False)
-            return 1
-    text, tables = conditions(settings, load), tables_of(parts)
-    screen = Console()
-    # A table that is piped into a file need not fit on a screen.
-    show(screen if screen.is_terminal else Console(width=WIDTH), text, tables)
-    if output:
-        output.write_text(as_markdown(text, tables), encoding="utf-8")
-    return 0
+            rows = [measure(cases[name], options.repeat, Path(folder)) for name in options.only or cases]
+        except (BenchmarkFailed, RivalFailed, RivalMissing) as reason:
+            sys.exit(str(reason))
+    print(HEADER, *rows, sep="\n")
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -1,4 +1,4 @@
-"""The manual's page on theories: its examples run, and its tables and those in figures.md are correct."""
+"""The manual's page on theories: its examples run, and its table is correct."""
 
 from __future__ import annotations
 
@@ -8,7 +8,6 @@ import types
 from pathlib import Path
 
 import pytest
-from proved import proof
 from test_induction import INDUCTIVE, PROVABLE_VARIANTS
 
 from everyway.proofs.catalogue import THEOREMS
@@ -64,14 +63,3 @@ def test_the_numbers_of_faulty_variants_are_correct():
     for name, (_, documented) in rows.items():
         faulty = [one for one in THEOREMS[name].load().variants() if (name, one) not in PROVABLE_VARIANTS]
         assert int(documented) == len(faulty), name
-
-
-@pytest.mark.slow
-def test_the_numbers_of_actions_lemmas_and_queries_are_correct():
-    rows = table((DOCS / "reference/figures.md").read_text(encoding="utf-8"))
-    assert list(rows) == INDUCTIVE
-    for name, (*documented, _) in rows.items():
-        result = proof(name)
-        queries = len(result.obligations) + len(result.firings) + 1
-        actual = [len(result.specification.actions), len(result.specification.lemmas), queries]
-        assert list(map(int, documented)) == actual, name
