@@ -13,7 +13,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Any
 
-from attrs import define, field
+from attrs import define, field, fields_dict
 
 from everyway.invariants.fair_runs import properties_to_evaluate
 from everyway.invariants.property import Property, PropertyKind
@@ -37,6 +37,7 @@ from .vacuity import Finding
 
 MAX_LISTED = 3
 MAX_INSPECTED_KEYS = 20
+_OTHER_WORLD_FIELDS = sorted(fields_dict(World).keys() - {"roster", "states", "mailboxes", "memory"})
 
 
 @define
@@ -48,6 +49,38 @@ class _Case:
     answers: list[bool]
     order_free: dict[int, Sequence[Step]] = field(factory=dict)
     """The repeated steps of each action, by position, that iterates over no set in this state."""
+
+
+class _StateCopier:
+    """Rebuilds states in one set order. A node, mailbox or observer that many worlds share is rebuilt once.
+
+    Within a copy, no two parts share an object, so a predicate that relies on identity still gives another result.
+    """
+
+    def __init__(self) -> None:
+        self._copies: dict[tuple[int, int], Any] = {}
+        """By the position and the ``id()`` of the original, which the sample keeps alive."""
+
+    def copy(self, state: Any) -> Any:
+        """Return a state that equals this one, and whose sets iterate in the current order."""
+        if type(state) is not World:
+            return rebuild(state)
+        return World(
+            state.roster,
+            states=self._copy_each(state.states),
+            mailboxes=self._copy_each(state.mailboxes),
+            memory=self._copy_each(state.memory),
+            **{name: rebuild(getattr(state, name)) for name in _OTHER_WORLD_FIELDS},
+        )
+
+    def _copy_each(self, parts: tuple[Any, ...]) -> tuple[Any, ...]:
+        copies = []
+        for position, part in enumerate(parts):
+            key = position, id(part)
+            if key not in self._copies:
+                self._copies[key] = rebuild(part)
+            copies.append(self._copies[key])
+        return tuple(copies)
 
 
 class _ActionRepeater:
@@ -139,11 +172,7 @@ class Purity:
         if self.needs_sample:
             cases = [_Case(state, steps, self._evaluate(state, steps)) for state, steps in sample]
             for order in SetOrder:
-                repeater = None
-                if isinstance(self._system, Shared) and type(self._system).steps is Shared.steps:
-                    repeater = _ActionRepeater(self._system)
-                with self._system_code.instrumented(order), self._code.instrumented(order):
-                    cases = [case for case in cases if self._evaluate_again(case, repeater)]
+                cases = self._repeat_in_order(cases, order)
                 if not cases:
                     break
             functions = self._system_code.functions | self._code.functions
@@ -183,13 +212,32 @@ class Purity:
                 results.append(prop.is_premise_met(*arguments) and prop.judge(*arguments) is None)
         return results
 
-    def _evaluate_again(self, case: _Case, repeater: _ActionRepeater | None) -> bool:
+    def _repeat_in_order(self, cases: Sequence[_Case], order: SetOrder) -> list[_Case]:
+        """Repeat the evaluations with instrumented code; return the cases that iterated over a set."""
+        repeater = None
+        if isinstance(self._system, Shared) and type(self._system).steps is Shared.steps:
+            repeater = _ActionRepeater(self._system)
+        ordered = []
+        sources, targets = _StateCopier(), _StateCopier()
+        with self._system_code.instrumented(order), self._code.instrumented(order):
+            for case in cases:
+                if self._evaluate_again(case, repeater, sources, targets):
+                    ordered.append(case)
+                    # A converter or a cached property may have stored the order, and would not iterate again.
+                    sources, targets = _StateCopier(), _StateCopier()
+        return ordered
+
+    def _evaluate_again(
+        self, case: _Case, repeater: _ActionRepeater | None, sources: _StateCopier, targets: _StateCopier
+    ) -> bool:
         """Repeat the evaluations on a state; return whether any iterated over a set, so that other orders matter."""
         state, steps = case.state, case.steps
-        # Rebuild both states, so that they share no objects.
-        copy = rebuild(state)
+        # The two states of a step have separate copiers, so that they share no objects.
+        copy = sources.copy(state)
         is_copy_ordered = set_order_was_used()  # a converter of a field may iterate over a set
-        others = [(action, rebuild(after)) for action, after in steps] if self._has_step_properties else []
+        others = (
+            [(action, targets.copy(after)) for action, after in steps] if self._has_step_properties else []
+        )
         again = self._evaluate(copy, others)
         if again != case.answers:
             raise self._nondeterminism(state, steps, case.answers, again)

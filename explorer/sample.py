@@ -1,7 +1,7 @@
 """A sample of the reachable states, explored by the reference semantics: the first states, and seeded random walks.
 
 The purity check and the audit both use it. Its size is counted in work, never in time, so it is reproducible. One unit
-of work is one step that the reference semantics builds, which takes about 0.15 ms.
+of work is one step that the reference semantics builds.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ from everyway.language.fairness import fairness_classes
 from everyway.language.semantics.livelocks import LookaheadLimitError
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
+from everyway.language.world import World
 
 from .control.limits import Limits
 from .control.stop_reason import StopReason
@@ -74,6 +75,9 @@ class Sample(Exploration):
         """The work done so far."""
         self._max_work = math.inf
         self._steps_of: dict[Any, list[Step]] = {}
+        self._known_continuations: dict[tuple[Any, bool], tuple[list[Step], list[Step]]] = {}
+        self._interned: dict[World, World] = {}
+        """One object for all equal worlds, so that lookups need no deep comparison."""
         self._rng = random.Random(0)
         self._walks: list[list[Visit]] = []
         self._chosen: dict[Any, None] = {}
@@ -139,17 +143,27 @@ class Sample(Exploration):
             while len(walk) <= max_length:
                 if len(self._chosen) >= max_chosen or self.work >= self._max_work or max_steps <= 0:
                     return
-                state = walk[-1].state
-                self._choose(self._states.numbers[state])
-                steps = [step for step in self._steps_of.get(state, ()) if step[1] != state]
-                if has_such_traps and number % 2:
-                    steps = [step for step in steps if not is_repair(step[0])]
+                avoids_repairs = has_such_traps and number % 2 == 1
+                steps, fault_free = self._continuations(walk[-1].state, avoids_repairs=avoids_repairs)
                 if self._rng.random() >= fault_rate:
-                    steps = [step for step in steps if not is_fault(step[0])] or steps
+                    steps = fault_free or steps
                 if not steps:
                     break
                 walk.append(Visit(*self._rng.choice(steps)))
                 max_steps -= 1
+
+    def _continuations(self, state: Any, *, avoids_repairs: bool) -> tuple[list[Step], list[Step]]:
+        """Expand a state; return the steps that a walk may take from it, and those of them that are no faults."""
+        if (known := self._known_continuations.get((state, avoids_repairs))) is not None:
+            return known
+        self._choose(self._states.numbers[state])
+        steps = [step for step in self._steps_of.get(state, ()) if step[1] != state]
+        if avoids_repairs:
+            steps = [step for step in steps if not is_repair(step[0])]
+        fault_free = [step for step in steps if not is_fault(step[0])]
+        if steps:  # a state at the depth limit has none until a shorter path to it is found
+            self._known_continuations[state, avoids_repairs] = steps, fault_free
+        return steps, fault_free
 
     def _from_starts(self, first: Sequence[int], fault_rate: float) -> Iterator[Beginning]:
         for _ in range(MAX_WALKS):
@@ -215,7 +229,9 @@ class Sample(Exploration):
         lookahead = self.system.bottom_components
         lookahead.expansions_left = allowed = (self._max_work - self.work) // WORK_PER_LOOKAHEAD
         try:
-            return super()._steps(state)
+            return [
+                (action, self._interned.setdefault(after, after)) for action, after in super()._steps(state)
+            ]
         finally:
             self.work += WORK_PER_LOOKAHEAD * int(allowed - lookahead.expansions_left)
             lookahead.expansions_left = math.inf

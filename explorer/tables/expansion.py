@@ -109,6 +109,8 @@ class Expander(TimeoutFinder):
             livelocks[~is_quiet] = self.livelocks.of(rows[~is_quiet])
         at = np.flatnonzero(is_quiet | (livelocks >= 0))
         steps = self.timeouts(rows[at], self.tables.late)
+        if not len(steps):
+            return steps
         changing = steps.only(steps.changed)
         acting, is_anybody_first = self.who_expires(changing, self.lasts(rows[at], changing), len(at))
         in_livelock = np.flatnonzero(livelocks[at] >= 0)

@@ -8,10 +8,12 @@ from __future__ import annotations
 
 import ctypes
 import zlib
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import cache
 from importlib.machinery import EXTENSION_SUFFIXES
 from pathlib import Path
-from typing import Any, NamedTuple, Protocol, TypeAlias
+from struct import Struct
+from typing import Any, Protocol, TypeAlias
 
 import numpy as np
 
@@ -51,6 +53,8 @@ def _checksum(source: Path) -> int:
 library = load_library(Path(__file__).parent)
 library.everyway_add.restype = ctypes.c_int64
 _view, _address = (ctypes.c_char * 0).from_buffer, ctypes.addressof
+_WORD = ctypes.c_void_p if ctypes.sizeof(ctypes.c_void_p) == 8 else ctypes.c_int64
+"""The type of every argument. ctypes converts an integer to a pointer faster than to any type of integer."""
 
 
 def address_of(value: Any) -> int:
@@ -63,16 +67,28 @@ def _integers(values: Sequence[Any]) -> list[int]:
     return [one if type(one) is int else 0 if one is None else _address(_view(one)) for one in values]
 
 
+@cache
+def _struct_type(fields: int) -> tuple[Any, Callable[..., bytes]]:
+    """Return the type of a struct, and a function that packs its fields.
+
+    ctypes refers to array types only weakly, and would create them again after each garbage collection.
+    """
+    return ctypes.c_int64 * fields, Struct(f"{fields}q").pack
+
+
 def struct(*fields: Any) -> Any:
     """Return a C struct of integers and pointers. It keeps the objects that it points to alive."""
-    made: Any = (ctypes.c_int64 * len(fields))(*_integers(fields))
+    kind, pack = _struct_type(len(fields))
+    made = kind.from_buffer_copy(pack(*_integers(fields)))
     made.fields = fields
     return made
 
 
 def call(function: Any, *arguments: Any) -> Any:
     """Call a function of the kernel with integers, arrays and structs."""
-    return function(*map(ctypes.c_int64, _integers(arguments)))
+    if function.argtypes is None:
+        function.argtypes = [_WORD] * len(arguments)
+    return function(*_integers(arguments))
 
 
 # Sets of rows.
@@ -146,34 +162,17 @@ def signatures(
 
 # Cache keys of properties.
 
-
-class KeyField(NamedTuple):
-    """One field of a property's cache key: the projection of one part of some rows."""
-
-    rows: Rows
-    words: int
-    word: int
-    shift: int
-    mask: int
-    column: int
-    """The word of the key that holds the field."""
-    left: int
-    """The field's shift in that word."""
-    codes: Numbers
-    """The code of each value's projection; -1 if it has not been computed."""
+KEY_FIELD_WORDS = 8
 
 
-def keys(key_fields: Sequence[KeyField], count: int, columns: int) -> tuple[Rows, list[int]]:
-    """Return the cache key of each of ``count`` rows, and the indices of the fields for which a code is missing."""
-    found, is_missing = np.zeros((count, columns), np.int64), np.zeros(len(key_fields), np.bool_)
-    words: list[int] = []
-    previous, address = None, 0
-    for key_field in key_fields:
-        if key_field.rows is not previous:
-            previous, address = key_field.rows, address_of(key_field.rows)
-        words += address, *key_field[1:-1], address_of(key_field.codes)
-    seen = np.array(words, np.int64)
-    call(library.everyway_keys, seen, len(key_fields), found, count, columns, is_missing)
+def keys(key_fields: list[int], count: int, columns: int) -> tuple[Rows, list[int]]:
+    """Return the cache key of each of ``count`` rows, and the indices of the fields for which a code is missing.
+
+    ``key_fields`` holds the words of one ``KeyField`` of the kernel after another.
+    """
+    fields = len(key_fields) // KEY_FIELD_WORDS
+    found, is_missing = np.zeros((count, columns), np.int64), np.zeros(fields, np.bool_)
+    call(library.everyway_keys, np.array(key_fields, np.int64), fields, found, count, columns, is_missing)
     return found, is_missing.nonzero()[0].tolist()
 
 

@@ -39,12 +39,16 @@ class RowLayout(NamedTuple):
             at = free.index(max(free))
             words[at].append(part)
             free[at] -= bits[part]
-        word, shift = np.zeros((2, len(bits)), np.int64)
+        word, shift = [0] * len(bits), [0] * len(bits)
         for at, parts in enumerate(words):
             for part in (3 * [part for part in parts if bits[part]] + parts)[: free[at]]:
                 bits[part] += 1
-            word[parts], shift[parts] = at, np.cumsum([0] + [bits[part] for part in parts])[:-1]
-        return cls(word, shift, (1 << np.array(bits, np.int64)) - 1, len(words))
+            offset = 0
+            for part in parts:
+                word[part], shift[part] = at, offset
+                offset += bits[part]
+        mask = [(1 << width) - 1 for width in bits]
+        return cls(np.array(word, np.int64), np.array(shift, np.int64), np.array(mask, np.int64), len(words))
 
     @property
     def is_sound(self) -> bool:

@@ -29,9 +29,7 @@ def _run_loop(function: Any, model: TransitionTables, rows: Rows, *arguments: An
     tables = struct(*[one.address for one in arrays], model.layout.words, *sparse, missing)
     call(function, tables, rows, len(rows), *arguments)
     if count := missing[1]:
-        found = np.sort(queries[:count])
-        found = found[np.append(True, found[1:] != found[:-1])]
-        model.evaluate([divmod(query, 1 << 32) for query in found.tolist()])
+        model.evaluate([divmod(query, 1 << 32) for query in sorted(set(queries[:count].tolist()))])
     return is_missing.nonzero()[0]
 
 
@@ -68,6 +66,8 @@ def steps(
         raise IndexError(
             "a state refers to a source of steps that does not exist"
         )  # ``by`` may come from a checkpoint
+    if not len(rows) and by is None:  # in most small batches, no state is ready for a late timeout
+        return _empty_columns(0, model.layout.words), None
     columns, skipped, missing = _known_steps(model, np.ascontiguousarray(rows), lookups, by, sleeps)
     found = [columns]
     while len(missing):  # a new entry may lead to another missing one, usually in few states
@@ -89,8 +89,7 @@ def merged(lists: Sequence[Sequence[Array]]) -> Sequence[Array]:
     for columns in reversed(earlier):  # the later lists are the short ones
         both = [[np.ascontiguousarray(column, np.int64) for column in some] for some in (columns, last)]
         count, words = len(columns[0]) + len(last[0]), last[1].shape[1]
-        at, moves, sources = np.empty((3, count), np.int64)
-        last = [at, np.empty((count, words), np.int64), moves, sources]
+        last = _empty_columns(count, words)
         call(
             library.everyway_merge,
             *[struct(0, len(some[0]), *some, None, None) for some in (*both, last)],
@@ -99,14 +98,17 @@ def merged(lists: Sequence[Sequence[Array]]) -> Sequence[Array]:
     return last
 
 
+def _empty_columns(count: int, words: int) -> list[Array]:
+    return [np.empty(shape, np.int64) for shape in (count, (count, words), count, count)]
+
+
 def _known_steps(
     model: TransitionTables, rows: Rows, lookups: Numbers, by: Numbers | None, sleeps: Mask | None
 ) -> tuple[list[Array], Skipped | None, Numbers]:
     """Like ``steps``, for the states that miss no entry; also return the positions of the other states."""
     room = model.fan_out * len(rows) + 64
     while True:
-        at, moves, sources = np.empty((3, room), np.int64)
-        columns, skipped = [at, np.empty((room, model.layout.words), np.int64), moves, sources], None
+        columns, skipped = _empty_columns(room, model.layout.words), None
         if by is not None:
             skipped = Skipped(np.zeros(model.moves.count, np.int64), np.zeros(len(rows), np.bool_))
         made = struct(room, 0, *columns, *(skipped or (None, None)))

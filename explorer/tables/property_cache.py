@@ -18,7 +18,7 @@ from everyway.support.errors import ModelError
 from . import kernel
 from .arrays import GrowingArray, RowSet
 from .encoding import attribute
-from .kernel import KeyField, Numbers, Rows
+from .kernel import Numbers, Rows
 from .layout import LayoutChange, RowLayout
 from .protocol import ProtocolTables
 from .symmetry.images import Images, Numbering
@@ -28,6 +28,8 @@ PREMISE, FOUND, RAISED = 1, 2, 4
 """The bits of a result: the premise is true; the property is violated, or the goal reached; it raised an exception."""
 MOVE = 2
 """The column of ``Cases`` that holds the moves; 0 and 1 hold the states before and after."""
+MIN_CODES = 32
+"""The initial capacity of a projection, which is enough for most small models."""
 
 
 Cases = Sequence[Rows]
@@ -60,14 +62,21 @@ class Projection:
         self._values, self.read = values, read
         self.classes = {} if classes is None else classes
         self._codes = np.zeros(0, np.int64)
+        self._address = 0
 
     @property
     def codes(self) -> Numbers:
         """The code of each value's projection; -1 if it has not been computed."""
-        if len(self._codes) < len(self._values):
-            more = np.full(len(self._values) * 3 // 2 - len(self._codes) + 1, -1)
-            self._codes = np.concatenate([self._codes, more])
+        self.reserve()
         return self._codes
+
+    def reserve(self) -> int:
+        """Make room for the codes of all values; return their address, which is valid until there are more values."""
+        if len(self._codes) < len(self._values):
+            codes = np.full(MIN_CODES + len(self._values) * 3 // 2, -1)
+            codes[: len(self._codes)] = self._codes
+            self._codes, self._address = codes, kernel.address_of(codes)
+        return self._address
 
     def compute(self, numbers: list[int]) -> None:
         """Compute the codes of some values."""
@@ -142,18 +151,19 @@ class PropertyCache:
 
     def _keys(self, place: Place, shown: KeyFields, cases: Cases) -> Rows | None:
         """Return the keys of some cases; None if new codes had to be computed, so that the caller must retry."""
-        key_fields = []
-        for (side, part, seen), (column, left, _) in zip(shown, self._places, strict=True):
-            word, shift, mask = (0, 0, -1) if side == MOVE else place(part)
-            key_fields.append(
-                KeyField(cases[side], cases[side].shape[1], word, shift, mask, column, left, seen.codes)
-            )
+        columns = [(kernel.address_of(rows), rows.shape[1]) for rows in cases]
+        places = [(0, 0, -1) if side == MOVE else place(part) for side, part, _ in shown]
+        key_fields: list[int] = []
+        for (side, _, seen), source, (word, shift, _) in zip(shown, places, self._places, strict=True):
+            key_fields += *columns[side], *source, word, shift, seen.reserve()
         keys, missing = kernel.keys(key_fields, len(cases[0]), self._known.words)
         if not missing:
             return keys
-        for key_field, (_, _, seen) in ((key_fields[at], shown[at]) for at in missing):
-            values = key_field.rows[:, key_field.word] >> key_field.shift & key_field.mask
-            seen.compute(list(set(values[key_field.codes.take(values) < 0].tolist())))
+        for at in missing:
+            side, _, seen = shown[at]
+            word, shift, mask = places[at]
+            values = cases[side][:, word] >> shift & mask
+            seen.compute(list(set(values[seen.codes.take(values) < 0].tolist())))
         return None
 
     def known(self, rows: Rows) -> Numbers:

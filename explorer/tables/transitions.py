@@ -357,7 +357,9 @@ class TransitionTables:
             return
         word, shift, mask, words = self.layout
         sizes = [len(part.values) for part in self.parts]
-        if len(sizes) > len(mask) or (mask + 1 < sizes).any():
+        if len(sizes) > len(mask) or any(
+            size > largest + 1 for size, largest in zip(sizes, mask.tolist(), strict=True)
+        ):
             raise RowOverflowError
         if (first := self.lookups.count) < len(self._evaluators):
             parts = np.array(self._part_of[first:])

@@ -134,6 +134,8 @@ class Behaviour:
         self._known_outcomes: dict[tuple[Any, ...], Answer | None] = {}
         self._envelopes: dict[tuple[Any, ...], Envelope] = {}
         """Interned envelopes, with the ``id()`` of the interned message in the key. They compare by identity first."""
+        self._ignoring: dict[Envelope, Action] = {}
+        """The action that ignores each message; it is the same in all states."""
         self._triggered: dict[tuple[Node, Wait], tuple[HandlerOutcome, ...]] = {}
         self._code = code
         self._seen_values = seen_values
@@ -155,8 +157,16 @@ class Behaviour:
         invocation = Invocation(_DELIVERY, receiver, envelope, None, False, "", seen, state)
         result = self._outcomes(invocation, message_handlers(type(state), type(envelope.message)))
         if result == () and not self._is_kept(envelope):
-            return (_ignore_outcome(invocation),)
+            return (self._ignore(state, receiver, envelope),)
         return result or ()
+
+    def _ignore(self, state: Node, receiver: Node, envelope: Envelope) -> HandlerOutcome:
+        """Return the step that ignores a message. ``receiver`` is the state in which a handler would have run."""
+        if (action := self._ignoring.get(envelope)) is None:
+            action = Action(Kind.DELIVERY, node=envelope.to, envelope=envelope, label="ignore it")
+            self._ignoring[envelope] = action
+        # An ignored request leaves the node idle, but an ignored answer still closes its call.
+        return HandlerOutcome(action, receiver if envelope.call is Call.ANSWER else state, receiver)
 
     def on_occasion(
         self,
@@ -172,8 +182,8 @@ class Behaviour:
         """
         handlers = handlers_for(type(state), occasion) if handlers is None else handlers
         alone = handlers[0].name if handlers and handlers[0].uses_variables else ""
-        others = tuple(handler for handler in handlers if not handler.ends_calls)
-        found = self._outcomes(Invocation(occasion, state, handler=alone, seen=seen), others) or ()
+        others = tuple([handler for handler in handlers if not handler.ends_calls])
+        found = self._outcomes(Invocation(occasion, state, None, None, False, alone, seen), others) or ()
         if len(others) < len(handlers) and isinstance(state, Process):
             call_timeouts = tuple(handler for handler in handlers if handler.ends_calls)
             for callee in sorted(state.calls, key=order_key):
@@ -239,7 +249,7 @@ class Behaviour:
         if not handlers:
             return ()
         result = self._known_outcomes.get(key := invocation[:-1], _MISSING)
-        if isinstance(result, _Missing):
+        if result is _MISSING:
             try:
                 result = self._call_handlers(invocation, handlers)
             except MissingCell as unseen:
@@ -569,14 +579,6 @@ def _total_weight(invocation: Invocation, handler: Handler, steps: tuple[Step, .
             f"Give all steps a weight, or return those without one from another handler."
         )
     return sum(given, _ZERO)
-
-
-def _ignore_outcome(invocation: Invocation) -> HandlerOutcome:
-    state, envelope = invocation.state, invocation.envelope
-    action = Action(Kind.DELIVERY, node=state.id, envelope=envelope, label="ignore it")
-    is_answer = envelope is not None and envelope.call is Call.ANSWER
-    # An ignored request leaves the node idle, but an ignored answer still closes its call.
-    return HandlerOutcome(action, state if is_answer else invocation.before or state, state)
 
 
 def _interrupted(

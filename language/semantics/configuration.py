@@ -16,7 +16,7 @@ from everyway.language.declaration import check_arguments, check_declared
 from everyway.language.fairness import Fairness
 from everyway.language.faults import FAULT_KINDS, Budget, Faults, Scope, Timeouts
 from everyway.language.finding import Finding
-from everyway.language.handler import Occasion, handlers_for
+from everyway.language.handler import Occasion, handlers_of
 from everyway.language.message import Envelope, NodeId, message_names
 from everyway.language.network import Link, Network
 from everyway.language.node import Node, Process, Server, is_exempt, role_of
@@ -40,7 +40,9 @@ from .declarations import (
     read_setting,
     read_starts,
 )
+from .handler_outcome import HandlerOutcome
 from .local_steps import LocalExploration, LocalStep
+from .mailbox_cache import MailboxCache
 from .polls import Polls
 
 MAX_PARTITIONED_NODES = 16
@@ -128,6 +130,10 @@ class Configuration:
         self._roles = {name: role_of(type(node)) for name, node in first.items()}
         self.links: Final = read_links(protocol, first)
         """The networks of the links that have their own, by sender and receiver."""
+        self._occasions = {handler.trigger.occasion for kind in self._kinds for handler in handlers_of(kind)}
+        self.mailbox_cache: Final = MailboxCache(self.network_between)
+        self.own_outcomes: Final[dict[tuple[Occasion, int], tuple[Node, tuple[HandlerOutcome, ...]]]] = {}
+        """Node states with the outcomes of their choices or timeouts, by ``id()``, because hashing them is slow."""
         self._exempt = {
             kind: frozenset(name for name, node in first.items() if is_exempt(type(node), kind))
             for kind in FAULT_KINDS
@@ -208,7 +214,7 @@ class Configuration:
 
     def has_handlers(self, occasion: Occasion) -> bool:
         """Return whether any node has a handler for an occasion."""
-        return any(handlers_for(kind, occasion) for kind in self._kinds)
+        return occasion in self._occasions
 
     @property
     def has_late_timeouts(self) -> bool:

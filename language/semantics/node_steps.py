@@ -23,6 +23,9 @@ from .updates import (
     with_observation,
 )
 
+MAX_CACHED_STATES = 1 << 12
+"""The size at which ``Configuration.own_outcomes`` is cleared."""
+
 
 def ordinary_steps(system: Configuration, world: World) -> Iterator[tuple[Action, World]]:
     """Yield the steps other than timeouts, faults and repairs."""
@@ -38,15 +41,17 @@ def node_outcomes(system: Configuration, world: World) -> Iterator[HandlerOutcom
             yield from query(world, system.behaviour.on_untriggered_choice, state)
         elif is_up:
             yield from outcomes_on(system, world, Occasion.CHOICE, state)
+    is_connected = not world.is_partitioned and not world.cut_links
     for mailbox in world.mailboxes:
         for envelope in mailbox.deliverable():
-            if world.is_up(envelope.to) and world.can_reach(envelope.sender, envelope.to):
-                yield from query(world, system.behaviour.on_delivery, world[envelope.to], envelope)
-    if not all(world.up):
-        for _, state, is_up in nodes_with_status(world):
-            for other in system.roster.names:
-                if is_up and not world.is_up(other):
-                    suspect = partial(system.behaviour.on_suspicion, is_false=False)
+            receiver = system.roster.position[envelope.to]
+            if world.up[receiver] and (is_connected or world.can_reach(envelope.sender, envelope.to)):
+                yield from query(world, system.behaviour.on_delivery, world.states[receiver], envelope)
+    if not all(world.up) and system.has_handlers(Occasion.SUSPICION):
+        suspect = partial(system.behaviour.on_suspicion, is_false=False)
+        for state in world.live():
+            for other, _, is_up in nodes_with_status(world):
+                if not is_up:
                     yield from query(world, suspect, state, other)
 
 
@@ -88,8 +93,17 @@ def outcomes_of(system: Configuration, world: World, name: NodeId) -> Iterator[H
 
 def outcomes_on(
     system: Configuration, world: World, occasion: Occasion, state: Node
-) -> Iterator[HandlerOutcome]:
-    """Yield the outcomes of a choice or a timeout."""
+) -> tuple[HandlerOutcome, ...]:
+    """Return the outcomes of a choice or a timeout."""
+    key = occasion, id(state)
+    if (known := system.own_outcomes.get(key)) is not None and known[0] is state:
+        return known[1]
+    outcomes: tuple[HandlerOutcome, ...] = ()
     for handlers in handler_groups(type(state), occasion):
         ask = partial(system.behaviour.on_occasion, occasion, handlers=handlers)
-        yield from query(world, ask, state)
+        outcomes += query(world, ask, state)
+    if not world.cells:  # without variables, the node's state determines the outcomes
+        if len(system.own_outcomes) >= MAX_CACHED_STATES:
+            system.own_outcomes.clear()
+        system.own_outcomes[key] = state, outcomes
+    return outcomes

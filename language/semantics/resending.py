@@ -5,8 +5,6 @@ Only a step that leaves its node unchanged withholds anything (``HandlerOutcome.
 
 from __future__ import annotations
 
-from collections import Counter
-
 from everyway.language.action import Action
 from everyway.language.finding import COPY_WITHHELD, POLL_WITHHELD
 from everyway.language.message import Call, Envelope
@@ -34,8 +32,11 @@ def is_at_limit(system: Configuration, action: Action, envelope: Envelope, in_fl
 
 def withheld_messages(system: Configuration, world: World, action: Action) -> list[Envelope]:
     """Return the messages that a step withholds. The one that it has received is no longer in ``world``."""
-    in_flight = Counter(world.in_flight())
-    withheld = [sent for sent in action.sent if is_at_limit(system, action, sent, in_flight[sent])]
+    withheld = []
+    for sent in action.sent:
+        in_flight = system.link(world, *sent.ends).content().count(sent)
+        if is_at_limit(system, action, sent, in_flight):
+            withheld.append(sent)
     bounds = system.time_bounds
     if withheld and bounds is not None and _has_bounded_rate(system, bounds, action):
         # Copies that are sent at a bounded rate and leave within a bounded time cannot pile up.

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from operator import attrgetter
+from operator import attrgetter, is_
 from typing import Any
 
-from attrs import evolve, fields_dict
+from attrs import fields_dict
 
 from everyway.language.action import Action, Kind
 from everyway.language.calls import changes
@@ -14,7 +14,7 @@ from everyway.language.code_timers import TimerUpdate, advance
 from everyway.language.faults import FAULT_KINDS
 from everyway.language.finding import REQUESTS_MERGED
 from everyway.language.message import Call, Envelope, NodeId
-from everyway.language.network import Link
+from everyway.language.network import Link, Mailbox, replace_at
 from everyway.language.node import Node, after_crash
 from everyway.language.observer import Event
 from everyway.language.world import World
@@ -23,6 +23,9 @@ from .call_changes import Change
 from .configuration import Configuration
 from .handler_outcome import HandlerOutcome
 from .resending import note_withheld, withheld_messages
+
+Mailboxes = tuple[Mailbox, ...]
+_FAULT_POSITIONS = {kind: position for position, kind in enumerate(FAULT_KINDS)}
 
 
 def apply_outcome(
@@ -35,44 +38,60 @@ def apply_outcome(
         clock = advance(world.clock, name, outcome.timers)
         if clock is None:
             return
-        base = evolve(world, clock=clock)
+        base = _replace(world, clock=clock)
+    mailboxes = world.mailboxes
     if outcome.action.kind is Kind.DELIVERY and outcome.action.envelope:
-        envelope = outcome.action.envelope
-        base = with_link(system, base, *envelope.ends, system.link(world, *envelope.ends).take(envelope))
+        mailboxes = _after_delivery(system, mailboxes, outcome.action.envelope)
     if outcome.only_resends and not system.allows_resending:
-        withheld = withheld_messages(system, base, outcome.action)
+        withheld = withheld_messages(system, _replace(base, mailboxes=mailboxes), outcome.action)
         if withheld and not system.is_timed:  # only the timed search knows whether the clocks allow the step
             note_withheld(system)
         fresh = outcome.without(withheld, is_timed=system.is_timed)
         if fresh is None:
             return
         outcome = fresh
-    action = outcome.action
-    written = _with_writes(with_node(base, name, state=outcome.state), action)
-    yield with_observation(
-        system, before or world, action, _apply_sends(system, outcome, action, written), name
-    )
+    actions = [outcome.action]
     if outcome.interrupted and has_left(world, "crashes") and system.may_strike("crashes", name):
-        for cut in outcome.interrupted:
-            after_failure = apply_crash(system, written if cut.wrote else base, name)
-            yield with_observation(
-                system, before or world, cut, _apply_sends(system, outcome, cut, after_failure), name
-            )
+        actions += outcome.interrupted
+    position = system.roster.position[name]
+    for action in actions:
+        after = _replace(
+            base,
+            states=replace_at(world.states, position, outcome.state) if action.wrote else world.states,
+            mailboxes=_after_sends(system, mailboxes, action.sent),
+            cells=_after_writes(world, action),
+        )
+        if action.crashed:
+            after = apply_crash(system, after, name)
+        after = with_changes(system, after, changes(outcome, action, after.states[position]))
+        yield with_observation(system, before or world, action, after, name)
 
 
-def _with_writes(world: World, action: Action) -> World:
-    if not action.writes:
-        return world
-    cells = list(world.cells)
+def _after_writes(world: World, action: Action) -> tuple[Any, ...]:
+    cells = world.cells
     for entry in action.writes:
-        cells[world.roster.layout.place_of(entry)] = entry.value
-    return evolve(world, cells=tuple(cells))
+        cells = replace_at(cells, world.roster.layout.place_of(entry), entry.value)
+    return cells
 
 
-def _apply_sends(system: Configuration, outcome: HandlerOutcome, action: Action, world: World) -> World:
-    """Return the world after a step, possibly interrupted, has sent its messages and updated its calls."""
-    changed = changes(outcome, action, world[outcome.state.id])
-    return with_changes(system, with_messages(system, world, action.sent), changed)
+def _after_delivery(system: Configuration, mailboxes: Mailboxes, envelope: Envelope) -> Mailboxes:
+    _, to = envelope.ends
+    position = system.roster.position[to]
+    mailbox = system.mailbox_cache.apply(mailboxes[position], Link.take, envelope)
+    return replace_at(mailboxes, position, mailbox)
+
+
+def _after_sends(system: Configuration, mailboxes: Mailboxes, envelopes: Iterable[Envelope]) -> Mailboxes:
+    for envelope in envelopes:
+        sender, to = envelope.ends
+        position = system.roster.position[to]
+        before = mailboxes[position]
+        after = system.mailbox_cache.apply(before, Link.put, envelope)
+        if envelope.call is Call.REQUEST:
+            network = system.network_between(sender, to)
+            _note_merged_requests(system, before.link(sender, network), after.link(sender, network), added=1)
+        mailboxes = replace_at(mailboxes, position, after)
+    return mailboxes
 
 
 def with_changes(system: Configuration, world: World, changed: Iterable[Change]) -> World:
@@ -110,26 +129,20 @@ def _count_requests(link: Link) -> int:
 def with_link(system: Configuration, world: World, sender: NodeId, to: NodeId, link: Link) -> World:
     """Return a world with the link from one node to another replaced."""
     position, network = system.roster.position[to], system.network_between(sender, to)
-    if link is world.mailboxes[position].link(sender, network):  # as after most steps on a set network
-        return world
-    mailbox = world.mailboxes[position].with_link(sender, link, network)
-    return _with_item(world, "mailboxes", position, mailbox)
+    mailbox = system.mailbox_cache.intern(world.mailboxes[position].with_link(sender, link, network))
+    return _replace(world, mailboxes=replace_at(world.mailboxes, position, mailbox))
 
 
 def with_messages(system: Configuration, world: World, envelopes: Iterable[Envelope]) -> World:
     """Return a world in which these messages are also in flight."""
-    for envelope in envelopes:
-        sender, to = envelope.ends
-        link = link_after_send(system, system.link(world, sender, to), envelope)
-        world = with_link(system, world, sender, to, link)
-    return world
+    return _replace(world, mailboxes=_after_sends(system, world.mailboxes, envelopes))
 
 
 def apply_crash(system: Configuration, world: World, name: NodeId) -> World:
     """Return a world in which a node is down, and has lost its volatile fields and its timers."""
     left = after_crash(world[name], system.starts[world.start][name])
     if world.clock is not None:
-        world = evolve(world, clock=advance(world.clock, name, TimerUpdate()))
+        world = _replace(world, clock=advance(world.clock, name, TimerUpdate()))
     return spend_fault(with_node(world, name, state=left, is_up=False), "crashes")
 
 
@@ -144,43 +157,40 @@ def with_observation(
         system.observed(label, observer, event)
         for label, observer in zip(system.roster.observers, after.memory, strict=True)
     )
-    return action, evolve(after, memory=memory)
+    return action, after if all(map(is_, memory, after.memory)) else _replace(after, memory=memory)
 
 
 def nodes_with_status(world: World) -> Iterator[tuple[NodeId, Node, bool]]:
     """Yield the name and the state of each node, and whether it is up."""
-    return zip(world.roster.names, world.states, world.up, strict=True)
+    return zip(world.roster.names, world.states, world.up)  # noqa: B905  (the keyword is slow)
 
 
 def has_left(world: World, kind: str) -> bool:
     """Return whether the budget allows another fault of a kind."""
-    return world.left[FAULT_KINDS.index(kind)] > 0
+    return world.left[_FAULT_POSITIONS[kind]] > 0
 
 
 def spend_fault(world: World, kind: str) -> World:
     """Return a world with one fault less in the budget."""
-    position = FAULT_KINDS.index(kind)
-    return _with_item(world, "left", position, world.left[position] - 1)
+    position = _FAULT_POSITIONS[kind]
+    return _replace(world, left=replace_at(world.left, position, world.left[position] - 1))
 
 
 def with_node(world: World, name: NodeId, state: Node | None = None, is_up: bool | None = None) -> World:
     """Return a world with the state or the status of a node replaced."""
     position = world.roster.position[name]
-    if state is not None and state is not world.states[position]:
-        world = _with_item(world, "states", position, state)
-    if is_up is not None:
-        world = _with_item(world, "up", position, is_up)
-    return world
+    states = world.states if state is None else replace_at(world.states, position, state)
+    up = world.up if is_up is None else replace_at(world.up, position, is_up)
+    return _replace(world, states=states, up=up)
 
 
 _WORLD_FIELDS = {name: place for place, name in enumerate(fields_dict(World))}
 _fields_of_world = attrgetter(*_WORLD_FIELDS)
 
 
-def _with_item(world: World, name: str, position: int, item: Any) -> World:
-    """Return a world with one item of a field replaced. Every step does this, and ``evolve`` is much slower."""
-    values, place = list(_fields_of_world(world)), _WORLD_FIELDS[name]
-    items = list(values[place])
-    items[position] = item
-    values[place] = tuple(items)
+def _replace(world: World, **fields: Any) -> World:
+    """Return a world with some fields replaced. Every step does this, and ``evolve`` is much slower."""
+    values = list(_fields_of_world(world))
+    for name, value in fields.items():
+        values[_WORLD_FIELDS[name]] = value
     return World(*values)

@@ -189,3 +189,28 @@ def test_a_set_order_that_an_earlier_call_stored_in_a_cached_property_is_detecte
 
     with pytest.raises(ModelError, match=r"Chooser\.choose .* returned something else"):
         check(Choosing(), [])
+
+
+@frozen(slots=False)
+class Roll(Node):
+    names: frozenset = frozenset({"a", "b", "c"})
+
+    @cached_property
+    def first(self):
+        return next(iter(self.names))
+
+
+class Rolled(Protocol):
+    def nodes(self):
+        return {"R": Roll(), "C": Counter()}
+
+
+@pytest.mark.parametrize("name", "abc")
+def test_a_set_order_that_a_predicate_stored_in_an_earlier_state_is_detected(name):
+    """All states share the node R, and its order affects the result only after the first state."""
+
+    def begins_with_name(world):
+        return world["R"].first == name or world["C"].count == 0
+
+    with pytest.raises(ModelError, match="begins with name"):
+        check(Rolled(), [always(begins_with_name)])
