@@ -216,8 +216,8 @@ def _split(conditions: Sequence[Condition]) -> tuple[str, str]:
 
     Failed comparisons are preferred, and then the last conditions, because an implication ends with its conclusion.
     """
-    texts = list(dict.fromkeys(one.text for one in conditions))
     main = _main_conditions(conditions)
+    texts = list(dict.fromkeys(condition.text for condition in main))
     failed = [one for one in main if one.has_failed] or main
     chosen = list(dict.fromkeys(one.text for one in failed))[-MAX_CONDITIONS:]
     while len(chosen) > 1 and len(_join(chosen)) > MAX_HEADLINE_CHARS:

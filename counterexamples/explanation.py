@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 
 from attrs import evolve, frozen
@@ -16,7 +17,7 @@ MAX_CAUSES = 6
 """The maximum number of blamed steps that are listed; the last ones are kept."""
 HEADINGS = {
     "what broke it": "caused by",
-    "what blocks it": "stuck since",
+    "what blocks it": "caused by",
     "where it entered": "value from",
     "last writes": "last written by",
     "observed steps": "observer saw",
@@ -27,8 +28,10 @@ HEADINGS = {
     "last way out": "avoidable",
 }
 """The heading shown for each section of ``Explanation.facts``. The section names are keys of the brief JSON."""
-MAIN_SECTIONS = ("what broke it", "what blocks it", "the mistake", "the variant")
-"""The sections that a report prints without ``--verbose``. They need no further checks."""
+CAUSE_SECTIONS = ("what broke it", "what blocks it")
+"""The sections that ``describe_cause`` sums up."""
+VARIANT_SECTIONS = ("the mistake", "the variant")
+"""The other sections that a report prints without ``--verbose``. They need no further checks."""
 
 
 @frozen
@@ -119,18 +122,25 @@ def cause_sections(trace: Trace) -> Iterator[tuple[str, list[str]]]:
 def describe_cause(trace: Trace) -> str:
     """Return the tested causes as one sentence: the faults, and then the last race or write."""
     faults = [cause for cause in trace.root_causes if cause.is_fault]
-    others = [cause for cause in trace.root_causes if not cause.is_fault]
+    others = [cause for cause in (*trace.root_causes, *trace.obstacles) if not cause.is_fault]
     phrases = []
     for fault in faults:
         name, which, effect = fault.text.partition(", which ")
+        if others and not fault.fields:  # the race says more than the message that was in flight
+            which = effect = ""
         phrases.append(f"{name} in step {fault.step}{which}{effect}")
     has_clause = any(", which " in phrase for phrase in phrases)
     if not others:
         return ", and ".join(phrases) if has_clause else enumerated(phrases)
-    last = others[-1]
+    *earlier, last = others
+    clause = last.text
+    if unnamed := [
+        f"step {cause.step}" for cause in earlier if not re.search(rf"step {cause.step}\b", clause)
+    ]:
+        clause += f"; it also takes {enumerated(unnamed)}"
     if faults and not has_clause and faults[-1].step < last.step:
-        return f"{enumerated(phrases)}: {last.text}"
-    return ", and ".join([*phrases, f"step {last.step}: {last.text}"])
+        return f"{enumerated(phrases)}: {clause}"
+    return ", and ".join([*phrases, f"step {last.step}: {clause}"])
 
 
 def observed_steps(trace: Trace) -> Iterator[tuple[int, str]]:

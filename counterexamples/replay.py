@@ -129,6 +129,7 @@ def replayed(
         ),
         promise=promise(prop, len(recording.steps), is_violation, remark, loop),
         property=prop.name,
+        description=prop.promise,
         lifelines=recording.lifelines,
         initial=recording.initial,
         steps=recording.steps,

@@ -1,8 +1,7 @@
 """Draws a trace as terminal text, from the same layout as the SVG picture.
 
-Each step takes one line, and arrows carry their labels. A wide terminal also shows the step descriptions on the left.
-If steps list the fields that they changed, or the arrows are too short for their labels, the diagram is *compact*: bare
-lifelines and arrows on the left, and all text on the right. Without room for that, or without nodes, it is a list.
+Lifelines and arrows are on the left, and all text is on the right. Without room for the lifelines, or without nodes,
+the steps are a list.
 """
 
 from __future__ import annotations
@@ -10,6 +9,7 @@ from __future__ import annotations
 import io
 import itertools
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from attrs import define, evolve, field, frozen
@@ -17,13 +17,19 @@ from rich.cells import cell_len
 from rich.text import Text
 
 from everyway.support.deprecation import accept_old_keywords, alias_attribute, deprecated
-from everyway.support.naming import enumerated
 from everyway.support.printable import encodable, printable
 
 from .drawing.annotations import describe_continuation
-from .drawing.layout import WRITES_HEADING, Mark, Route, lay_out, start_values
+from .drawing.layout import Mark, Route, lay_out, start_values
 from .drawing.metrics import cut, pieces
-from .explanation import HEADINGS, MAIN_SECTIONS, Explanation, cause_sections, describe_cause
+from .explanation import (
+    CAUSE_SECTIONS,
+    HEADINGS,
+    VARIANT_SECTIONS,
+    Explanation,
+    cause_sections,
+    describe_cause,
+)
 from .folding import describe_fold
 from .labels import handler_place, repeats_label
 from .narration import format_steps
@@ -34,25 +40,15 @@ from .trace import Kind, Tone, Trace, TraceStep
 if TYPE_CHECKING:
     from rich.console import Console, ConsoleOptions, RenderResult
 
-MIN_COLUMN_GAP = 12
-"""The minimum distance between two lifelines, in cells. Below it, a list replaces the diagram."""
 _MARGIN = 5
 """Room for the step's number."""
-_PIXELS_PER_CELL = 6.5
-"""The number of layout pixels per terminal cell, if the terminal is wide enough."""
-_MIN_STORY_WIDTH = 34
-"""The minimum width of the column of step descriptions, in cells."""
-_CODE_MARGIN = 8
-"""Room left of the first lifeline in a diagram of production code."""
-_MIN_COMPACT_GAP = 4
-"""The minimum distance between two lifelines of a compact diagram, in cells."""
-_MAX_COMPACT_TRACKS = 3
+_MIN_GAP = 4
+"""The minimum distance between two lifelines, in cells."""
+_MAX_TRACKS = 3
 """Further messages on one side of a lifeline share the last track."""
-_MAX_COMPACT_SHARE = 0.4
-"""The largest share of the width that the lifelines of a compact diagram take."""
+_MAX_LIFELINES_SHARE = 0.4
+"""The largest share of the width that the lifelines take."""
 _BLAMED_STYLE = "bold reverse red"
-_MAX_LIST_INDENT = 24
-"""In a list, changes go below their action if they need several lines beside a wider one."""
 _SOURCE_STYLE = "cyan"
 _STYLES: dict[Tone, str] = {
     "idle": "",
@@ -166,6 +162,7 @@ class Caption:
     """The heading of a run that is part of a report. The report states the scope, so the run does not repeat it."""
 
     title: str
+    """Empty if the headline has been printed already."""
     promise: str = ""
     is_known_limit: bool = False
     is_verbose: bool = False
@@ -244,8 +241,8 @@ class _Line:
     def __attrs_post_init__(self) -> None:
         self.cells = [(" ", "")] * self.width
 
-    def put(self, at: int, words: str, style: str = "") -> tuple[int, int]:
-        """Write text at a cell, shifted as needed to fit the line; return its start and end."""
+    def put(self, at: int, words: str, style: str = "") -> None:
+        """Write text at a cell, shifted as needed to fit the line."""
         at = end = max(0, min(self.width - cell_len(words), at))
         for character in words:
             size = cell_len(character)
@@ -262,7 +259,6 @@ class _Line:
             self.cells[at - 1] = (" ", "")
         if end < self.width and self.cells[end][0] == "":
             self.cells[end] = (" ", "")
-        return at, end
 
     def as_text(self) -> Text:
         """Return the line as styled text."""
@@ -299,81 +295,44 @@ class _Painter:
             )
             layout = evolve(layout, stopped=stopped, undelivered=())
         self.layout = layout
-        self.places = {
-            step.number: place for step in trace.steps if caption and (place := handler_place(trace, step))
-        }
+        self.places = {step.number: place for step in trace.steps if (place := handler_place(trace, step))}
         self.page = max(width, 20)
         # Without any marked step, the writes of the promise's values are the best hint.
         self.highlighted = set(trace.marked or trace.blamed)
-        self.is_compact = False
         times = max((cell_len(glyphs.written(time)) for time in layout.times), default=0)
         self.margin = _MARGIN + (times + 1 if times else 0)
-        written = [cell_len(glyphs.written(one)) for step in trace.steps for one in step.writes]
-        self.variables = min(max(*written, len(WRITES_HEADING)) + 2, self.page // 3) if written else 0
-        """The width of the column of shared variables; 0 if no step writes one."""
-        left, right = layout.lanes
-        self.story = self.page - self.margin - self.variables - int((right - left) / _PIXELS_PER_CELL)
-        """The width of the column of step descriptions; 0 if it does not fit."""
-        if self.story < _MIN_STORY_WIDTH:
-            self.story = 0
-        self.width = self.page - self.margin - self.variables - self.story
-        scale = min((right - left) / self.width, _PIXELS_PER_CELL)
-        gaps = [int((b - a) / scale) for a, b in itertools.pairwise((left, *layout.columns.values(), right))]
-        while sum(gaps) > self.width:  # shrink the widest gaps first
-            gaps[gaps.index(max(gaps))] -= 1
-        if len(gaps) > 2 and any(
-            step.source for step in trace.steps
-        ):  # calls need the room between lifelines
-            spare = max(gaps[0] - _CODE_MARGIN, 0)
-            gaps = [gaps[0] - spare, *(gap + spare // (len(gaps) - 2) for gap in gaps[1:-1]), gaps[-1]]
-        self.x = dict(zip(layout.columns, itertools.accumulate(gaps), strict=False))
-        self.is_diagram = bool(self.x) and all(gap >= MIN_COLUMN_GAP for gap in gaps[1:-1])
-        if self.x and not any(step.mark is not None for step in trace.steps) and self._needs_more_room():
-            self._make_compact()
+        self.x, self.width = self._place_lifelines()
 
-    def _needs_more_room(self) -> bool:
-        """Return whether the usual diagram would leave out changed fields, or shorten a text. Reports never use it."""
-        if self.caption or any(step.edits for step in self.trace.steps):
-            return True
-        if self.story or not self.is_diagram:
-            return False
-        labels = (
-            self.glyphs.written(one.message.short_label or one.message.label) for one in self.layout.routes
-        )
-        shown = (step for step in self.layout.shown() if not isinstance(step, range))
-        lines = [line.plain for step in shown for line in self._step(step)]
-        is_cut = (
-            self.glyphs.ellipsis in "".join(lines) and not self.glyphs.is_ascii
-        )  # "~" also draws lost messages
-        return is_cut or not all(any(label in line for line in lines) for label in labels)
-
-    def _make_compact(self) -> None:
-        """Move the lifelines close together, with room for the names if possible; else prepare for a list."""
-        nodes = list(self.x)
+    def _place_lifelines(self) -> tuple[dict[str, int], int]:
+        """Return the cell of each lifeline, and the width of them all; none and 0 if they do not fit."""
+        nodes = list(self.layout.columns)
+        if not nodes:
+            return {}, 0
         tracks = dict.fromkeys(itertools.product(nodes, (-1, 1)), 0)
         for route in self.layout.routes:
             key = route.message.sender, route.side
-            tracks[key] = max(tracks[key], min(route.track + 1, _MAX_COMPACT_TRACKS))
-        least = [
-            max(tracks[a, 1] + tracks[b, -1] + 3, _MIN_COMPACT_GAP) for a, b in itertools.pairwise(nodes)
-        ]
+            tracks[key] = max(tracks[key], min(route.track + 1, _MAX_TRACKS))
+        least = [max(tracks[a, 1] + tracks[b, -1] + 3, _MIN_GAP) for a, b in itertools.pairwise(nodes)]
         named = [
             max(gap, cell_len(self.glyphs.written(node)) + 1) for gap, node in zip(least, nodes, strict=False)
         ]
         last = 3 + (tracks[nodes[-1], 1] + 1 if tracks[nodes[-1], 1] else 0)
-        room = (self.page - self.margin) * _MAX_COMPACT_SHARE
+        room = (self.page - self.margin) * _MAX_LIFELINES_SHARE
         gaps = named if sum(named) + last <= 0.75 * room else least
-        self.story = self.variables = 0
-        self.x = dict(zip(nodes, itertools.accumulate(gaps, initial=0), strict=True))
-        self.width = sum(gaps) + last
-        self.is_compact, self.is_diagram = True, self.width <= room
+        if sum(gaps) + last > room:
+            return {}, 0
+        return dict(zip(nodes, itertools.accumulate(gaps, initial=0), strict=True)), sum(gaps) + last
 
     def lines(self) -> Iterator[Text]:
         yield from self._header()
-        if self.trace.steps or not (self.caption and self.trace.lifelines):
-            yield from (
-                self._compact() if self.is_compact else self._diagram() if self.is_diagram else self._list()
-            )
+        yield from self._start()
+        for step in self.layout.shown():
+            if isinstance(step, range):
+                yield self._rule(describe_fold(self.trace, step))
+            else:
+                yield from self._row(
+                    step.number, self._step(step) if self.trace.lifelines else self._action(step)
+                )
         if self.caption and (self.is_verbose or not self.trace.steps):
             for words in describe_continuation(self.trace):
                 yield from self._lines_of(words, "", "  ", " " * _MARGIN)
@@ -394,8 +353,12 @@ class _Painter:
         caption = self.caption or Caption(self.trace.title)
         if caption.is_known_limit:
             mark, style = "!", "bold magenta"
-        yield from self._lines_of(f"{mark} {caption.title}", style)
-        yield from self._lines_of(self.trace.promise if self.is_verbose else caption.promise, "", "  ")
+        if caption.title:
+            yield from self._lines_of(f"{mark} {caption.title}", style)
+        if self.is_verbose:
+            yield from self._lines_of(self.trace.promise, "", "  ")
+        elif self.trace.description:
+            yield from self._lines_of(f"Expected: {self.trace.description}", "", "  ")
         for note in self.trace.notes:
             yield from self._lines_of(note, "", "  ")
         if self.is_verbose:
@@ -409,10 +372,12 @@ class _Painter:
         if self.explanation is None and is_analysed:
             sections = cause_sections(self.trace)
         facts = [
-            (HEADINGS[name], [describe_cause(self.trace)] if name == "what broke it" else lines)
+            (HEADINGS[name], lines)
             for name, lines in sections
-            if self.is_verbose or name in MAIN_SECTIONS
+            if name in VARIANT_SECTIONS or (self.is_verbose and name not in CAUSE_SECTIONS)
         ]
+        if cause := describe_cause(self.trace):
+            facts.insert(0, ("caused by", [cause]))
         if facts:
             yield Text("\n", end="")
         size = max((cell_len(heading) for heading, _ in facts), default=0) + 2
@@ -436,7 +401,7 @@ class _Painter:
         time = self.glyphs.written(self.layout.times[number - 1]) if number else ""
         if time:
             time += " "  # keeps it apart from the mark of a cause
-        for line in self._with_variables(number, lines):
+        for line in lines:
             yield _trimmed(Text.assemble((f"{time:>{self.margin - _MARGIN}}", "cyan"), stamp, line, end=""))
             stamp, time = Text(" " * _MARGIN), ""
         for group in self.layout.stopped_after(number):
@@ -451,47 +416,14 @@ class _Painter:
 
     def _stopped(self, group: Stopped) -> Iterator[Text]:
         """Yield the lines for messages that never arrive: a short arrow that ends in a cross, and their names."""
-        glyphs, indent = self.glyphs, self.margin + self.story
-        lanes = self._lanes(group.step + 0.5)[0] if self.is_diagram else _Line(0)
-        if self.is_diagram:
-            x = self.x[group.sender]
-            if self.layout.side_of(group) > 0:
-                lanes.put(
-                    x + 1, glyphs.right_turn + glyphs.lost * (not self.is_compact) + glyphs.cross, "red"
-                )
-            else:
-                arrow = glyphs.cross + glyphs.lost * (not self.is_compact) + glyphs.left_turn
-                lanes.put(x - len(arrow), arrow, "red")
-            words = f" {glyphs.written(group.text)} "
-            left = x + 4 if self.layout.side_of(group) > 0 else x - 3 - cell_len(words)
-            if not self.is_compact and 0 <= left <= self.width - cell_len(words):
-                lanes.put(left, words, "red")
-                yield _trimmed(Text.assemble(" " * indent, lanes.as_text(), end=""))
-                return
-        if self.is_diagram and not self.is_compact:  # the text has no room beside the arrow
-            yield _trimmed(Text.assemble(" " * indent, lanes.as_text(), end=""))
-            lanes, indent = _Line(0), self.margin
-        for words in glyphs.wrapped(group.text, self.page - indent - lanes.width, "", "  "):
-            yield _trimmed(Text.assemble(" " * indent, lanes.as_text(), (words, "red"), end=""))
-            lanes = self._lanes(group.step + 0.5)[0] if lanes.width else lanes
-
-    def _with_variables(self, number: int, lines: Iterator[Text]) -> Iterator[Text]:
-        """Yield a step's lines with the shared variables that it wrote on their right; for step 0, the heading."""
-        if not self.variables:
-            yield from lines
-            return
-        blamed = self.trace.blamed_writes(number) if number in self.highlighted else ()
-        writes = [
-            (line, _BLAMED_STYLE if one in blamed else "" if number else "dim")
-            for one in (self.trace.steps[number - 1].writes if number else [WRITES_HEADING])
-            for line in self.glyphs.wrapped(one, self.variables - 2)
-        ]
-        for line, write in itertools.zip_longest(lines, writes):
-            if line is None:
-                lanes = self._lanes(number + 0.5)[0].as_text() if self.is_diagram else ""
-                line = Text.assemble(" " * self.story, lanes, end="")
-            line.truncate(self.page - self.margin - self.variables, pad=True)
-            yield Text.assemble(line, "  ", write or "", end="")
+        glyphs, lanes = self.glyphs, self._lanes(group.step + 0.5)
+        if self.x and self.layout.side_of(group) > 0:
+            lanes.put(self.x[group.sender] + 1, glyphs.right_turn + glyphs.cross, "red")
+        elif self.x:
+            lanes.put(self.x[group.sender] - 2, glyphs.cross + glyphs.left_turn, "red")
+        for words in glyphs.wrapped(group.text, self.page - self.margin - self.width, "", "  "):
+            yield _trimmed(Text.assemble(" " * self.margin, lanes.as_text(), (words, "red"), end=""))
+            lanes = self._lanes(group.step + 0.5)
 
     def _rule(self, words: str) -> Text:
         """Return a horizontal rule with a caption."""
@@ -500,52 +432,13 @@ class _Painter:
         line.put(_MARGIN + 2, f" {self.glyphs.cut(words, self.page - _MARGIN - 4)} ", "bold")
         return line.as_text().append("\n")
 
-    # The diagram.
+    # Lifelines and arrows.
 
-    def _diagram(self) -> Iterator[Text]:
-        heads = [_Line(self.width), _Line(self.width)]
-        for lifeline in self.trace.lifelines:
-            self._centred(heads[0], lifeline.node, lifeline.node, "bold")
-            self._centred(heads[1], lifeline.node, lifeline.role, "dim")
-        if any(mark.row == 0 for mark in self.layout.marks):
-            heads.append(self._lanes(0)[0])
-        yield from self._row(0, (Text.assemble(" " * self.story, line.as_text(), end="") for line in heads))
-        for step in self.layout.shown():
-            if isinstance(step, range):
-                yield self._rule(describe_fold(self.trace, step))
-            else:
-                yield from self._row(step.number, self._step(step))
-
-    def _step(self, step: TraceStep) -> Iterator[Text]:
-        """Yield the lines of a step. Lifelines and tracks continue through any extra lines of text."""
-        if self.story:
-            parts = (step.description, "red" if step.is_fault else ""), (step.source, _SOURCE_STYLE)
-            texts = [
-                (line, style) for text, style in parts for line in self.glyphs.wrapped(text, self.story - 2)
-            ]
-            for number, (words, style) in enumerate(texts):
-                lead = words + " " * (self.story - cell_len(words))
-                line, *_ = self._lanes(step.number + number / len(texts))
-                yield Text.assemble((lead, style), line.as_text(), end="")
-            return
-        line, low, high = self._lanes(step.number)
-        below, *_ = self._lanes(step.number + 0.5)
-        is_beside = self._annotate(line, below, step, low, high)
-        yield line.as_text()
-        if not is_beside:
-            yield below.as_text()
-        if step.node and step.source:
-            line, *_ = self._lanes(step.number + 0.5)
-            words = f" {self.glyphs.cut(step.source, self.width - 2)} "
-            line.put(self.x[step.node] - cell_len(words) // 2, words, _SOURCE_STYLE)
-            yield line.as_text()
-
-    def _lanes(self, row: float) -> tuple[_Line, int, int]:
-        """Draw a row; return the line, and the first and last cell covered by its mark and arrow.
-
-        A fractional ``row`` draws the space between two rows.
-        """
+    def _lanes(self, row: float) -> _Line:
+        """Draw a row. A fractional ``row`` draws the space between two rows."""
         line, layout, glyphs = _Line(self.width), self.layout, self.glyphs
+        if not self.x:
+            return line
         for one in layout.segments:
             if one.first <= row < one.last:
                 glyph, style = (glyphs.lifeline, _STYLES[one.tone]) if one.is_up else (glyphs.dead, "dim")
@@ -559,23 +452,16 @@ class _Painter:
         for step in self.trace.steps[int(row) - 1 : int(row)]:
             if step.link and step.number == row:
                 self._link(line, *(self.x[name] for name in step.link), is_cut=step.is_fault)
-        marked = {mark.node: self._mark(line, mark) for mark in layout.marks if mark.row == row}
-        low, high = next(iter(marked.values()), (0, 0))
-        edge = high
+        marks = [mark for mark in layout.marks if mark.row == row]
+        for mark in marks:
+            self._mark(line, mark)
         for route in layout.routes:
             if route.end == row:
-                first, last = self._route(line, route, *marked.get(route.message.to, (0, 0)))
-                low, high = min(low, first), max(high, last)
-            elif (
-                route.sent == row
-                and route.message.sender == route.message.to
-                and marked
-                and high < self.width
-            ):
-                high = max(
-                    high, line.put(edge, glyphs.dash * (self._track(route) - edge) + glyphs.own_turn)[1]
-                )
-        return line, low, high
+                self._route(line, route)
+            elif route.sent == row and route.message.sender == route.message.to and marks:
+                start = self.x[route.message.sender] + 1
+                line.put(start, glyphs.dash * (self._track(route) - start) + glyphs.own_turn)
+        return line
 
     def _link(self, line: _Line, start: int, end: int, *, is_cut: bool) -> None:
         """Draw a link that is cut or heals, from the lifeline of its sender to that of its receiver."""
@@ -584,110 +470,46 @@ class _Painter:
         line.put(min(start, end) + 1, glyphs.lost * (abs(end - start) - 1), style)
         line.put(end - turn, glyphs.right if turn > 0 else glyphs.left, style)
         if is_cut:
-            line.put(end - 4 * turn, glyphs.cross, style)
+            line.put(end - 2 * turn, glyphs.cross, style)
 
-    def _max_state_width(self, node: str) -> int:
-        """Return the maximum width of a node's state label that leaves room for arrows."""
-        gaps = (abs(x - self.x[node]) for other, x in self.x.items() if other != node)
-        return min(gaps, default=self.width // 2) - 1
-
-    def _centred(self, line: _Line, node: str, words: str, style: str) -> tuple[int, int]:
-        """Write text centred on a node's lifeline."""
-        words = self.glyphs.cut(words, self._max_state_width(node))
-        return line.put(self.x[node] - cell_len(words) // 2, words, style)
-
-    def _mark(self, line: _Line, mark: Mark) -> tuple[int, int]:
+    def _mark(self, line: _Line, mark: Mark) -> None:
         colour = "red" if mark.is_crash else _STYLES[mark.tone]
         style = f"bold reverse {colour or 'red'}" if mark.is_blamed else f"bold {colour}".strip()
-        if self.is_compact:
-            return line.put(
-                self.x[mark.node], self.glyphs.cross if mark.is_crash else self.glyphs.circle, style
-            )
-        if not mark.text:
-            return self._centred(line, mark.node, self.glyphs.circle, style)
-        earlier = (one for one in self.layout.marks if one.node == mark.node and one.row < mark.row)
-        before = [one.text for one in earlier if one.text and not one.is_crash]
-        words = f"{self.glyphs.cross} {mark.text}" if mark.is_crash else mark.text
-        words = self.glyphs.cut(words, self._max_state_width(mark.node) - 2, before[-1] if before else "")
-        return self._centred(line, mark.node, f"[{words}]", style)
+        line.put(self.x[mark.node], self.glyphs.cross if mark.is_crash else self.glyphs.circle, style)
 
     def _track(self, route: Route) -> int:
-        """Return the cell of a message's track. A message to its own sender is routed around the state labels."""
-        node, room = route.message.sender, self._max_state_width(route.message.sender)
-        if self.is_compact:
-            track = min(route.track, _MAX_COMPACT_TRACKS - 1)
-            return self.x[node] + route.side * (1 + (node == route.message.to) + track)
-        if node == route.message.to:
-            widest = max((cell_len(mark.text) for mark in self.layout.marks if mark.node == node), default=0)
-            return self.x[node] + min(widest + 2, room) // 2 + 2 + route.track
-        return self.x[node] + route.side * (1 + min(route.track, room // 3))
+        """Return the cell of a message's track. A message to its own sender leaves room for its arrowhead."""
+        distance = 2 if route.message.sender == route.message.to else 1
+        return self.x[route.message.sender] + route.side * (distance + min(route.track, _MAX_TRACKS - 1))
 
-    def _route(self, line: _Line, route: Route, low: int, high: int) -> tuple[int, int]:
-        """Draw a message that crosses over to its receiver, or is lost on the way."""
-        glyphs, track = self.glyphs, self._track(route)
-        style = "red" if route.is_lost else ""
-        if not high:  # no mark: the network lost it, or the receiver is down
-            low, high = self.x[route.message.to], self.x[route.message.to] + 1
-        if route.message.sender == route.message.to:
-            head = glyphs.cross if route.is_lost else glyphs.left
-            words = f"{head}{glyphs.dash * (track - high - 1)}{glyphs.left_turn}"
-            words += "" if self.is_compact else f" {route.label}"
-            return low, line.put(high, glyphs.cut(words, self.width - high), style)[1]
-        size = (low - track if route.side > 0 else track + 1 - high) - 2  # without the turn and the head
+    def _route(self, line: _Line, route: Route) -> None:
+        """Draw a message that crosses over from its track to its receiver, or is lost on the way."""
+        glyphs, track, target = self.glyphs, self._track(route), self.x[route.message.to]
+        size = abs(target - track) - 2  # without the turn and the head
         if route.is_lost and self.trace.steps[route.end - 1].kind.effects.verb:
             size -= min(4, size // 4)
-        words = "" if self.is_compact else glyphs.cut(route.label, size, route.shared_prefix)
-        words = f" {words} " if words and cell_len(words) + 2 <= size else words
-        dashes = (glyphs.lost if route.is_lost else glyphs.dash) * (size - cell_len(words))
-        near, far = dashes[:1], dashes[1:]
-        if route.side > 0:
-            arrow = glyphs.right_turn + far + words + near + (glyphs.cross if route.is_lost else glyphs.right)
-            line.put(track, arrow, style)
-            return 0, high
-        arrow = (glyphs.cross if route.is_lost else glyphs.left) + near + words + far + glyphs.left_turn
-        line.put(track + 1 - cell_len(arrow), arrow, style)
-        return low, self.width
-
-    def _annotate(self, line: _Line, below: _Line, step: TraceStep, low: int, high: int) -> bool:
-        """Write a step's note beside its mark, or else on the line ``below``; return whether it is beside it."""
-        words, style = step.description, "italic red" if step.is_fault else "italic"
-        if not high:  # a step of the network
-            line.put(0, self.glyphs.rule * self.width, "magenta")
-            line.put(2, f" {self.glyphs.cut(words, self.width - 6)} ", "magenta")
-            return True
-        if step.message is not None:
-            unsent = enumerated(step.crashed_before_sending)
-            words = f"before sending {unsent}" if unsent else step.note
-            words = (
-                f"after writing {step.mark}, {words}".rstrip(", ") if step.crashed and step.mark else words
+        dashes, style = (glyphs.lost * size, "red") if route.is_lost else (glyphs.dash * size, "")
+        if target > track:
+            line.put(
+                track, glyphs.right_turn + dashes + (glyphs.cross if route.is_lost else glyphs.right), style
             )
-        words = self.glyphs.written(words.removeprefix(f"{step.node} "))
-        size = cell_len(words) + 2
-        if not words or high + size <= self.width:
-            line.put(high, f" {words} " if words else "", style)
-        elif size <= low:
-            line.put(low - size, f" {words} ", style)
         else:
-            words = self.glyphs.cut(words, self.width - 2)
-            below.put(self.x[step.node or ""] - cell_len(words) // 2 - 1, f" {words} ", style)
-            return False
-        return True
+            arrow = (glyphs.cross if route.is_lost else glyphs.left) + dashes + glyphs.left_turn
+            line.put(track + 1 - cell_len(arrow), arrow, style)
 
-    # The compact diagram.
+    # The text of the steps.
 
-    def _compact(self) -> Iterator[Text]:
-        if self.is_diagram:
-            yield from self._row(0, self._names())
+    def _start(self) -> Iterator[Text]:
+        """Yield the lines above the first step: the nodes and their roles, or else the initial values."""
+        if not self.trace.lifelines:
+            yield from self._row(0, self._in_columns("start", start_values(self.trace), "bold"))
+        elif self.trace.steps or self.trace.shadow:
+            yield from self._row(0, self._names() if self.x else iter(()))
         if roles := self.trace.initial_roles:
             start = ", ".join(f"{node} {calm(label, self.trace.initial)}" for node, label in roles.items())
             yield from self._lines_of(
                 f"at the start: {start}", "dim", " " * self.margin, " " * (self.margin + 2)
             )
-        for step in self.layout.shown():
-            if isinstance(step, range):
-                yield self._rule(describe_fold(self.trace, step))
-            else:
-                yield from self._row(step.number, self._compact_step(step))
 
     def _names(self) -> Iterator[Text]:
         """Yield the nodes' names above their lifelines: in one line if they fit, or else one below the other."""
@@ -702,20 +524,16 @@ class _Painter:
                     line.put(x, self.glyphs.lifeline, "dim")
             yield line.as_text()
 
-    def _compact_step(self, step: TraceStep) -> Iterator[Text]:
+    def _step(self, step: TraceStep) -> Iterator[Text]:
         """Yield a step's sentence and its changes beside the lifelines. A change starts a new line unless it fits."""
-        lanes = self.width if self.is_diagram else 0
-        room = self.page - self.margin - lanes
+        room = self.page - self.margin - self.width
         is_unrelated = step.number in self.trace.unrelated
         style = "red" if step.is_fault else "dim" if is_unrelated else ""
         texts = [Text(line, style) for line in self.glyphs.wrapped(self._with_fates(step), room, "", "  ")]
         blamed = (*self.trace.blamed_edits(step.number), *self.trace.blamed_writes(step.number))
         is_new = step.label and not (step.crashed or step.kind is Kind.RESTART or repeats_label(step))
-        changes = [
-            *step.edits,
-            *step.writes,
-            *([f"[{calm(step.label, self.trace.initial)}]"] if is_new else []),
-        ]
+        label = step.mark or (calm(step.label, self.trace.initial) if is_new else "")
+        changes = [*step.edits, *step.writes, *([f"[{label}]"] if label else [])]
         marked = _BLAMED_STYLE if step.number in self.highlighted else "cyan"
         styled = [(one, marked if one in blamed else "dim" if is_unrelated else "cyan") for one in changes]
         whole = Text(", ").join(Text(self.glyphs.written(one), style) for one, style in styled)
@@ -723,9 +541,11 @@ class _Painter:
             texts[0] = Text.assemble(texts[0], "   ", whole)
         else:
             texts += [Text.assemble("    ", line) for line in self._filled(styled, room - 4)]
+        texts += [
+            Text(line, _SOURCE_STYLE) for line in self.glyphs.wrapped(step.source, room, "    ", "      ")
+        ]
         for number, text in enumerate(texts):
-            left = self._lanes(step.number + number / len(texts))[0].as_text() if lanes else ""
-            yield Text.assemble(left, text, end="")
+            yield Text.assemble(self._lanes(step.number + number / len(texts)).as_text(), text, end="")
 
     def _with_fates(self, step: TraceStep) -> str:
         """Return a step's description, with a repeated delivery, the messages that vanish, and the source line."""
@@ -757,48 +577,25 @@ class _Painter:
             is_open = len(parts) == 1
         return lines
 
-    # The list of steps.
+    def _action(self, step: TraceStep) -> Iterator[Text]:
+        """Yield a step of a system without nodes, with the variables that it changed."""
+        changes = step.edits or [" ".join(self.layout.changes[step.number])]
+        style = _BLAMED_STYLE if step.number in self.highlighted else "bold"
+        yield from self._in_columns(step.description, changes, style)
 
-    def _list(self) -> Iterator[Text]:
-        """Yield each step as a sentence, beside its node's new state or, without nodes, the changed fields."""
-        changes = [" ".join(lines) for lines in self.layout.changes]
-        rows = {0: ("start", ", ".join(start_values(self.trace)), "bold")} if changes else {}
-        for step in self.trace.steps:
-            chip = f"[{step.mark or calm(step.label, self.trace.initial)}]" if step.label else ""
-            blamed = step.number in self.highlighted
-            beside = changes[step.number] if changes else chip
-            style = _BLAMED_STYLE if blamed and beside else "bold"
-            source = f" ({step.source})" if step.source else ""
-            rows[step.number] = (f"{step.description}{source}", beside, style)
-        width = self.page - self.margin - self.variables
-        left, right = (
-            max((cell_len(self.glyphs.written(row[column])) for row in rows.values()), default=0)
-            for column in (0, 1)
-        )
-        right = min(right, max(width // 2, width - left - 2))
-        edited = (cell_len(self.glyphs.written(one)) for step in self.trace.steps for one in step.edits)
-        is_stacked = bool(changes) and left > _MAX_LIST_INDENT and max(edited, default=0) >= right
-        left = min(left, width - right - 2)
+    def _in_columns(self, action: str, values: Sequence[str], style: str) -> Iterator[Text]:
+        """Yield an action with values on its right, or below it if the actions leave too little room."""
+        width, left = self.page - self.margin, self._action_width
+        items = [(value, style) for value in values]
+        if left > width // 2:
+            yield from (Text(line, end="") for line in self.glyphs.wrapped(action, width, "", "  "))
+            action, left = "", 4
+        lead = self.glyphs.written(action)
+        for text in self._filled(items, width - left):
+            yield Text.assemble(lead + " " * (left - cell_len(lead)), text, end="")
+            lead = ""
 
-        def lines(story: str, beside: str, style: str, edits: Sequence[str] = ()) -> Iterator[Text]:
-            if is_stacked:
-                yield from (Text(line, end="") for line in self.glyphs.wrapped(story, width, "", "  "))
-                for text in self._filled([(one, style) for one in edits or [beside]], width - 4):
-                    yield Text.assemble("    ", text, end="")
-                return
-            texts = [Text(line, style) for line in self.glyphs.wrapped(beside, right)]
-            if edits and len(texts) > 1:
-                texts = self._filled([(one, style) for one in edits], right)
-            for a, b in itertools.zip_longest(self.glyphs.wrapped(story, left), texts):
-                yield Text.assemble((a or "") + " " * (left + 2 - cell_len(a or "")), b or "", end="")
-
-        if changes:
-            values = start_values(self.trace)
-            yield from self._row(0, lines(*rows[0], values if len(values) > 1 else ()))
-        elif self.variables:
-            yield from self._row(0, iter(()))
-        for shown in self.layout.shown():
-            if isinstance(shown, range):
-                yield self._rule(describe_fold(self.trace, shown))
-            else:
-                yield from self._row(shown.number, lines(*rows[shown.number], shown.edits))
+    @cached_property
+    def _action_width(self) -> int:
+        actions = ["start", *(step.description for step in self.trace.steps)]
+        return max(cell_len(self.glyphs.written(action)) for action in actions) + 2

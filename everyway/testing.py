@@ -5,7 +5,7 @@
 >>> assert_holds(TwoPhaseCommit(), "agreement", crashes=1).statistics.states
 190
 
-A failing assertion raises ``CounterexampleFound``, with a one-line message and the run as a note. The pytest plugin
+A failing assertion raises ``CounterexampleFound``, with a short message and the run as a note. The pytest plugin
 saves its diagram.
 """
 
@@ -21,7 +21,7 @@ from types import ModuleType
 from typing import TYPE_CHECKING, Any, Unpack
 
 from everyway.api.check import run
-from everyway.api.report import Report
+from everyway.api.report import Report, is_safety
 from everyway.explorer import Check, CheckOptions, Finding, Outcome, Verdict
 from everyway.explorer.audit import ENGINE_FAULT
 from everyway.explorer.check import LIMIT_OPTIONS, Properties
@@ -93,16 +93,17 @@ class CounterexampleFound(AssertionError):
         self.explain = explain
         """Computes the explanation of the violation, which runs further checks. None if there is no trace."""
         if trace is not None and trace.requests is None:  # the message of a live test lists its schedule
-            self.add_note(_draw(trace))
+            self.add_note(_draw(trace, message))
 
 
-def _draw(trace: Trace) -> str:
+def _draw(trace: Trace, message: str) -> str:
     """Return a run as ``everyway check`` prints it, in characters that a traceback can show."""
     from everyway.counterexamples.terminal import FINE, Caption, TerminalDiagram
 
     encoding = getattr(sys.stderr, "encoding", None) or "utf-8"
     ascii_only = encodable(FINE.cross, encoding) != FINE.cross
-    caption = Caption(trace.title, trace.promise)
+    is_told = trace.sentence.rstrip(".").lower() in message.lower()
+    caption = Caption("" if is_told else trace.sentence)
     return (
         TerminalDiagram(trace, _NOTE_COLUMNS, ascii_only, encoding=encoding, caption=caption)
         .as_text()
@@ -149,7 +150,10 @@ def assert_holds(subject: Any, properties: Properties = None, **options: Unpack[
     # If no requested property has a counterexample, report implicit violations first: a programming error is the likely
     # cause of the other failures.
     has_run = any(one.outcome is Outcome.VIOLATED and one.path for one in _requested_verdicts(report))
-    verdicts = sorted(report.verdicts, key=lambda one: has_run or not is_implicit(one.property))
+    verdicts = sorted(
+        report.verdicts,
+        key=lambda verdict: (is_implicit(verdict.property) == has_run, not is_safety(verdict)),
+    )
     for wanted in (Outcome.VIOLATED, Outcome.UNKNOWN):
         for verdict in verdicts:
             if verdict.outcome is wanted:
@@ -254,7 +258,7 @@ def assert_survives(
         (one for standing in found.standings for one in standing.breaks), key=lambda b: b.length
     ):
         trace, steps = trace_of(one), counted(one.length, "step")
-        reason = f": {trace.sentence}" if trace is not None else ""
+        reason = _reason(one.verdict)
         name = one.verdict.property.name
         cause = f"by {one.combination.describe()}".replace("by no faults", "without faults", 1)
         raise CounterexampleFound(f"{name} is broken {cause} in {steps}{reason}", trace)
@@ -310,13 +314,13 @@ def assert_kept(
         )
     if replay.violation is not None:
         trace = replay.violation
-        raise CounterexampleFound(f"{trace.property} violated by this schedule: {trace.sentence}", trace)
+        raise CounterexampleFound(f"{trace.property} violated by this schedule", trace)
     if replay.is_conclusive:
         return
     report = _run_check(subject, promise, options)
     verdict = next((one for one in report.verdicts if one.outcome is Outcome.VIOLATED), report.verdicts[0])
     if verdict.outcome is Outcome.VIOLATED:
-        text = f"{_describe(report, verdict)}; the stored schedule no longer shows it, but another run does"
+        text = _describe(report, verdict, "; the stored schedule no longer shows it, but another run does")
         raise CounterexampleFound(text, _trace(report, verdict))
     for number, step in enumerate(schedule[replay.followed :], replay.followed + 1):
         if problem := unknown_name(report.system, step):
@@ -391,23 +395,27 @@ def _report_findings(system: TransitionSystem, findings: Sequence[Finding], *, s
         warnings.warn(NoticeWarning(f"{system}: {finding.text}", finding), stacklevel=3)
 
 
-def _describe(report: Report, verdict: Verdict) -> str:
-    """Return the failure in one line, and in a second one the fault of the engine if the audit found one."""
+def _describe(report: Report, verdict: Verdict, remark: str = "") -> str:
+    """Return the failure in one line, and below it the scope and any fault of the engine that the audit found."""
+    from everyway.reports.wording import describe_faults, describe_scope
+
+    scope = describe_scope(report.check, report.assumptions, describe_faults(report.system))
     faults = [one.text for one in report.notices if one.code == ENGINE_FAULT]
-    return "\n".join([_describe_verdict(report, verdict), *faults])
+    return "\n".join([_describe_verdict(verdict) + remark, *scope, *faults])
 
 
-def _describe_verdict(report: Report, verdict: Verdict) -> str:
+def _describe_verdict(verdict: Verdict) -> str:
     name = verdict.property.name
     if verdict.outcome is Outcome.UNKNOWN:
-        return f"{name} is unknown: {verdict.why}: {report.system}; {report.check.conditions}"
-    reason = f": {verdict.broken.reason}" if verdict.broken is not None and verdict.broken.reason else ""
-    steps = ""
-    if verdict.length is not None:
-        steps = f" in {counted(verdict.length, 'step')}"
+        return f"{name} is unknown: {verdict.why}"
     if verdict.property.kind is PropertyKind.POSSIBLE:
-        return f"{name} is not possible{reason}: {report.system}; {report.check.conditions}"
-    return f"{name} violated{steps}{reason} ({report.system}; {report.check.conditions})"
+        return f"{name} is not possible{_reason(verdict)}"
+    steps = "" if verdict.length is None else f" in {counted(verdict.length, 'step')}"
+    return f"{name} violated{steps}{_reason(verdict)}"
+
+
+def _reason(verdict: Verdict) -> str:
+    return f": {verdict.broken.reason}" if verdict.broken is not None and verdict.broken.reason else ""
 
 
 def _trace(report: Report, verdict: Verdict) -> Trace | None:

@@ -15,7 +15,7 @@ from typing import Any
 
 from attrs import frozen
 
-from everyway.counterexamples.parts import Location, with_value
+from everyway.counterexamples.parts import Location, values_of, with_value
 from everyway.invariants.property import Property, PropertyKind
 from everyway.invariants.temporal import has_goal
 from everyway.language.action import Action, Kind, is_fault
@@ -167,6 +167,21 @@ class Experiments:
         except Exception:  # the altered state may be unreachable, so the model need not cope with it
             return None
         return self._continue(altered, self.actions[number + 1 :], [])
+
+    @cached_property
+    def pending_writes(self) -> list[tuple[Any, dict[Location, Any]]]:
+        """The steps that the run has enabled but not taken, without faults, each with what it would write."""
+        try:
+            at_start = [action for action, _ in self.system.steps(self.states[0])]
+            steps = sorted(self.system.steps(self.states[-1]), key=lambda step: str(step[0]))
+        except Exception:  # the search need not have expanded the last state
+            return []
+        old = values_of(self.states[-1])
+        return [
+            (action, {at: new for at, new in values_of(after).items() if old.get(at, new) != new})
+            for action, after in steps
+            if not is_fault(action) and action not in at_start
+        ]
 
     def preempts(self, number: int, first: Action) -> bool:
         """Return whether the delivery in a step would be ignored if another one came first."""

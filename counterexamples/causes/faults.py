@@ -140,7 +140,8 @@ def early_timeout(run: Run) -> list[RootCause]:
     for number in sorted(timeouts, key=run.lateness, reverse=True)[:MAX_TIMEOUTS]:
         step, rest = run.step(number), run.actions(run.after(number))
         awaited = [delivery_of(run.envelope(message)) for message in _awaited_messages(run, step)]
-        if run.experiments.avoidance(number - 1, [*awaited, *rest], last=step.action):
+        plans = [[*awaited, *rest], rest] if awaited else [rest]
+        if any(run.experiments.avoidance(number - 1, plan, last=step.action) for plan in plans):
             return [RootCause(number, _name_timeout(run, step), True)]
     return []
 
@@ -164,21 +165,28 @@ def _starts_the_run(run: Run, timeout: TraceStep) -> bool:
 
 
 def _awaited_messages(run: Run, timeout: TraceStep) -> list[TraceMessage]:
-    """Return the messages that were in flight, from a node that a timeout waited for, when it fired."""
-    awaited = re.split(r", | and ", timeout.note.partition("nothing from ")[2])
-    return [
+    """Return the messages in flight to a node when its timeout fired, or else its own requests in flight.
+
+    If the timeout says which nodes it awaits, only messages from and to those count.
+    """
+    awaited = timeout.note.partition("nothing from ")[2]
+    peers = re.split(r", | and ", awaited) if awaited else [line.node for line in run.recording.lifelines]
+    flying = [
         message
         for message in run.messages
-        if message.to == timeout.node and message.sender in awaited and message.copy_of is None
-        if 0
-        < message.sent_by
-        < timeout.number
-        < (message.delivered_by or message.lost_by or len(run.steps) + 1)
+        if message.copy_of is None and 0 < message.sent_by < timeout.number
+        if timeout.number < (message.delivered_by or message.lost_by or len(run.steps) + 1)
+    ]
+    incoming = [message for message in flying if message.to == timeout.node and message.sender in peers]
+    return incoming or [
+        message for message in flying if message.sender == timeout.node and message.to in peers
     ]
 
 
 def _name_timeout(run: Run, timeout: TraceStep) -> str:
     text = f"the early timeout of {timeout.node}"
     if awaited := _awaited_messages(run, timeout):
-        text += f", which fires while {name_of(awaited[-1])} from {awaited[-1].sender} is in flight"
+        message = awaited[-1]
+        way = f"from {message.sender}" if message.to == timeout.node else f"to {message.to}"
+        text += f", which fires while {name_of(message)} {way} is in flight"
     return text

@@ -15,8 +15,8 @@ from typing import Any
 
 from everyway.counterexamples.labels import describe_changes, describe_values, is_built_in
 from everyway.counterexamples.parts import Location, with_value
-from everyway.counterexamples.story import describe_disabled, told
-from everyway.counterexamples.trace import RootCause
+from everyway.counterexamples.story import describe_disabled, name_event, told
+from everyway.counterexamples.trace import RootCause, TraceStep
 from everyway.inspection.source import definition_of
 from everyway.language.action import Action
 from everyway.language.semantics.runs import (
@@ -68,13 +68,25 @@ def _point_of_no_return(run: Run) -> list[RootCause]:
             if path := experiments.goals.path_from([before]):
                 if len(path) == 1:  # the step has only begun something that does not end
                     break
-                other, after = path[1]
-                changes = ", ".join(describe_changes(other, before, after))
-                instead = told(other, experiments.system) + (f" ({changes})" if changes else "")
-                return [RootCause(number, f"the goal was still reachable by “{instead}” instead")]
+                return [RootCause(number, _describe_wrong_turn(run, step, path))]
     except Exception:  # too many states, or the model fails beyond its boundary
         pass
     return []
+
+
+def _describe_wrong_turn(run: Run, step: TraceStep, path: Sequence[Transition]) -> str:
+    """Say how a step that makes the goal unreachable differs from a path that reaches it."""
+    if step.is_ignored:
+        own = [action for action, _ in path[1:] if action.node == step.node and is_handled(action)]
+        for enabling, action in itertools.pairwise(own):
+            if action.envelope == step.action.envelope:
+                return (
+                    f"{step.node} ignores {name_event(action)}, which arrives before {name_event(enabling)}"
+                )
+    (_, before), (other, after) = path[:2]
+    changes = ", ".join(describe_changes(other, before, after))
+    instead = told(other, run.experiments.system) + (f" ({changes})" if changes else "")
+    return f"it makes the goal unreachable, unlike “{instead}”"
 
 
 def _lasting_writes(run: Run) -> list[Location]:

@@ -37,7 +37,9 @@ def races(run: Run, *, has_faults: bool) -> list[RootCause]:
     """Return the steps of the race that best explains a violation; none if no order matters."""
     lost_update = list(itertools.islice(_lost_updates(run), 1))
     found = lost_update or _stale_read_or_overtaking(run, has_faults=has_faults)
-    return found if found or not run.experiments.needs_overlap else _decisive_order(run)
+    if found or not run.experiments.needs_overlap:
+        return found
+    return _decisive_order(run) or ([] if has_faults else _pending_write(run))
 
 
 def _swap(run: Run, first: int, second: int) -> Avoidance | None:
@@ -202,6 +204,51 @@ def _describe_overtaking(run: Run, older: TraceMessage, newer: TraceMessage) -> 
     if rival == newer.delivered_by:
         return RootCause(number, text)
     return RootCause(number, f"{text}, and the latter would be harmless before step {rival}", after=rival)
+
+
+# A write that the run ends without.
+
+
+def _pending_write(run: Run) -> list[RootCause]:
+    """Return the second of two equal checks of a value, if the write that follows from the first would have failed it.
+
+    A shortest run ends as soon as both have passed the check, so that write is not one of its steps.
+    """
+    experiments, flow = run.experiments, run.flow
+    if experiments.is_stuck or experiments.has_code:
+        return []
+    for first, second in itertools.islice(_repeated_steps(run), MAX_PAIRS):
+        later = [number for number in run.after(second) if second in flow.sources(number)]
+        earlier = [number for number in run.after(second) if number not in later]
+        for write, values in experiments.pending_writes:
+            for location, new in values.items():
+                old = flow.values[second].get(location)
+                if (
+                    location[0] not in ("", run.step(second).node)
+                    or flow.values[first - 1].get(location) != old
+                ):
+                    continue
+                if not (flow.depends(first, location, new) and flow.depends(second, location, new)):
+                    continue
+                plan = [*run.actions(earlier), write, *run.actions([second, *later])]
+                if experiments.avoidance(second - 1, plan, required=write):
+                    text = (
+                        f"{run.actor(second)} reads {describe_values(location[1], old, new)} as step {first} did, "
+                        f"before {name_event(write)} writes {describe_values(location[1], new, old)}"
+                    )
+                    return [RootCause(second, text, after=first)]
+    return []
+
+
+def _repeated_steps(run: Run) -> Iterator[tuple[int, int]]:
+    """Yield the pairs of steps that run the same handler or action, the latest first."""
+    code = {
+        step.number: getattr(step.action, "handler", None) or getattr(step.action, "name", None)
+        for step in run.steps
+    }
+    for second, first in itertools.combinations(reversed(code), 2):
+        if code[first] and code[first] == code[second]:
+            yield first, second
 
 
 # Any other order.

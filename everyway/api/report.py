@@ -23,6 +23,7 @@ from everyway.explorer import (
 from everyway.explorer.check import find_property
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.vacuity import assumptions, notices
+from everyway.invariants.property import PropertyKind
 from everyway.language import UsageError
 from everyway.support.errors import ModelError
 from everyway.support.output_files import write_file
@@ -43,6 +44,11 @@ MIN_STAGE_SHARE, MIN_STAGE_SECONDS = 0.015, 0.15
 """The minimum time for each stage of an explanation, even past the time limit: this share of it plus these seconds."""
 DRAWING_SHARE = 0.1
 """Drawing is aborted when a time limit is exceeded by this share of it."""
+
+
+def is_safety(verdict: Verdict) -> bool:
+    """Return whether a verdict is about an invariant or a step property. Reports show such a violation first."""
+    return verdict.property.kind in (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.EVERY_STEP)
 
 
 @frozen
@@ -131,11 +137,15 @@ class Report(OldReportAttributes):
         )
 
     def shown(self) -> Verdict | None:
-        """Return the verdict that ``draw`` shows: the shortest counterexample, else the shortest witness, else None."""
+        """Return the verdict that ``draw`` shows: the shortest counterexample, safety first; else a witness or None."""
         drawn = [verdict for verdict in self.verdicts if verdict.path is not None]
         return min(
             drawn,
-            key=lambda verdict: (verdict.outcome is not Outcome.VIOLATED, verdict.length or 0),
+            key=lambda verdict: (
+                verdict.outcome is not Outcome.VIOLATED,
+                not is_safety(verdict),
+                verdict.length or 0,
+            ),
             default=None,
         )
 

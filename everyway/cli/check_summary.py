@@ -8,11 +8,10 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from everyway.api.report import Report
+from everyway.api.report import Report, is_safety
 from everyway.explorer import Outcome, Verdict
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.vacuity import Unused
-from everyway.invariants.property import PropertyKind
 from everyway.language import System
 from everyway.reports.check_json import as_json
 from everyway.reports.wording import (
@@ -35,7 +34,8 @@ from .terminal import console, print_json
 if TYPE_CHECKING:
     from rich.console import Console
 
-_SAFETY_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.EVERY_STEP)
+MIN_STATES_FOR_NOTICES = 1_000
+"""In a search that a limit stops earlier, it is no news that something has not happened yet."""
 
 
 @contextmanager
@@ -80,6 +80,7 @@ def printing_report(
             **coverage,
             **(_details(report) if options.verbose else {}),
             **_findings(report),
+            "runs": _other_runs(report) if runs and not options.verbose else [],
             **(advice or {}),
         },
         verdict=_conclusion(report) + (f"; {caveat}" if caveat else ""),
@@ -91,13 +92,20 @@ def printing_report(
 
 
 def _runs(report: Report, *, is_verbose: bool) -> Iterator[ShownRun]:
-    """Yield the shortest counterexample, which pictures show too; if verbose, all of them."""
+    """Yield the first counterexample, which pictures show too; if verbose, all of them."""
     for verdict, _ in violations(report)[: None if is_verbose else 1]:
         from everyway.api.explanation import explain_variant  # a passing check does not load this
 
         trace = report.trace(verdict)
         explanation = report.explanation(verdict, trace) if is_verbose else explain_variant(report.check)
         yield ShownRun(verdict, trace, explanation)
+
+
+def _other_runs(report: Report) -> list[str]:
+    """Say how to see the violations that are not drawn."""
+    return (
+        ["-v shows the run of each violation, and -p NAME that of one"] if len(violations(report)) > 1 else []
+    )
 
 
 def _result(report: Report, verdict: Verdict, out: Console, *, is_verbose: bool) -> ResultLine:
@@ -114,7 +122,7 @@ def _established(report: Report, verdict: Verdict) -> str:
     depth = report.check.limits.max_depth
     if depth is None or report.stopped_by != StopReason.MAX_DEPTH:
         return "unknown"
-    if verdict.property.kind not in _SAFETY_KINDS:
+    if not is_safety(verdict):
         return "needs longer runs"
     return f"no violation within {counted(depth, 'step')}"
 
@@ -127,9 +135,14 @@ def _coverage(report: Report, *, is_verbose: bool) -> Sections:
 
 def _findings(report: Report) -> Sections:
     is_final = report.is_complete or report.stopped_by == StopReason.AUDIT
+    is_news = (
+        is_final
+        or report.stopped_by == StopReason.WALKS
+        or report.statistics.states >= MIN_STATES_FOR_NOTICES
+    )
     return {
         "assumes": other_assumptions(report.assumptions),
-        "notice" if is_final else "so far": [finding.text for finding in report.notices],
+        "notice" if is_final else "so far": [finding.text for finding in report.notices] if is_news else [],
     }
 
 

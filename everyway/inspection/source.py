@@ -71,14 +71,17 @@ class SourceFile:
 
     @cached_property
     def _codes_under_pytest(self) -> set[CodeType]:
-        """The code of a test module, in which pytest has rewritten the assertions."""
+        return set(self._compile(self.parse_as_test()))
+
+    def parse_as_test(self) -> ast.Module:
+        """Return a new syntax tree with the assertions as pytest rewrites them; an empty one outside pytest."""
         rewrite = sys.modules.get("_pytest.assertion.rewrite")
         if rewrite is None:
-            return set()
+            return ast.Module([], [])
         tree = self.parse()
         with warnings.catch_warnings(action="ignore"):
             rewrite.rewrite_asserts(tree, self.text.encode(), self.name)
-        return set(self._compile(tree))
+        return tree
 
     @cached_property
     def _codes_in_a_notebook(self) -> set[CodeType]:

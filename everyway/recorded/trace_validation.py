@@ -88,6 +88,11 @@ class LogReport:
     reader: StepReader = field(repr=False)
     """How the lines were read."""
 
+    def __repr__(self) -> str:
+        return (
+            f"<logs of {self.system}: {self.outcome.value}, {self.explained} of {self.lines} lines explained>"
+        )
+
     def __bool__(self) -> bool:
         return true_with_warning(self.outcome is Outcome.HOLDS, self.outcome.value, "use assert_explained")
 

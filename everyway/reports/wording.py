@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import attrs
 
-from everyway.api.report import Report
+from everyway.api.report import Report, is_safety
 from everyway.explorer import Check, CountedAction, Finding, Outcome, Path, Verdict
 from everyway.explorer.control.memory import format_size
 from everyway.explorer.control.stop_reason import StopReason
@@ -74,9 +74,9 @@ def _describe_temporal_verdict(verdict: Verdict, states: str) -> str:
 
 
 def violations(report: Report) -> list[tuple[Verdict, list[str]]]:
-    """Return the violations to draw, shortest first, each with the names of all properties that its path violates."""
+    """Return the violations to draw, safety and shortest first, each with the properties that its path violates."""
     by_path: dict[Path, tuple[Verdict, list[str]]] = {}
-    for verdict in report.verdicts:
+    for verdict in sorted(report.verdicts, key=is_safety, reverse=True):
         if verdict.outcome is Outcome.VIOLATED and verdict.path is not None:
             try:
                 by_path.setdefault(verdict.path, (verdict, []))[1].append(verdict.property.name)
@@ -86,7 +86,7 @@ def violations(report: Report) -> list[tuple[Verdict, list[str]]]:
                     f"Use a string or a tuple as the action.",
                     code="mutable-value",
                 ) from None
-    return sorted(by_path.values(), key=lambda drawn: drawn[0].length or 0)
+    return sorted(by_path.values(), key=lambda drawn: (not is_safety(drawn[0]), drawn[0].length or 0))
 
 
 def describe_violation(trace: Trace, faults: str = "") -> str:
@@ -222,6 +222,8 @@ def describe_coverage(report: Report) -> Iterator[str]:
         yield f"the whole space under these bounds{boundary}" + (
             ", for every timing that they allow" if report.check.timing else ""
         )
+    elif report.stopped_by == StopReason.DECIDED:
+        yield f"not the whole space: {report.stopped}"
     yield from describe_limits(report)
     if report.statistics.engine != "reduced":
         for kind, budget in fault_budgets(report.system):
@@ -232,7 +234,7 @@ def describe_coverage(report: Report) -> Iterator[str]:
 
 def describe_limits(report: Report) -> Iterator[str]:
     """Yield what a search has left open, and how to get further."""
-    if not report.is_complete:
+    if not report.is_complete and report.stopped_by != StopReason.DECIDED:
         yield f"not the whole space: {report.stopped}"
         if report.growth:
             yield str(report.growth)

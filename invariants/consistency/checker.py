@@ -39,6 +39,9 @@ class Judgement:
     answers: tuple[Any, ...] = field(default=(), eq=False)
     """For linearizability, the results that the stuck operation could have had after ``order``."""
 
+    def __repr__(self) -> str:
+        return "<consistent>" if self.ok else f"<inconsistent: {self.explanation}>"
+
     def __bool__(self) -> bool:
         return self.ok
 

@@ -347,7 +347,14 @@ _REPLACEMENTS: dict[Any, Any] = {id: lambda value: ~id(value), hash: _changed_ha
 
 
 def _instrument(source: SourceFile) -> ast.Module:
-    tree = source.parse()
+    return _instrument_tree(source.parse())
+
+
+def _instrument_test(source: SourceFile) -> ast.Module:
+    return _instrument_tree(source.parse_as_test())
+
+
+def _instrument_tree(tree: ast.Module) -> ast.Module:
     _Instrumenter(discarded_expressions(tree)).visit(tree)
     return tree
 
@@ -355,8 +362,8 @@ def _instrument(source: SourceFile) -> ast.Module:
 def instrumented_code(function: FunctionType) -> CodeType | None:
     """Return a function's instrumented code; None if its source is not available."""
     code = function.__code__
-    found = recompile(code, _instrument)
-    # pytest adds variables when it rewrites an assertion, whose message the instrumented code would not reproduce.
+    # A failed assertion must keep the message that pytest gives it.
+    found = recompile(code, _instrument_test if "@pytest_ar" in code.co_names else _instrument)
     if found is None or found.co_varnames != code.co_varnames:
         return None
     function.__globals__[HOOKS] = sys.modules[__name__]
@@ -382,6 +389,9 @@ class _Instrumenter(ast.NodeTransformer):
         return changed
 
     def visit_Call(self, node: ast.Call) -> ast.AST:
+        match node.func:
+            case ast.Attribute(value=ast.Name(id="@pytest_ar" | "@py_builtins")):
+                return node  # pytest words a failed assertion, and inspects this frame for it
         self.generic_visit(node)
         if isinstance(node.func, ast.Name) and node.func.id in _FRAME_FUNCTIONS:
             return node

@@ -86,6 +86,9 @@ class Proof:
     """Whether some state satisfies the axioms and the initial condition; None if z3 could not decide."""
     seconds: float
 
+    def __repr__(self) -> str:
+        return f"<induction: {self.outcome.value}, {len(self.refuted)} of {len(self.obligations)} obligations refuted>"
+
     @property
     def outcome(self) -> Outcome:
         """Proved if every obligation is; refuted if one is; otherwise unknown."""

@@ -50,7 +50,7 @@ def test_exit_code_is_one_when_a_promise_is_violated(everyway):
     result = everyway(*BROKEN)
     assert result.exit_code == 1
     assert "agreement: violated in 8 steps: C committed although P1 aborted" in result.stdout
-    assert "  No two nodes decide differently" in result.stdout
+    assert "  Expected: No two nodes decide differently" in result.stdout
     assert "a shorter schedule may exist" in result.stdout
     assert "┃" not in everyway(*BROKEN, "--quiet").stdout
 

@@ -34,8 +34,8 @@ BLOCKING = """\
 no early timeouts; messages may be reordered; no resend while in flight
 
 ✗ non-blocking: violated in 2 steps: P1 waits for ever while C is down.
-  Every participant that is up can decide, even if crashed or cut-off nodes
-  never come back.
+  Expected: Every participant that is up can decide, even if crashed or cut-off
+  nodes never come back.
 
      C   P1  P2
 > 1  ✗   ┃   ┃  C asks for votes, but crashes before sending prepare to P2
@@ -161,12 +161,22 @@ def test_nothing_is_called_shorter_where_no_schedule_is_shown(everyway):
     assert "shorter" not in text
 
 
-def test_an_incomplete_search_reports_no_notices(everyway):
+def test_an_incomplete_search_reports_no_notices(everyway, monkeypatch):
     whole = everyway("check", "2pc", "--crashes", "0", "-v").stdout
     assert "\nunused    " in whole
     part = everyway("check", "2pc", "--max-states", "5").stdout
+    assert "\nso far    " not in part
+    monkeypatch.setattr("everyway.cli.check_summary.MIN_STATES_FOR_NOTICES", 5)
+    part = everyway("check", "2pc", "--max-states", "5").stdout
     assert "\nso far    " in part
     assert "\nnotice    " not in part
+
+
+def test_a_safety_violation_is_drawn_before_a_shorter_trap(everyway):
+    text = everyway("check", "3pc", "--variant", "as-noted", "--losses", "1").stdout
+    assert re.findall(r"✗ (.*): violated in", text)[0] == "agreement"
+    assert "✗ non-blocking: violated in 5 steps" in text
+    assert "-v shows the run of each violation" in text
 
 
 def test_a_model_without_promises_says_so(everyway, switches_without_promises):

@@ -36,7 +36,7 @@ def test_a_step_of_code_shows_its_task_and_its_line(webhooks):
         ("webhook id=evt_2… ends", "return 200"),
         ("cancelled → 200", deliver),
     ]
-    assert re.search(rf"faulty_models.py:\d+ {re.escape(update)}", to_text(webhooks))
+    assert re.search(rf"faulty_models.py:\d+ {re.escape(update)}", to_text(webhooks, 120))
 
 
 def test_the_rows_of_a_query_are_shown_with_the_step_that_wrote_them(webhooks):
@@ -198,10 +198,10 @@ def test_shared_variables_stand_beside_the_changed_fields():
 
 MIGRATION = """\
      app migrator
-> 1  ┃   ●  migrator: read   row None → 0
-  2  ●   ┃  app: write   old = 1, last = 1
-> 3  ┃   ●  migrator: copy   new = 0
-> 4  ┃   ●  migrator: cut_over   flag = new"""
+> 1  ┃   ●  migrator: read (faulty_models.py:48)   row None → 0
+  2  ●   ┃  app: write (:37)   old = 1, last = 1
+> 3  ┃   ●  migrator: copy (:53)   new = 0
+> 4  ┃   ●  migrator: cut_over (:59)   flag = new"""
 
 
 def test_no_texts_overlap_in_the_picture(webhooks):

@@ -246,5 +246,5 @@ class Workshop(Shared):
 def test_a_deadlock_is_dated_to_the_step_after_which_it_was_certain():
     report = check(Workshop())
     assert [(fact.step, fact.text) for fact in report.trace(report.shown()).obstacles] == [
-        (1, "the goal was still reachable by “choose (route None → long)” instead")
+        (1, "it makes the goal unreachable, unlike “choose (route None → long)”")
     ]

@@ -4,7 +4,6 @@ import io
 import re
 
 import pytest
-from attrs import evolve
 from rich.cells import cell_len
 from rich.console import Console
 from rich.panel import Panel
@@ -66,22 +65,20 @@ x C committed although P1 and P2 aborted.
   3PC with a failure detector, 2 participants - 13 steps - 1 crash, 1 restart -
   1 duplicate - shortest under crashes <= 1
 
-              C                            P1                         P2
-         coordinator                   participant                participant
-  1        [Wait] acts                      |                          |
-  2           |:`--------- can-commit? ->[Ready]                       |
-  3           |`------------------------------------- can-commit? ->[Ready]
-  4           o<- yes ---------------------'|                         :|
-  5      [x crashed]<- yes -------------------------------------------'|
-      before sending pre-commit to P2       |                          |
-  6           .`--------- pre-commit ->[Precommit]                     |
-  7           .x~ ack lost ~~~~~~~~~~~~~~~~'|                          |
-  8           .                             |           suspects C [Aborted]
-  9  == abort is copied ========================================================
- 10           .                         [Aborted]<- abort -----------':|
- 11           .             already aborted o<- abort (again) --------'|
- 12      [Precommit] restarts               |                          |
- 13      [Committed] C's timer fires        |                          |
+     C     P1   P2
+  1  o     |    |  C acts   [Wait]
+  2  |:`-->o    |  P1 receives can-commit? from C   [Ready]
+  3  |`-------->o  P2 receives can-commit? from C   [Ready]
+  4  o<---'|   :|  C receives yes from P1
+  5  x<--------'|  C receives yes from P2
+  6  .`--->o    |  P1 receives pre-commit from C   [Precommit]
+  7  .x~~~'|    |  ack arrives at a node that is down
+  8  .     |    o  P2 suspects C   [Aborted]
+  9  .     |  : |  abort is copied
+ 10  .     o<-':|  P1 receives abort from P2   [Aborted]
+ 11  .     o<--'|  P1 receives abort from P2 (again)
+ 12  o     |    |  C restarts
+ 13  o     |    |  C's timer fires   [Committed]
 """
 
 
@@ -94,12 +91,14 @@ FAR_EAST = """\
   安全性。
   東京 · 4 steps
 
-              東京                                  Zoë
-              領導                                leader
-  1         [候補者] acts                            ┃
-  2             ┃│╰─────────── 投票してください ─▶[賛成]
-  3             ┃╰── e\N{COMBINING ACUTE ACCENT}lan \\x1b[31mred\\x1b[0m\\nnext ─▶● 無視
-  4   [指導者指導者指導者]◀─ 票 ────────────────────╯┃
+     東京  Zoë
+  1  ●     ┃  東京 acts   [候補者]
+  2  ┃│╰──▶●  Zoë receives 投票してください from 東京
+     ┃│   │┃      [賛成]
+  3  ┃╰───▶●  Zoë receives élan \\x1b[31mred\\x1b[0m next from
+     ┃    │┃    東京
+  4  ●◀───╯┃  東京 receives 票 from Zoë
+     ┃     ┃      [指導者指導者指導者]
 """
 
 
@@ -113,13 +112,13 @@ CROWD_OF_8 = """\
   a crowd of 8 · 9 steps
 
   1  N7 acts
-  2  N1 receives append from N7  [Voted]
-  3  N8 acts                     [Voted]
-  4  N4 receives ok from N8      [Candidate]
+  2  N1 receives append from N7   [Voted]
+  3  N8 acts   [Voted]
+  4  N4 receives ok from N8   [Candidate]
   5  N7 receives append from N8
-  6  N7 receives ok from N4      [Voted]
-  7  N4 receives append from N4  [Voted]
-  8  N5 receives append from N7  [Candidate]
+  6  N7 receives ok from N4   [Voted]
+  7  N4 receives append from N4   [Voted]
+  8  N5 receives append from N7   [Candidate]
   9  N6 receives ok from N5
 
      Still in flight: append from N7 to N7, request-vote from N7 to N1, vote
@@ -128,8 +127,8 @@ CROWD_OF_8 = """\
 """
 
 
-@pytest.mark.parametrize(("nodes", "is_diagram"), [(2, True), (4, True), (6, True), (7, False), (8, False)])
-def test_up_to_six_nodes_fit_in_80_columns(nodes, is_diagram):
+@pytest.mark.parametrize(("nodes", "is_diagram"), [(2, True), (4, True), (6, True), (7, True), (8, False)])
+def test_up_to_seven_nodes_fit_in_80_columns(nodes, is_diagram):
     assert ("┃" in to_text(crowd(nodes, 12, 3))) is is_diagram
     assert "┃" in to_text(crowd(nodes, 12, 3), 140)
 
@@ -153,27 +152,14 @@ JUGS = """\
 """
 
 
-def test_a_note_keeps_its_distance_from_the_next_lifeline():
-    script = Script(dict.fromkeys("AB", "node"), dict.fromkeys("AB", "idle"))
-    script.time_out("A", None, "x" * 34)
-    script.steps[0] = evolve(script.steps[0], text="x" * 12)
-    lines = to_text(script.trace("Odd", "a test", "Odd.", "Odd."), 60).splitlines()
-    assert lines[6].split("●")[1].startswith(f" {'x' * 12} ")
-
-
 def test_messages_to_oneself_stay_beside_the_column():
     lines = to_text(lone_node(), 60).splitlines()
-    assert [line[5:].strip() for line in lines[6:10]] == [
-        "[Busy]──╮╮╮ acts",
-        "●◀─────╯ tick",
-        "[Done]◀──╯ tock",
-        "┃✗───╯ never lost",
-    ]
+    assert [line.split()[1] for line in lines[5:9]] == ["●─╮╮╮", "●◀──╯", "●◀─╯", "┃✗╯"]
 
 
 def test_only_blamed_states_are_in_reverse_video():
     reversed_text = [piece.text for piece in segments(election()) if piece.style and piece.style.reverse]
-    assert reversed_text == ["[Leader t1]", "[Leader t1]"]
+    assert reversed_text == ["●", "●"]
 
 
 def test_red_is_for_faults_and_the_violation():
@@ -181,7 +167,7 @@ def test_red_is_for_faults_and_the_violation():
         piece.text for piece in segments(three_phase_commit()) if piece.style and "red" in str(piece.style)
     ]
     assert red[0] == "✗ P3 committed although C, P1 and P2 aborted."
-    assert [" lost" in text for text in red[1:]] == [True, True]
+    assert red[1:] == ["✗╌╌╌╌╌╌╌╌╌╯", "ack is lost", "╰╌╌╌╌╌╌╌╌✗", "abort is lost"]
 
 
 def test_a_witness_is_green():

@@ -66,26 +66,25 @@ THREE_PHASE_COMMIT = """\
   3PC, 3 participants · 18 steps · 2 messages lost · 2 timeouts · shortest under
   losses ≤ 2, late timeouts
 
-           C                    P1                 P2                 P3
-      coordinator           participant        participant        participant
-  1     [Wait] acts              ┃                  ┃                  ┃
-  2        ┃││╰ can-commit? ─▶[Ready]               ┃                  ┃
-  3        ┃│╰──────────────────── can-commit? ─▶[Ready]               ┃
-  4        ┃╰──────────────────────────────────────── can-commit? ─▶[Ready]
-  5        ●◀─ yes ─────────────╯┃                 │┃                 │┃
-  6        ●◀─ yes ────────────────────────────────╯┃                 │┃
-  7   [Precommit]◀─ yes ──────────────────────────────────────────────╯┃
-  8        ┃││╰ pre-commit ▶[Precommit]             ┃                  ┃
-  9        ┃│╰─────────────────── pre-commit ─▶[Precommit]             ┃
- 10        ┃╰─────────────────────────────────────── pre-commit ─▶[Precommit]
- 11        ┃    ✗╌ ack lost ╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╯┃
- 12        ●◀─ ack ─────────────╯┃                 │┃                  ┃
- 13        ●◀─ ack ────────────────────────────────╯┃                  ┃
- 14    [Aborted] C's timer fires ┃                  ┃                  ┃
- 15        ┃││╰╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌ abort lost ╌✗    ┃
- 16        ┃│╰────── abort ─▶[Aborted]              ┃                  ┃
- 17        ┃╰────────────────────────── abort ─▶[Aborted]              ┃
- 18        ┃                     ┃               P3's timer fires [Committed]
+     C      P1  P2  P3
+  1  ●      ┃   ┃   ┃  C acts   [Wait]
+  2  ┃││╰──▶●   ┃   ┃  P1 receives can-commit? from C   [Ready]
+  3  ┃│╰───────▶●   ┃  P2 receives can-commit? from C   [Ready]
+  4  ┃╰────────────▶●  P3 receives can-commit? from C   [Ready]
+  5  ●◀────╯┃  │┃  │┃  C receives yes from P1
+  6  ●◀────────╯┃  │┃  C receives yes from P2
+  7  ●◀────────────╯┃  C receives yes from P3   [Precommit]
+  8  ┃││╰──▶●   ┃   ┃  P1 receives pre-commit from C   [Precommit]
+  9  ┃│╰───────▶●   ┃  P2 receives pre-commit from C   [Precommit]
+ 10  ┃╰────────────▶●  P3 receives pre-commit from C   [Precommit]
+ 11  ┃   ✗╌╌╌╌╌╌╌╌╌╯┃  ack is lost
+ 12  ●◀────╯┃  │┃   ┃  C receives ack from P1
+ 13  ●◀────────╯┃   ┃  C receives ack from P2
+ 14  ●      ┃   ┃   ┃  C's timer fires   [Aborted]
+ 15  ┃││╰╌╌╌╌╌╌╌╌✗  ┃  abort is lost
+ 16  ┃│╰───▶●   ┃   ┃  P1 receives abort from C   [Aborted]
+ 17  ┃╰────────▶●   ┃  P2 receives abort from C   [Aborted]
+ 18  ┃      ┃   ┃   ●  P3's timer fires   [Committed]
 """
 
 
@@ -99,38 +98,28 @@ ELECTION = """\
   Raft election, votes kept in memory only · 11 steps · 1 crash, 1 restart · 1
   duplicate · 1 partition · early timeouts
 
-             A                             B                           C
-          server                        server                      server
-  1   [Candidate t1] A's timer fires       ┃                           ┃
-  2          ┃│╰── request-vote t1 ─▶[voted A t1]                      ┃
-  3          ┃╰─ request-vote t1 (again) ─▶● already voted             ┃
-  4     [Leader t1]◀─ vote t1 ────────────╯┃                           ┃
-  5  ══ the network parts ══════════════════════════════════════════════════════
-             ┃╰╌✗ heartbeat t1 to C is cut off                         ┃
-  6          ┃              ║         [✗ crashed] crashes              ┃
-  7          ┃              ║         [Follower] restarts              ┃
-  8          ┃              ║              ┃    C's timer fires [Candidate t1]
-  9          ┃              ║        [voted C t1]◀─ request-vote t1 ──╯┃
- 10  ══ the network heals ══════════════════════════════════════════════════════
- 11          ┃                             ┃╰────────── vote t1 ─▶[Leader t1]
+     A     B    C
+  1  ●     ┃    ┃  A's timer fires   [Candidate t1]
+  2  ┃│╰──▶●    ┃  B receives request-vote t1 from A   [voted A t1]
+  3  ┃╰───▶●    ┃  B receives request-vote t1 from A (again)
+  4  ●◀───╯┃    ┃  A receives vote t1 from B   [Leader t1]
+  5  ┃  ║  ┃    ┃  the network parts
+     ┃╰✗║  ┃    ┃  heartbeat t1 to C is cut off
+  6  ┃  ║  ✗    ┃  B crashes
+  7  ┃  ║  ●    ┃  B restarts
+  8  ┃  ║  ┃    ●  C's timer fires   [Candidate t1]
+  9  ┃  ║  ●◀──╯┃  B receives request-vote t1 from C   [voted C t1]
+ 10  ┃     ┃│   ┃  the network heals
+ 11  ┃     ┃╰──▶●  C receives vote t1 from B   [Leader t1]
 
      Still in flight: request-vote t1 from A to C. Cut off by the partition:
      request-vote t1 from C to A.
 """
 
 
-def test_a_note_that_does_not_fit_beside_its_mark_goes_below():
-    lines = to_text(crash_while_sending()).splitlines()
-    (crash,) = (number for number, line in enumerate(lines) if "crashed]" in line)
-    assert lines[crash + 1].split("  ")[3] == "before sending pre-commit to P2"
-
-
-def test_a_wide_terminal_shows_descriptions_beside_the_diagram():
-    lines = to_text(crash_while_sending(), 120).splitlines()
-    assert [line[:32].strip() for line in lines if line.startswith(("  8 ", "  9 "))] == [
-        "8  P2 suspects C",
-        "9  abort is copied",
-    ]
+def test_a_wide_terminal_has_the_same_layout():
+    narrow, wide = (to_text(crash_while_sending(), width).split("\n\n")[1] for width in (80, 160))
+    assert wide == narrow
 
 
 def test_many_nodes_become_a_list():

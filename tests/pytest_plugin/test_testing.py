@@ -26,13 +26,13 @@ def test_properties_are_given_by_name_or_as_objects():
         assert_holds(TwoPhaseCommit(), ["agreement", never_initial])
 
 
-def test_a_violation_is_reported_in_one_line():
+def test_a_violation_is_reported_in_one_line_above_its_scope():
     with pytest.raises(CounterexampleFound) as found:
         assert_holds(TwoPhaseCommit(), crashes=1)
     assert str(found.value) == (
-        "non-blocking violated in 2 steps: P1 waits for ever while C is down "
-        "(2pc, 2 participants; crashes ≤ 1; timeouts fire only when nothing else can happen; "
-        "messages may be reordered; states ≤ 20,000,000)"
+        "non-blocking violated in 2 steps: P1 waits for ever while C is down\n"
+        "2pc, 2 participants; crashes ≤ 1\n"
+        "no early timeouts; messages may be reordered; no resend while in flight"
     )
     assert found.value.trace is not None
     assert len(found.value.trace.steps) == 2

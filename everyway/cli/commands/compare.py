@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
@@ -19,13 +20,14 @@ from everyway.cli.options import (
 )
 from everyway.cli.parameters import default_instance
 from everyway.cli.preparation import environment_of
-from everyway.cli.summary import COLUMN, print_run
+from everyway.cli.summary import COLUMN, print_run, print_section
 from everyway.cli.target import find_target
 from everyway.cli.terminal import console, print_json, say, supports_unicode
 from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
 from everyway.language import Model
 from everyway.reports.exit_codes import INTERRUPTED
-from everyway.reports.frontier_wording import MAX_LISTED, cause
+from everyway.reports.frontier_wording import MAX_LISTED, cause, needs
+from everyway.reports.wording import describe_violation
 from everyway.support.naming import counted
 from everyway.support.spelling import match_case
 
@@ -84,7 +86,17 @@ def compare(
     return 1 if found.differences else INTERRUPTED if is_interrupted else 0
 
 
+def _assumptions(found: Comparison) -> Iterator[str]:
+    """Yield the assumptions of the two searches, with the protocol's name unless they share one."""
+    first, second = (frontier.assumptions for frontier in found.frontiers)
+    yield from (text for text in first if text in second)
+    for name, own, other in zip(found.names, (first, second), (second, first), strict=True):
+        yield from (f"{name}: {text}" for text in own if text not in other)
+
+
 def _print(found: Comparison, out: Console) -> None:
+    from everyway.counterexamples.terminal import Caption
+
     def write(words: str, style: str = "", lead: str = "", column: int = 5) -> None:
         say(out, words, style, lead=lead, lead_style="dim", column=column)
 
@@ -115,13 +127,20 @@ def _print(found: Comparison, out: Console) -> None:
         one = found.differences[0]
         if (trace := trace_of(one.broken)) is not None:
             out.print()
-            print_run(out, trace)
+            print_run(
+                out,
+                trace,
+                caption=Caption(
+                    describe_violation(trace, f"in {found.names[one.breaker]} {needs(one.broken)}")
+                ),
+            )
         if one.parting is not None:
             out.print()
             instead = one.parting.instead or "this does not happen"
             words = f"in step {one.parting.step}; in {found.names[1 - one.breaker]} {instead}"
             write(words, "", "diverge", COLUMN)
     out.print()
+    print_section(out, "assumes", _assumptions(found), "yellow")
     checks = sum(frontier.checks for frontier in found.frontiers)
     states = sum(frontier.states for frontier in found.frontiers)
     write(f"{counted(checks, 'check')}, {counted(states, 'state')} in all", "", "visited", COLUMN)

@@ -45,6 +45,10 @@ class HistoryReport:
     notices: tuple[str, ...] = ()
     """How the verdict depends on reads of nil."""
 
+    def __repr__(self) -> str:
+        model = "sequential consistency" if self.is_sequential else "linearizability"
+        return f"<{model} of {self.history.file}: {self.outcome.value}>"
+
     def __bool__(self) -> bool:
         return true_with_warning(self.outcome is Outcome.HOLDS, self.outcome.value, "compare result.outcome")
 

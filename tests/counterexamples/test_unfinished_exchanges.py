@@ -1,0 +1,112 @@
+"""Causes that involve a message which the run leaves in flight, or which its receiver ignores."""
+
+import pytest
+from attrs import frozen
+from test_root_causes import counterexample
+
+from everyway import Message, Node, Protocol, always, choice, eventually, on, timeout
+from everyway.counterexamples.explanation import describe_cause
+
+
+class Read(Message): ...
+
+
+class Free(Message): ...
+
+
+class Increment(Message): ...
+
+
+@frozen
+class Limiter(Node):
+    limit: int
+    count: int = 0
+
+    @on(Read)
+    def read(self, message, sender):
+        if self.count < self.limit:
+            return self.send(sender, Free())
+
+    @on(Increment)
+    def increment(self):
+        return self.become(count=self.count + 1)
+
+
+@frozen
+class Client(Node):
+    phase: str = "new"
+
+    @choice
+    def ask(self):
+        if self.phase == "new":
+            return self.become(phase="waiting").send("limiter", Read())
+
+    @on(Free)
+    def enter(self):
+        return self.become(phase="admitted").send("limiter", Increment())
+
+
+@frozen
+class RateLimit(Protocol):
+    limit: int = 1
+
+    def nodes(self):
+        return {"a": Client(), "b": Client(), "limiter": Limiter(self.limit)}
+
+    def promises(self):
+        return [always(lambda world: sum(world[name].phase == "admitted" for name in "ab") <= 1, name="one")]
+
+
+def test_two_reads_before_an_increment_are_a_race():
+    assert describe_cause(counterexample(RateLimit())) == (
+        "step 5: limiter reads count = 0 as step 3 did, before increment from a writes count = 1"
+    )
+
+
+def test_a_limit_that_is_too_high_is_no_race():
+    assert describe_cause(counterexample(RateLimit(limit=2))) == ""
+
+
+@frozen
+class ImpatientClient(Client):
+    @timeout
+    def give_up(self):
+        if self.phase == "waiting":
+            return self.become(phase="failed")
+
+
+class Impatience(Protocol):
+    def nodes(self):
+        return {"a": ImpatientClient(), "limiter": Limiter(1)}
+
+    def promises(self):
+        return [always(lambda world: world["a"].phase != "failed", name="patient")]
+
+
+@pytest.mark.parametrize("options", [{"premature": 1}, {"timeouts": "early"}])
+def test_a_timeout_that_awaits_nobody_names_the_message_in_flight(options):
+    assert describe_cause(counterexample(Impatience(), **options)) == (
+        "the early timeout of a in step 2, which fires while read to limiter is in flight"
+    )
+
+
+@frozen
+class SlowLimiter(Limiter):
+    @choice
+    def start(self):
+        if not self.limit:
+            return self.become(limit=1)
+
+
+class SlowStart(Protocol):
+    def nodes(self):
+        return {"a": Client(), "limiter": SlowLimiter(0)}
+
+    def promises(self):
+        return [eventually(lambda world: world["a"].phase == "admitted", name="served")]
+
+
+def test_a_message_that_comes_too_early_is_the_cause_of_a_wait():
+    assert describe_cause(counterexample(SlowStart())) == (
+        "step 2: limiter ignores read from a, which arrives before limiter.start"
+    )
