@@ -205,3 +205,29 @@ def test_a_stale_read_through_a_view_is_told_from_the_valid_one(live):
     reader = report.steps[conflict.stale_read - 1].option.actor
     assert [step.option.actor for step in report.steps if step.summary.startswith("INSERT")][-1] == reader
     assert f"{reader} reads free = 1 from seats" in conflict.description
+
+
+def test_two_writes_that_miss_each_other_are_described_once(live):
+    sql("CREATE TABLE tag (id int)")
+    if int(sql("SHOW server_version_num")[0][0]) < 150000:
+        pytest.skip("needs MERGE")
+    merge = (
+        "MERGE INTO tag USING (VALUES (1)) v (id) ON tag.id = v.id WHEN NOT MATCHED THEN INSERT VALUES (1)"
+    )
+    report = explore(live, partial(sql, merge), lambda: len(sql("SELECT id FROM tag")) == 1)
+    description = report.conflicts[0].description
+    assert description.count("MERGE") == 2
+    assert description.endswith("Step 2 does not see step 1 either.")
+
+
+def test_the_steps_show_where_long_values_of_redis_differ(live):
+    cache = connect_redis(decode_responses=True)
+    cache.set("list", "x" * 500 + ",first")
+
+    def append(name):
+        cache.set("list", f"{cache.get('list')},{name}", ex=60)
+
+    actors = {name: partial(append, name) for name in "ab"}
+    report = explore(live, actors, lambda: cache.get("list").count(",") == 3)
+    schedule = "".join(str(report).partition("The schedule")[2].split())
+    assert [schedule.count(end) for end in (",first", ",first,aEX60", ",first,bEX60")] == [4, 1, 1]
