@@ -263,7 +263,7 @@ def _answer(
         found = find_violation(
             protocol, hints, result.coverage, settings, checks, states // 4, has_history=True
         )
-    if not found and may_check and made.obstacle in ("raises", "unchecked"):
+    if not found and may_check and made.suggests_exception:
         _raise_reachable_exception(protocol, made, result.coverage, settings)
     return evolve(result, attempt=made, violation=found)
 

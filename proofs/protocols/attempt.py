@@ -72,6 +72,11 @@ class Attempt:
     parameters: tuple[tuple[str, int], ...] = ()
     """The parameters in that step, if they deserve a check."""
 
+    @property
+    def suggests_exception(self) -> bool:
+        """Whether a run that raises would explain the failure. A lemma may serve to exclude such a run."""
+        return self.subject in (Subject.EXCEPTION, Subject.LEMMA) or self.obstacle == "uncompared"
+
     def sizes_to_check(self) -> list[dict[str, int]]:
         """Return the step's parameters. If a field exceeds them all, also those with one raised above that field."""
         parameters = dict(self.parameters)

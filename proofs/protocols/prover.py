@@ -25,7 +25,7 @@ from .trusted.cells import Action
 from .trusted.faults import Coverage
 from .trusted.induction import Gap, Induction
 from .trusted.interpreter.statements import UNFORESEEN
-from .trusted.paths import Refusal, Unchecked, format_line
+from .trusted.paths import NO_LINE, Refusal, Unchecked, format_line
 from .trusted.smt import Solver
 from .trusted.terms import FALSE, TRUE, Term, size, subterms
 from .trusted.translation.translation import Translation
@@ -251,8 +251,8 @@ class _Prover:
         if formula in promised:
             return Subject.HINT, f"the hint '{self._promises[promised.index(formula)].name}' holds"
         if (hazard := self._translation.hazards.get(formula)) is not None:
-            place = format_line(hazard.line)
-            return Subject.EXCEPTION, f"{hazard.step} cannot raise {hazard.exception} ({place})"
+            place = "" if hazard.line == NO_LINE else f" ({format_line(hazard.line)})"
+            return Subject.EXCEPTION, f"{hazard.step} cannot raise {hazard.exception}{place}"
         return Subject.LEMMA, f"the prover's own lemma `{self._wording.lemma(formula)}` holds"
 
     def _stuck(self, found: Stuck) -> Attempt:

@@ -5,6 +5,8 @@ from __future__ import annotations
 import itertools
 from collections.abc import Iterator, Mapping, Sequence
 
+from everyway.support.naming import order_key
+
 from .structure import Structure, Values
 from .trusted import terms
 from .trusted.cells import GHOST, NETWORK, Cell, Symbol, observer_name
@@ -252,5 +254,9 @@ def _selectors(shape: Shape) -> Iterator[str]:
 def _contents(cell: Cell, entries: Mapping[str, str]) -> str:
     if cell.kind is None:
         return "".join(entries.values())
-    parts = [key if cell.kind is frozenset else f"{key}: {entries[key]}" for key in sorted(entries)]
+    keys = sorted(entries, key=order_key)
+    if cell.kind is tuple and keys == [str(position) for position in range(len(keys))]:
+        items = ", ".join(entries[key] for key in keys)
+        return f"({items},)" if len(keys) == 1 else f"({items})"
+    parts = [key if cell.kind is frozenset else f"{key}: {entries[key]}" for key in keys]
     return f"{{{', '.join(parts)}}}"

@@ -4,6 +4,8 @@ import json
 
 import pytest
 
+from everyway.proofs import api
+from everyway.proofs.protocols import prover
 from everyway.proofs.protocols.trusted.translation import translation
 
 MODEL = """
@@ -64,11 +66,23 @@ def test_an_open_line_that_raises_at_a_larger_size_is_an_error(everyway, model, 
     assert f"in a check of log, {segments * divisor} entries." in output
 
 
+def test_an_exception_that_prevents_a_proof_is_shown_with_its_run(everyway, tmp_path, monkeypatch):
+    monkeypatch.setattr(prover.LemmaSearch, "run", lambda *_: {})
+    monkeypatch.setattr(
+        api, "find_violation", lambda *_: None
+    )  # as in a model that is too large for small checks
+    path = tmp_path / "log.py"
+    path.write_text(MODEL.format(index="len(log) // 3", segments=12, more=""))
+    complaint = " ".join(everyway.complaint("prove", path).split())
+    assert "IndexError" in complaint
+    assert "in a check of log, 36 entries." in complaint
+
+
 def test_a_conditional_proof_has_its_own_mark_and_lists_all_lines(everyway, model):
     result = everyway("prove", model())
     assert result.exit_code == 0
     assert (
-        "~ positive proved for entries ≥ 1, without lemmas, unless line 12, 14, 15, 16, 17 or 18 raises (log.py)"
+        "~ positive proved for entries ≥ 1, without lemmas, unless line 13, 14, 15, 16, 17 or 18 raises (log.py)"
         in " ".join(result.output.split())
     )
 

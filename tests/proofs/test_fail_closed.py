@@ -1,5 +1,7 @@
 """What keeps a false "proved" away: the goals about exceptions, the exact range, and the audit."""
 
+from ast import literal_eval
+
 import pytest
 import random_protocols
 from attrs import Factory, field, frozen, validators
@@ -108,6 +110,22 @@ class Listing(Host):
         if guest not in self.seen:
             order = (*self.order, guest)
             return self.become(seen=self.seen | {guest}, order=order, is_broken=self.breaks(order, guest))
+
+
+def asserts_on_several_lines(self, order, guest):
+    assert len(order) != max(
+        3,
+        2,
+    )
+    return False
+
+
+def test_a_step_that_may_raise_has_the_line_of_the_operation_and_shows_tuples():
+    host = type("Listing", (Listing,), {"__slots__": (), "breaks": asserts_on_several_lines})
+    found = attempt(party(host_class=host))
+    assert f"line {asserts_on_several_lines.__code__.co_firstlineno + 1})" in found.reason
+    (order,) = [literal_eval(after) for name, _, after in found.step if name == "host.order"]
+    assert (type(order), len(order)) == (tuple, 2)
 
 
 def with_forgotten_list(monkeypatch, breaks):

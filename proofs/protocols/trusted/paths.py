@@ -22,6 +22,8 @@ from typing import Any, Concatenate, NamedTuple, NoReturn, ParamSpec, Protocol, 
 
 from attrs import Factory, define, frozen
 
+from everyway.inspection.source import definition_of
+
 from . import terms
 from .smt import Query, Solver
 from .terms import FALSE, TRUE, Term
@@ -33,6 +35,7 @@ Line = tuple[str, int]
 """The path of a source file, and a line number."""
 Point = Line | tuple[str, int, int]
 """A line, or an operation within one: a call, a subscript or a binary operator, by the line and column of its end."""
+NO_LINE: Line = ("", 0)
 _WORK_PER_RUN, _WORK_PER_QUERY = 3, 100
 _EFFORT_PER_QUERY = 50_000
 
@@ -140,7 +143,7 @@ class Paths:
         self.solver = solver
         self.work_left = work
         self.path = Path([], [], TRUE)
-        self.line: Line = ("", 0)
+        self.line = NO_LINE
         """The line of the model that is being evaluated."""
         self.variable_count = 0
         self.facts: list[Term] = []
@@ -165,9 +168,10 @@ class Paths:
         self.visits.spans.add(span_of(code, node))
 
     def point_to(self, function: object) -> None:
-        """Let messages name the first line of a function."""
+        """Let messages name the line of a function's ``def``."""
         if code := getattr(function, "__code__", None):
-            self.line = (code.co_filename, code.co_firstlineno)
+            definition = definition_of(code)  # the code's first line is that of its first decorator
+            self.line = (code.co_filename, definition.lineno if definition else code.co_firstlineno)
 
     def located(self, what: str) -> str:
         """Return some words with the current file and line, unless they name a line."""

@@ -55,7 +55,13 @@ class Expressions:
         """Return the value of an expression, or None if there is none."""
         if node is None:
             return None
+        enclosing_line = self.paths.line
         self.visit(node, frame)
+        result = self._evaluate(node, frame)
+        self.paths.line = enclosing_line  # the operation that uses the value may begin on an earlier line
+        return result
+
+    def _evaluate(self, node: ast.expr, frame: Frame) -> Value:
         evaluate = partial(self.value, frame=frame)
         match node:
             case ast.Name(name):

@@ -18,7 +18,7 @@ from everyway.language.semantics.behaviour import KINDS
 from everyway.proofs.protocols.trusted.cells import GHOST, NETWORK, UP, Updates
 from everyway.proofs.protocols.trusted.faults import Coverage
 from everyway.proofs.protocols.trusted.interpreter.interpreter import Interpreter
-from everyway.proofs.protocols.trusted.paths import Infeasible
+from everyway.proofs.protocols.trusted.paths import NO_LINE, Infeasible
 from everyway.proofs.protocols.trusted.values import Record, Stored, Unknown, Value, expect
 
 from .handlers import Handlers
@@ -190,6 +190,7 @@ class Steps:
         """Raise the model's error for the crash of a node in which an undeclared field has changed."""
         value = self._interpreter.objects.attribute(node, name)
         if not self._paths.holds(self._interpreter.comparisons.equal(value, initial)):
+            self._paths.line = NO_LINE  # a crash runs no code of the model
             self._paths.fail(f"an error for the field {name}, which is neither durable nor volatile")
 
     def _store(self, owner: str, me: Me, node: Record, is_up: bool | None) -> Updates:
@@ -235,6 +236,7 @@ class Steps:
 
     def _observe(self, owner: str, event: Record) -> Updates:
         old = self._state.record(owner, ())
+        self._paths.point_to(getattr(old.cls, "observe", None))
         new = self._interpreter.call_method(old, "observe", event)
         if not isinstance(new, Record) or new.cls is not old.cls:
             self._paths.refuse(f"an observer whose next state is {self._paths.why('of another class', new)}")
