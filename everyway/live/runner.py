@@ -86,6 +86,7 @@ class Runner:
                 boot,
                 self.differences,
                 redirects,
+                session.page.project_port,
                 self.scenario.is_recorded,
             )
             self._interpreters = InterpreterPool(

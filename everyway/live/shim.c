@@ -89,6 +89,7 @@ static volatile struct page {
   int32_t refused_tid;  /* and its thread */
   int32_t sender_tid;   /* the latest of the test's other threads that sent something to a server */
   int32_t redirects;    /* whether our servers stand in for any PostgreSQL and Redis */
+  int32_t project_port; /* the port in the project's DATABASE_URL, or 0 */
   int32_t first_pid, pid_count;
   int32_t pids[MAX_PIDS]; /* the real ids of an actor's processes; the virtual ones count up from first_pid */
   char refused[256];    /* the first address or program that was refused */
@@ -491,6 +492,7 @@ static int is_redirecting(void) { return role >= TEST && page->redirects; }
 static int guess_route(const char *port, void *caller) {
   Dl_info object;
   int number = port ? atoi(port) : 0;
+  if (number && number == page->project_port) return POSTGRES_PORT_ROUTE;
   if (number == 6379 || number == 6380) return REDIS_PORT_ROUTE;
   int is_libpq = dladdr(caller, &object) && object.dli_fname && strstr(object.dli_fname, "/libpq");
   return is_libpq || (number >= 5432 && number <= 5439) ? POSTGRES_PORT_ROUTE : -1;
@@ -1277,7 +1279,8 @@ static int launch_as_given(struct launch how, char *const *variables) {
 static int starts_with(const char *text, const char *start) { return !strncmp(text, start, strlen(start)); }
 
 static int is_foreign_url(const char *text) {
-  if (!strstr(text, "postgres://") && !strstr(text, "postgresql://") && !strstr(text, "redis://") && !strstr(text, "rediss://"))
+  if (!strstr(text, "postgres://") && !strstr(text, "postgresql://") && !strstr(text, "postgresql+") &&
+      !strstr(text, "redis://") && !strstr(text, "rediss://"))
     return 0;
   for (int route = 0; route < page->route_count; route++)
     if (strstr(text, (char *)page->routes[route].address)) return 0;

@@ -92,6 +92,7 @@ class Page(ctypes.Structure):
         ("refused_tid", ctypes.c_int32),
         ("sender_tid", ctypes.c_int32),
         ("redirects", ctypes.c_int32),
+        ("project_port", ctypes.c_int32),
         ("first_pid", ctypes.c_int32),
         ("pid_count", ctypes.c_int32),
         ("pids", ctypes.c_int32 * 1024),
@@ -114,6 +115,7 @@ def map_page(path: Path) -> Page:
 def copy_addresses(source: Page, target: Page) -> None:
     """Let the servers that use one page recognise the addresses of the session that owns another."""
     target.folder, target.redirects, target.route_count = source.folder, source.redirects, source.route_count
+    target.project_port = source.project_port
     for index in range(source.route_count):
         target.routes[index].address = source.routes[index].address
 

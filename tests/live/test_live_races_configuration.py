@@ -1,27 +1,31 @@
 """``pytest --races`` respects how a project configures its database."""
 
 import os
+import socket
 from types import SimpleNamespace
 
 import pytest
 from test_live_processes import compile_c
-from test_live_races_projects import run_pytest
+from test_live_plugin import run_pytest
 
 from everyway.live.races.environment import choose_database_url
 from everyway.live.races.project import Project
+from everyway.live.races.sqlite.dialect import enables_foreign_keys
 
 PRIVATE = "postgresql://postgres@127.0.0.1:40000/postgres"
 
 
 @pytest.fixture
 def choose(tmp_path, monkeypatch):
-    def run(files, exported=None, needs_postgres=False):
+    def run(files, exported=None, needs_postgres=False, **variables):
         for name, text in files.items():
             (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
             (tmp_path / name).write_text(text)
-        session = SimpleNamespace(database_url=PRIVATE, replaced_environment={"DATABASE_URL": exported})
+        session = SimpleNamespace(
+            database_url=PRIVATE, page=SimpleNamespace(), replaced_environment={"DATABASE_URL": exported}
+        )
         with monkeypatch.context() as patch:
-            patch.setattr(os, "environ", {"DATABASE_URL": PRIVATE})
+            patch.setattr(os, "environ", {"DATABASE_URL": PRIVATE, **variables})
             choose_database_url(session, Project(tmp_path), needs_postgres=needs_postgres)
             return os.environ.get("DATABASE_URL")
 
@@ -64,14 +68,21 @@ def test_a_project_without_a_value_gets_the_variable(choose, code):
     assert choose({"app.py": code, ".env": "TEST_DATABASE_URL=sqlite://", **installed}) == PRIVATE
 
 
-@pytest.mark.parametrize("url", ["sqlite+aiosqlite:///a.db", "postgresql+asyncpg://app:1234@db:5433/shop"])
+@pytest.mark.parametrize(
+    "url",
+    [
+        "sqlite+aiosqlite:///a.db",
+        "postgresql+asyncpg://app:1234@db:5433/shop",
+        "postgres://app@db:6543/shop?sslmode=require",
+    ],
+)
 def test_a_value_stays_in_force(choose, url):
     assert (choose({}, url), choose({".env": f'export DATABASE_URL="{url}"'})) == (url, None)
 
 
-@pytest.mark.parametrize("rest", [":6543/shop", "/shop?sslmode=require"])
-def test_a_url_that_is_not_redirected_gets_the_private_address(choose, rest):
-    assert choose({}, f"postgres://app:secret@db{rest}") == "postgres://app@127.0.0.1:40000/shop"
+def test_a_worker_does_not_take_the_url_of_its_controller_for_the_projects(choose):
+    outer = PRIVATE.replace("40000", "40001")
+    assert choose({}, outer, EVERYWAY_PRIVATE_DATABASE_URL=outer) == PRIVATE
 
 
 def test_an_example_selects_the_driver_and_the_names(choose):
@@ -81,6 +92,56 @@ def test_an_example_selects_the_driver_and_the_names(choose):
 
 def test_a_setup_command_does_not_migrate_the_projects_sqlite_file(choose):
     assert choose({".env": "DATABASE_URL=sqlite:///a.db"}, needs_postgres=True) == PRIVATE
+
+
+@pytest.mark.parametrize(
+    ("code", "expected"),
+    [
+        ('def listener(connection, _): connection.execute("PRAGMA foreign_keys = ON")', True),
+        ('PRAGMAS = {"foreign_keys": 1}', True),
+        ('PRAGMAS = ["journal_mode=WAL", "foreign_keys=on"]', True),
+        ('# execute("PRAGMA foreign_keys=ON")', False),
+        ('execute("PRAGMA foreign_keys=OFF")', False),
+        ("owner = relationship(foreign_keys=[owner_id])", False),
+    ],
+)
+def test_foreign_keys_are_on_whoever_decides_to_send_the_pragma(tmp_path, code, expected):
+    (tmp_path / "pragmas.py").write_text(code)
+    assert enables_foreign_keys(Project(tmp_path)) == expected
+
+
+OWN_SERVER = """
+import asyncio, os, asyncpg
+
+async def find_role(url):
+    connection = await asyncpg.connect(url)
+    role = await connection.fetchval("SELECT current_user")
+    await connection.close()
+    return role
+
+def test_tls():
+    asyncio.run(find_role(os.environ["DATABASE_URL"]))
+
+def test_port(live):
+    url, _ = os.environ["DATABASE_URL"].split("?")
+    assert asyncio.run(find_role(url)) == "app"
+    actors = dict.fromkeys("ab", lambda: asyncio.run(find_role(url)))
+    live.verify(actors, lambda run: run.results["a"] == "app")
+"""
+
+
+@pytest.mark.slow
+def test_a_url_with_another_port_and_tls_stays_and_never_reaches_its_server(tmp_path):
+    pytest.importorskip("asyncpg")
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        url = f"postgresql://app@127.0.0.1:{server.getsockname()[1]}/shop?sslmode=require"
+        output = run_pytest(tmp_path, {"test_own.py": OWN_SERVER}, "-q", "--races", DATABASE_URL=url)
+        server.setblocking(False)
+        with pytest.raises(BlockingIOError):
+            server.accept()
+    assert output.splitlines()[-1].startswith("1 failed, 1 passed"), output
+    assert "FAILED test_own.py::test_tls" in output
+    assert "The private server has no TLS." in output
 
 
 BLOG = """
@@ -116,6 +177,5 @@ def test_a_project_whose_default_is_sqlite_with_foreign_keys(tmp_path):
     pytest.importorskip("sqlalchemy")
     source = '#include <stdio.h>\n#include <stdlib.h>\nint main() { puts(getenv("DATABASE_URL")); }'
     compile_c(tmp_path, source, "-static")
-    (tmp_path / "test_blog.py").write_text(BLOG)
-    run = run_pytest(tmp_path, "-q", "--races")
-    assert run.output.splitlines()[-1].startswith("3 passed"), run.output
+    output = run_pytest(tmp_path, {"test_blog.py": BLOG}, "-q", "--races")
+    assert output.splitlines()[-1].startswith("3 passed"), output

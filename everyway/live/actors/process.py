@@ -75,6 +75,8 @@ class Launcher:
     differences: Differences
     redirects: bool = False
     """Whether the servers stand in for any PostgreSQL and Redis."""
+    project_port: int = 0
+    """A further port on which PostgreSQL then does so."""
     is_recorded: bool = False
     """See ``Scenario``."""
     watches_sets: bool = False
@@ -101,6 +103,7 @@ class ActorProcess:
         self.page.folder = bytes(launcher.session_folder) + b"/"
         self.page.files = bytes(schedule_folder(launcher.folder)) + b"/"
         self.page.route_count, self.page.redirects = len(launcher.routes), launcher.redirects
+        self.page.project_port = launcher.project_port
         for route, address in zip(self.page.routes, launcher.routes, strict=False):
             route.address = address
         self._listener = socket.socket(socket.AF_UNIX)

@@ -10,6 +10,8 @@ from importlib.util import find_spec
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from attrs import frozen
+
 from everyway.language import UsageError
 
 from ..environment.session import Session
@@ -20,7 +22,6 @@ from .project import VARIABLE, Project
 MAX_OUTPUT_CHARACTERS = 2000
 PRIVATE_VARIABLE = "EVERYWAY_PRIVATE_DATABASE_URL"
 """The project's URL with the private address. ``shim.c`` passes it to programs that it cannot redirect."""
-REDIRECTED_PORTS = range(5432, 5440)
 _URL = re.compile(
     r"(?P<scheme>postg(?:res|resql|is)(?:\+\w+)?)://"
     r"(?:(?P<user>[\w.%-]+)(?::[^/]*)?@)?"
@@ -52,8 +53,22 @@ def _can_use_redis() -> bool:
     return False
 
 
-def choose_database_url(session: Session, project: Project, *, needs_postgres: bool) -> None:
-    """Leave the project's own ``DATABASE_URL`` or its default in force, unless that cannot reach the private server.
+@frozen
+class UrlChoice:
+    """What follows from a project's ``DATABASE_URL``."""
+
+    private_url: str
+    """The private server, with the project's driver, role and database."""
+    requires_tls: bool
+
+    def for_live_test(self) -> str:
+        """Return the variable's value for a test with the fixture ``live``, which promises that it names PostgreSQL."""
+        current = os.environ.get(VARIABLE, "")
+        return current if _URL.match(current) else self.private_url
+
+
+def choose_database_url(session: Session, project: Project, *, needs_postgres: bool) -> UrlChoice:
+    """Leave the project's own ``DATABASE_URL`` or its default in force, and redirect its port.
 
     Args:
         session: it has just replaced the variable.
@@ -62,6 +77,8 @@ def choose_database_url(session: Session, project: Project, *, needs_postgres: b
             does not reach other processes.
     """
     exported = session.replaced_environment[VARIABLE]
+    if exported and _names_outer_session(exported):
+        exported = None
     own = exported or project.find_own_url()
     private = urlsplit(session.database_url)
     # Even an example in .env.example selects the driver, and tests may insist on the name of the database.
@@ -70,20 +87,21 @@ def choose_database_url(session: Session, project: Project, *, needs_postgres: b
     scheme = parts.get("scheme") or private.scheme
     location = f"{private.hostname}:{private.port}/{parts.get('database') or private.path[1:]}"
     os.environ[PRIVATE_VARIABLE] = f"{scheme}://{private.username}@{location}"
-    if own is None or _escapes_redirection(own) or (needs_postgres and "sqlite" in own and not found):
-        os.environ[VARIABLE] = f"{scheme}://{parts.get('user') or private.username}@{location}"
+    private_url = f"{scheme}://{parts.get('user') or private.username}@{location}"
+    session.page.project_port = int(parts.get("port") or 0)
+    if own is None or (needs_postgres and "sqlite" in own and not found):
+        os.environ[VARIABLE] = private_url
     elif exported:
         os.environ[VARIABLE] = exported
     else:
         del os.environ[VARIABLE]
+    return UrlChoice(private_url, requires_tls=bool(found and _REQUIRES_TLS.search(own or "")))
 
 
-def _escapes_redirection(url: str) -> bool:
-    """Return whether a URL needs TLS or another port, like the one that a worker of pytest-xdist inherits."""
-    if (found := _URL.search(url)) is None:
-        return False
-    has_other_port = found["port"] is not None and int(found["port"]) not in REDIRECTED_PORTS
-    return has_other_port or bool(_REQUIRES_TLS.search(url))
+def _names_outer_session(url: str) -> bool:
+    """Return whether a URL names the server of a parent process, such as the controller of pytest-xdist."""
+    outer = os.environ.get(PRIVATE_VARIABLE)
+    return outer is not None and url.partition("@")[2] == outer.partition("@")[2]
 
 
 def run_setup(command: str, root: Path) -> None:

@@ -23,7 +23,7 @@ from everyway.support.quantity import parse_duration
 from ..actors.source_lines import set_project_folder
 from ..environment.session import Session
 from .accepted import append_accepted, read_accepted
-from .environment import PRIVATE_VARIABLE, choose_database_url, redirect_to_private_servers, run_setup
+from .environment import choose_database_url, redirect_to_private_servers, run_setup
 from .frameworks import hook_frameworks
 from .ledger import Ledger, RaceRecord
 from .page import races_page
@@ -112,8 +112,7 @@ class RacesPlugin:
         project = Project(root)
         command = options.races_setup or config.getini("everyway_races_setup")
         needs_postgres = bool(command) or "postgres" in config.getini("everyway_live")
-        choose_database_url(session, project, needs_postgres=needs_postgres)
-        self._private_url = os.environ[PRIVATE_VARIABLE]
+        self._url = choose_database_url(session, project, needs_postgres=needs_postgres)
         redirect_to_private_servers(session, starts_server=not is_controller)
         self._switch = None if options.races_keep_sqlite else SqliteSwitch(session, project)
         if command and not is_controller:
@@ -140,7 +139,7 @@ class RacesPlugin:
         """Record a test with its fixtures, and run its races outside of what other plugins measure or limit."""
         if self._is_live_test(item):
             with pytest.MonkeyPatch.context() as patch:
-                patch.setenv(VARIABLE, self._private_url)  # a live test can rely on the variable
+                patch.setenv(VARIABLE, self._url.for_live_test())
                 yield
             return
         with self._recorder.during(self._name_test(item.nodeid, item.path)):
@@ -196,6 +195,10 @@ class RacesPlugin:
         option = self._config.option
         if self._is_worker or option.collectonly or not session.testscollected:
             return
+        if self._url.requires_tls and session.testsfailed:
+            self._notes.append(
+                f"The private server has no TLS. Export a {VARIABLE} without sslmode= or ssl=."
+            )
         report, passing = self._make_report(session), list[str]()
         if (
             report.has_replaced_sqlite

@@ -25,8 +25,8 @@ WHERE attrelid = to_regclass('{{table}}') AND NOT attisdropped AND (atthasdef OR
 END LOOP; END $$"""
 _PRAGMA = re.compile(r"(?i)\s*PRAGMA\b")
 _SETS_FOREIGN_KEYS = re.compile(r"(?i)PRAGMA\s+(\w+\.)?foreign_keys\s*[=(]")
-_ENABLES_FOREIGN_KEYS = re.compile(_SETS_FOREIGN_KEYS.pattern + r"""\s*['"]?(ON|1|TRUE|YES)\b""")
-_TESTS_FOR_SQLITE = re.compile(r"(?i)sqlite|dialect|isinstance\(.*Connection")
+_ENABLES_FOREIGN_KEYS = re.compile(r"""(?i)\bforeign_keys['"]?\s*[=(:,]\s*['"]?(ON|1|TRUE|YES)\b""")
+"""In a statement, or in a table of pragmas such as ``{"foreign_keys": "ON"}``."""
 _IDLE = 0
 """The transaction status of libpq."""
 WITHOUT_FOREIGN_KEYS = "-c session_replication_role=replica"
@@ -95,13 +95,11 @@ def translate_pragma(statement: Any, connection: Any) -> Any:
     return "SELECT 1"
 
 
-def has_conditional_pragma(project: Project) -> bool:
-    """Return whether a module turns foreign keys on, and tests whether the database is SQLite.
+def enables_foreign_keys(project: Project) -> bool:
+    """Return whether any code of a project turns foreign keys on.
 
-    After the switch it may send no pragma, because it relies on any other database to check them.
+    After the switch that code may never run: projects send pragmas only to SQLite, and rely on any other database to
+    check foreign keys.
     """
-    return any(
-        isinstance(node, ast.If) and _TESTS_FOR_SQLITE.search(ast.unparse(node.test))
-        for module in project.parse_modules(_ENABLES_FOREIGN_KEYS)
-        for node in ast.walk(module)
-    )
+    without_comments = map(ast.unparse, project.parse_modules(_ENABLES_FOREIGN_KEYS))
+    return any(map(_ENABLES_FOREIGN_KEYS.search, without_comments))

@@ -15,7 +15,7 @@ from typing import Any
 from ...actors import child
 from ..project import Project
 from .databases import StandIns
-from .dialect import WITHOUT_FOREIGN_KEYS, RowIds, has_conditional_pragma, translate_pragma
+from .dialect import WITHOUT_FOREIGN_KEYS, RowIds, enables_foreign_keys, translate_pragma
 
 LOCK_TIMEOUT = "10s"
 """A test that waits this long for one of its own connections fails, as it would with "database is locked"."""
@@ -32,7 +32,7 @@ def switch(module: Any, stand_ins: StandIns, ids: RowIds, project: Project) -> N
     """Patch ``create_engine``, which ``module`` defines."""
     create = module.create_engine
     in_use: dict[int, Any] = {}
-    settings = "" if has_conditional_pragma(project) else WITHOUT_FOREIGN_KEYS
+    settings = "" if enables_foreign_keys(project) else WITHOUT_FOREIGN_KEYS
 
     @functools.wraps(create)
     def create_engine(url: Any, **options: Any) -> Any:

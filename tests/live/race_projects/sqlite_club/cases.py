@@ -43,7 +43,8 @@ def test_a_pragma_turns_foreign_keys_on():
     @sqlalchemy.event.listens_for(engine.sync_engine, "connect")
     def configure(connection, _):
         connection.cursor().execute("PRAGMA journal_mode=WAL")
-        connection.cursor().execute("PRAGMA foreign_keys=ON")
+        for name in ("recursive_triggers", "foreign_keys"):  # not recognised before it is sent
+            connection.cursor().execute(f"PRAGMA {name}=ON")
 
     async def insert_orphan():
         async with engine.connect() as connection:
