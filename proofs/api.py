@@ -273,7 +273,8 @@ def _raise_reachable_exception(
 ) -> None:
     """Raise the ``ModelError`` of a run in which a handler raises an exception, if one is found."""
     budgets = _covered_budgets(_ONE_OF_EACH, coverage)
-    found = ExceptionSearch(protocol, made.ranges, budgets, settings.on_progress).run(settings.effort)
+    ranges = made.ranges or tuple(ranges_of(protocol, settings.fixed).values())  # a refusal has none
+    found = ExceptionSearch(protocol, ranges, budgets, settings.on_progress).run(settings.effort)
     if found is None:
         return
     # If a check gets that far, its error also has the shortest run.

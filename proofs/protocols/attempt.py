@@ -7,7 +7,7 @@ from typing import Any, Literal
 
 from attrs import frozen
 
-from .trusted.paths import Line
+from .trusted.paths import TOO_MANY_PATHS, Line
 from .trusted.translation.declarations import Range
 
 Obstacle = Literal[
@@ -74,8 +74,15 @@ class Attempt:
 
     @property
     def suggests_exception(self) -> bool:
-        """Whether a run that raises would explain the failure. A lemma may serve to exclude such a run."""
-        return self.subject in (Subject.EXCEPTION, Subject.LEMMA) or self.obstacle == "uncompared"
+        """Whether an operation that raises may explain the failure.
+
+        Lemmas also serve to exclude exceptions, and an index into a constant table takes one path for each item.
+        """
+        return (
+            self.subject in (Subject.EXCEPTION, Subject.LEMMA)
+            or self.obstacle in ("no lemmas", "uncompared")
+            or TOO_MANY_PATHS in self.reason
+        )
 
     def sizes_to_check(self) -> list[dict[str, int]]:
         """Return the step's parameters. If a field exceeds them all, also those with one raised above that field."""

@@ -4,6 +4,8 @@ import json
 
 import pytest
 
+from everyway import ModelError
+from everyway.cli.target import find_target
 from everyway.proofs import api
 from everyway.proofs.protocols import prover
 from everyway.proofs.protocols.trusted.translation import translation
@@ -66,16 +68,16 @@ def test_an_open_line_that_raises_at_a_larger_size_is_an_error(everyway, model, 
     assert f"in a check of log, {segments * divisor} entries." in output
 
 
-def test_an_exception_that_prevents_a_proof_is_shown_with_its_run(everyway, tmp_path, monkeypatch):
+@pytest.mark.parametrize("work", [1, 450_000], ids=["unreadable", "undecided"])
+def test_an_exception_that_prevents_a_proof_is_shown_with_its_run(tmp_path, monkeypatch, work):
     monkeypatch.setattr(prover.LemmaSearch, "run", lambda *_: {})
     monkeypatch.setattr(
         api, "find_violation", lambda *_: None
     )  # as in a model that is too large for small checks
     path = tmp_path / "log.py"
-    path.write_text(MODEL.format(index="len(log) // 3", segments=12, more=""))
-    complaint = " ".join(everyway.complaint("prove", path).split())
-    assert "IndexError" in complaint
-    assert "in a check of log, 36 entries." in complaint
+    path.write_text(MODEL.format(index="len(self.log) // 35", segments=1, more=""))
+    with pytest.raises(ModelError, match=r"(?s)IndexError.* in a check of log, 36 entries"):
+        api.prove_protocol(find_target(str(path))(), settings=prover.Settings(work=work))
 
 
 def test_a_conditional_proof_has_its_own_mark_and_lists_all_lines(everyway, model):

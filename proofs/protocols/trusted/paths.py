@@ -35,6 +35,7 @@ Line = tuple[str, int]
 """The path of a source file, and a line number."""
 Point = Line | tuple[str, int, int]
 """A line, or an operation within one: a call, a subscript or a binary operator, by the line and column of its end."""
+TOO_MANY_PATHS = "code with too many paths"
 NO_LINE: Line = ("", 0)
 _WORK_PER_RUN, _WORK_PER_QUERY = 3, 100
 _EFFORT_PER_QUERY = 50_000
@@ -187,7 +188,7 @@ class Paths:
         """Count work, and refuse the model at the limit."""
         self.work_left -= work
         if self.work_left < 0:
-            self.refuse("code with too many paths")
+            self.refuse(TOO_MANY_PATHS)
 
     def why(self, what: str, *causes: object) -> str:
         """Return the reason for an approximation: that of the first unknown cause, or else ``what`` with its line."""
