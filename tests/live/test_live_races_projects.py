@@ -2,6 +2,7 @@
 
 import json
 import os
+import pickle
 import shlex
 import shutil
 import subprocess
@@ -38,8 +39,18 @@ def run_pytest(folder, *arguments):
 
 
 def hunt(tmp_path_factory, project, *arguments):
-    folder = shutil.copytree(PROJECTS / project, tmp_path_factory.mktemp("races") / project)
-    return run_pytest(folder, "--races", "-q", *arguments)
+    """Run a project once, even if several workers of pytest-xdist have tests that read the result."""
+    fcntl = pytest.importorskip("fcntl")
+    shared = tmp_path_factory.getbasetemp()
+    if "PYTEST_XDIST_WORKER" in os.environ:
+        shared = shared.parent
+    saved = shared / f"{project}.pickle"
+    with saved.with_suffix(".lock").open("w") as lock:
+        fcntl.lockf(lock, fcntl.LOCK_EX)
+        if not saved.exists():
+            folder = shutil.copytree(PROJECTS / project, tmp_path_factory.mktemp("races") / project)
+            saved.write_bytes(pickle.dumps(run_pytest(folder, "--races", "-q", *arguments)))
+    return pickle.loads(saved.read_bytes())
 
 
 def findings(run):

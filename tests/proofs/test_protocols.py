@@ -52,7 +52,6 @@ def changes_an_alias(self, seen, guest):
 
 LARGE_BUGS = {
     "many seen": lambda self, seen, guest: len(seen) > 17,
-    "many invited": lambda self, seen, guest: len(self.guests) == 23,
     "one name": lambda self, seen, guest: guest == "g11",
     "the order of names": lambda self, seen, guest: "g1" < guest < "g2",
     "a method of names": lambda self, seen, guest: guest.endswith("9"),
@@ -162,12 +161,12 @@ def test_declarations_that_change_at_large_sizes_are_not_proved(name):
 
 @pytest.mark.slow
 def test_a_bug_of_a_large_size_is_shown_at_that_size():
-    protocol = with_host(breaks=LARGE_BUGS["many invited"])
-    found = attempt(protocol)
+    protocol = with_host(breaks=lambda self, seen, guest: len(self.guests) == 23)
+    (result,) = prove_protocol(protocol).promises
+    found = result.attempt
     assert (found.obstacle, found.action, found.parameters) == ("undecided", "Host.count", (("guests", 23),))
     assert ("host.is_broken", "False", "True") in found.step
     assert found.omits_nodes
-    (result,) = prove_protocol(protocol).promises
     assert (result.outcome, result.violation.system.protocol.guests) == (ProofOutcome.VIOLATED, 23)
 
 
