@@ -93,6 +93,14 @@ class PromiseProof:
     are_hints_supplied: bool = False
     """Whether the hints come with the library."""
 
+    def __repr__(self) -> str:
+        condition = (
+            ", unless a handler raises"
+            if self.outcome is ProofOutcome.PROVED and self.attempt.unchecked
+            else ""
+        )
+        return f"<{self.promise.name} {self.outcome.value}{condition}>"
+
     def __bool__(self) -> bool:
         return true_with_warning(self.outcome is ProofOutcome.PROVED, self.outcome.value, "use assert_proved")
 
@@ -115,6 +123,10 @@ class ProtocolProof:
     is_interrupted: bool = False
     unlisted: tuple[str, ...] = ()
     """If all promises were asked for: those that the protocol lists only for other parameters. They are unknown."""
+
+    def __repr__(self) -> str:
+        answers = [*map(repr, self.promises), *(f"<{name} unknown>" for name in self.unlisted)]
+        return f"<proof of {type(self.protocol).title()}: {', '.join(answers)}>"
 
     def __bool__(self) -> bool:
         return true_with_warning(self.outcome is ProofOutcome.PROVED, self.outcome.value, "use assert_proved")

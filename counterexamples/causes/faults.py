@@ -134,7 +134,7 @@ def early_timeout(run: Run) -> list[RootCause]:
         if step.kind is Kind.TIMEOUT
         and not (step.action.is_late or step.is_fault)
         and step.number in run.past
-        and not _starts_the_run(run, step)
+        and not (_starts_the_run(run, step) or _starts_a_rival(run, step))
         and _could_have_come_later(run, step)
     ]
     for number in sorted(timeouts, key=run.lateness, reverse=True)[:MAX_TIMEOUTS]:
@@ -162,6 +162,16 @@ def _starts_the_run(run: Run, timeout: TraceStep) -> bool:
     others = (step.number for step in run.steps if step.kind is not Kind.TIMEOUT and not step.is_fault)
     follows = all(timeout.number in causal_past(run.steps, [number]) for number in others)
     return follows and not run.experiments.states[0].in_flight()
+
+
+def _starts_a_rival(run: Run, timeout: TraceStep) -> bool:
+    """Return whether another node began the run with the same timeout, as two candidates in an election do."""
+    first = run.step(1)
+    return (
+        first.kind is Kind.TIMEOUT
+        and first.node != timeout.node
+        and first.action.handler == timeout.action.handler
+    )
 
 
 def _awaited_messages(run: Run, timeout: TraceStep) -> list[TraceMessage]:

@@ -210,45 +210,53 @@ def _describe_overtaking(run: Run, older: TraceMessage, newer: TraceMessage) -> 
 
 
 def _pending_write(run: Run) -> list[RootCause]:
-    """Return the second of two equal checks of a value, if the write that follows from the first would have failed it.
+    """Return a step that read a value too early, if the run ends before the write that it should have seen.
 
-    A shortest run ends as soon as both have passed the check, so that write is not one of its steps.
+    Any news that stops a node would avoid the violation. So either the write is a delivery after which all steps still
+    happen, as at a stale replica, or two steps have passed the same check, as in check-then-increment.
     """
-    experiments, flow = run.experiments, run.flow
-    if experiments.is_stuck or experiments.has_code:
+    if run.experiments.is_stuck or run.experiments.has_code:
         return []
-    for first, second in itertools.islice(_repeated_steps(run), MAX_PAIRS):
-        later = [number for number in run.after(second) if second in flow.sources(number)]
-        earlier = [number for number in run.after(second) if number not in later]
-        for write, values in experiments.pending_writes:
-            for location, new in values.items():
-                old = flow.values[second].get(location)
-                if (
-                    location[0] not in ("", run.step(second).node)
-                    or flow.values[first - 1].get(location) != old
-                ):
-                    continue
-                if not (flow.depends(first, location, new) and flow.depends(second, location, new)):
-                    continue
-                plan = [*run.actions(earlier), write, *run.actions([second, *later])]
-                if experiments.avoidance(second - 1, plan, required=write):
-                    text = (
-                        f"{run.actor(second)} reads {describe_values(location[1], old, new)} as step {first} did, "
-                        f"before {name_event(write)} writes {describe_values(location[1], new, old)}"
-                    )
-                    return [RootCause(second, text, after=first)]
+    for reader, write, location, new in itertools.islice(_early_reads(run), MAX_CANDIDATES):
+        later = [number for number in run.after(reader) if reader in run.flow.sources(number)]
+        earlier = [number for number in run.after(reader) if number not in later]
+        plan = [*run.actions(earlier), write, *run.actions([reader, *later])]
+        found = run.experiments.avoidance(reader - 1, plan, required=write)
+        rival = _same_check(run, reader, location, new)
+        if found and (rival or (getattr(write, "envelope", None) and not found.missed)):
+            name, old = location[1], run.flow.values[reader][location]
+            text = f"{run.actor(reader)} reads {describe_values(name, old, new)}"
+            text += f" as step {rival} did," if rival else ""
+            text += f" before {name_event(write)} writes {describe_values(name, new, old)}"
+            return [RootCause(reader, text, after=rival)]
     return []
 
 
-def _repeated_steps(run: Run) -> Iterator[tuple[int, int]]:
-    """Yield the pairs of steps that run the same handler or action, the latest first."""
-    code = {
-        step.number: getattr(step.action, "handler", None) or getattr(step.action, "name", None)
-        for step in run.steps
-    }
-    for second, first in itertools.combinations(reversed(code), 2):
-        if code[first] and code[first] == code[second]:
-            yield first, second
+def _early_reads(run: Run) -> Iterator[tuple[int, Any, Location, Any]]:
+    """Yield each step that only read a location, with a pending write of it and its value; the latest step first."""
+    for step in reversed(run.steps):
+        for write, values in run.experiments.pending_writes:
+            for location, new in values.items():
+                is_final = all(writer < step.number for writer in run.flow.writers(location))
+                if (
+                    location[0] in ("", step.node)
+                    and is_final
+                    and run.flow.depends(step.number, location, new)
+                ):
+                    yield step.number, write, location, new
+
+
+def _same_check(run: Run, reader: int, location: Location, new: Any) -> int:
+    """Return an earlier step with the reader's handler or action that relied on the same value; 0 if there is none."""
+
+    def code_of(number: int) -> str:
+        action = run.step(number).action
+        return str(action.handler if run.step(number).node else getattr(action, "name", ""))
+
+    for number in range(reader - 1, max(run.flow.writers(location), default=0), -1):
+        if code_of(number) == code_of(reader) and run.flow.depends(number, location, new):
+            return number
+    return 0
 
 
 # Any other order.

@@ -6,6 +6,7 @@ from test_root_causes import counterexample
 
 from everyway import Message, Node, Protocol, always, choice, eventually, on, timeout
 from everyway.counterexamples.explanation import describe_cause
+from everyway.models.catalogue import model
 
 
 class Read(Message): ...
@@ -61,6 +62,15 @@ def test_two_reads_before_an_increment_are_a_race():
     assert describe_cause(counterexample(RateLimit())) == (
         "step 5: limiter reads count = 0 as step 3 did, before increment from a writes count = 1"
     )
+
+
+def test_a_stale_replica_reads_before_the_write_arrives():
+    trace = counterexample(model("cap").variants()["ap"](), "linearizable", stop_when_decided=True)
+    assert describe_cause(trace) == "step 2: N2 reads value = 0 before store 1 from N1 writes value = 1"
+
+
+def test_a_second_candidate_is_not_blamed_for_a_miscounted_election():
+    assert describe_cause(counterexample(model("raft").variants()["as-noted"](), "election safety")) == ""
 
 
 def test_a_limit_that_is_too_high_is_no_race():
