@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from everyway.invariants.property import Property, PropertyKind
+from everyway.invariants.property import Property
 from everyway.language.faults import Faults
 from everyway.language.network import Network
 from everyway.language.system import System
@@ -39,11 +39,8 @@ def reducible_networks(
         return frozenset(), "the model has no messages"
     if unknown := system.faults.other_than(SOUND_FAULTS):
         return frozenset(), f"it is not known to be sound under {enumerated(unknown)}"
-    kinds = {prop.kind for prop in properties}
-    if PropertyKind.TEMPORAL in kinds:
-        return frozenset(), "fairness in a liveness property applies to every message"
     obstacles = {
-        network: _obstacle(system, network, kinds, system.faults if faults is None else faults)
+        network: _obstacle(system, network, system.faults if faults is None else faults)
         for network in Network
         if network in system.networks
     }
@@ -51,7 +48,7 @@ def reducible_networks(
     return networks, "" if networks else next(iter(obstacles.values()))
 
 
-def _obstacle(system: System, network: Network, kinds: set[PropertyKind], faults: Faults) -> str:
+def _obstacle(system: System, network: Network, faults: Faults) -> str:
     if network.is_ordered:
         return "on an ordered network an ignored message delays those behind it"
     if network is Network.SET:
@@ -59,8 +56,6 @@ def _obstacle(system: System, network: Network, kinds: set[PropertyKind], faults
         return (
             "late timeouts on a set network depend on every message sent" if system.has_late_timeouts else ""
         )
-    if PropertyKind.EVERY_STEP in kinds:
-        return "a step property sees the deliveries of ignored messages"
     if system.has_late_timeouts and (faults.premature or system.clocked):
         return "a timeout can be premature while an ignored message is in flight"
     return ""

@@ -46,6 +46,8 @@ class DeadMessages:
         self.live_at: dict[Envelope, set[int]] = defaultdict(set)
         """For each message, the states of its receiver from which one is reachable that reacts to it."""
         self._is_ignored: dict[tuple[int, Envelope], bool] = {}
+        self._ignoring: dict[Envelope, Action] = {}
+        """The action that ignores a message. It is the same in every state of the receiver."""
         self._are_faults_observed: dict[Envelope, bool] = {}
         self._observers: dict[Hashable, tuple[str, Observer]] = {}
         """One value of each class that an observer has had, with the observer's name."""
@@ -107,11 +109,28 @@ class DeadMessages:
             )
         return self._is_kept[envelope]
 
+    def receiver_part(self, envelope: Envelope) -> int:
+        """Return the part that holds a message's receiver."""
+        return self.tables.nodes[self.tables.system.roster.position[envelope.to]]
+
     def node_value(self, envelope: Envelope, value: int) -> NodeValue:
         """Return a state of a message's receiver."""
-        part = self.tables.nodes[self.tables.system.roster.position[envelope.to]]
-        held: NodeValue = self.tables.model.parts[part].values[value]
+        held: NodeValue = self.tables.model.parts[self.receiver_part(envelope)].values[value]
         return held
+
+    def omitted_steps(self, envelope: Envelope, values: set[int]) -> Iterator[tuple[Action, set[int]]]:
+        """Yield the actions that a dead message allows, each with those of its receiver's states in which it may."""
+        system = self.tables.system
+        if system.is_kept(envelope):
+            return
+        up = {value for value in values if self.node_value(envelope, value).is_up}
+        if up:
+            yield self._ignoring[envelope], up
+        if self.faults.restarts and up != values:
+            yield Action(Kind.DROP, envelope=envelope), values - up
+        for kind, fault in ((Kind.LOSS, "losses"), (Kind.DUPLICATION, "duplicates")):
+            if getattr(self.faults, fault) and system.may_strike(fault, envelope):
+                yield Action(kind, envelope=envelope), values
 
     def _ignores(self, envelope: Envelope, value: int) -> bool:
         tables, held = self.tables, self.node_value(envelope, value)
@@ -132,6 +151,7 @@ class DeadMessages:
                     return outcomes == ()
                 if len(outcomes) != 1 or outcomes[0].action.handler or outcomes[0].state != held.state:
                     return False
+                self._ignoring[envelope] = outcomes[0].action
                 return not self._is_observed(Event(outcomes[0].action, held.state, held.state))
         except ModelError:
             return False
@@ -182,12 +202,17 @@ class DeadMessages:
             return rows
         tables, model = self.tables, self.tables.model
         reduced = rows.copy()
+        receivers = [model.layout.column(rows, part) for part in tables.nodes]
         for (_, to), part in tables.channels.items():
             if part not in self._results:
                 self._results[part] = RowSet(1), GrowingArray(np.int64)
             pairs, results = self._results[part]
             contents = model.layout.column(rows, part)
-            keys = (model.layout.column(rows, tables.nodes[to]) << 32 | contents)[:, None]
+            occupied = np.flatnonzero(contents != 0)
+            if not len(occupied):
+                continue
+            contents = contents.take(occupied)
+            keys = (receivers[to].take(occupied) << 32 | contents)[:, None]
             numbers = pairs.find(keys)
             if len(unknown := np.flatnonzero(numbers < 0)):
                 new, links = keys[unknown[distinct(keys[unknown])[1]]], model.parts[part].values
@@ -196,7 +221,7 @@ class DeadMessages:
                 pairs.add(new)
                 numbers[unknown] = pairs.find(keys[unknown])
             word, shift, _ = model.layout.place(part)
-            reduced[:, word] += results.read(numbers) - contents << shift
+            reduced[:, word][occupied] += results.read(numbers) - contents << shift
         model.sync()
         return reduced
 

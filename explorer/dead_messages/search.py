@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -14,45 +14,38 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.engine import Recalled
 from everyway.explorer.shrinking.violations import explain_violation
 from everyway.explorer.statistics import Statistics
-from everyway.explorer.tables.kernel import Mask, Numbers, Rows
+from everyway.explorer.tables.kernel import Mask, Numbers
 from everyway.explorer.tables.search import TableSearch
-from everyway.explorer.tables.states import Successors
-from everyway.explorer.tables.worker import Tally, Worker
-from everyway.explorer.verdict import Path, Visit
-from everyway.invariants.fair_runs import premises_of
+from everyway.explorer.tables.symmetry.symmetry import NotSymmetricError
+from everyway.explorer.tables.verdicts import NoRoomError, find_lassos, violated_so_far
+from everyway.explorer.time_limit import UNDECIDED, SearchAborted
+from everyway.explorer.verdict import Outcome, Path, Verdict
 from everyway.invariants.property import Property, PropertyKind
-from everyway.language.action import Action, Kind
+from everyway.invariants.traps import MAX_TRAP_STATES
+from everyway.language.action import Kind
 from everyway.language.faults import FAULT_KINDS, FAULTS, Faults
-from everyway.language.network import Mailbox, Network
+from everyway.language.network import Network
 from everyway.language.system import System
 from everyway.language.world import World
 from everyway.support.errors import EverywayError
 
 from .applicability import reducible_networks
+from .fairness import may_starve_timeouts, reduced_fairness
 from .guesses import DeadMessages
+from .renamings import Renamings
+from .runs import RealRun
+from .shortest import ShortestRuns
 from .validation import Validator
+from .worker import ReducingWorker
 
 FIRST_VALIDATION_STATES, VALIDATION_FACTOR = 500, 6
 """Guesses are also validated during the search, at this many states and at each such multiple, to fail early."""
+MAX_EARLY_LASSO_STATES = 50_000
+"""Larger reduced graphs are searched for lassos only at the end, unless a lasso could end the search."""
 
 
-class _WrongGuessError(Exception):
+class _RepeatError(Exception):
     """The search must be repeated."""
-
-
-class _ReducingWorker(Worker):
-    """A worker whose canonical rows have no dead messages."""
-
-    dead: DeadMessages
-
-    def canonical(self, rows: Rows) -> Rows:
-        return self.dead.reduce(rows)
-
-    def expand(
-        self, numbers: Numbers, rows: Rows, found_by: Numbers | None, decided: Container[int]
-    ) -> tuple[Tally, Successors]:
-        # Sleep sets assume that a state is the result of the step that led to it.
-        return super().expand(numbers, rows, None, decided)
 
 
 class _Unvalidated:
@@ -71,7 +64,9 @@ class _Unvalidated:
 class DeadMessageSearch(TableSearch):
     """A ``TableSearch`` with the same verdicts and fewer states. Its paths are runs of the full system.
 
-    It uses neither symmetry reduction nor checkpoints.
+    The reduced graph can only prove a liveness promise (``fairness.py``). If it has a lasso, the promise is *suspect*,
+    and the search is repeated with fewer reductions. Once the full graph has given a real lasso for each suspect, the
+    search returns to the reductions for the other promises. It does not support checkpoints.
 
     Args:
         system: the protocol under its faults.
@@ -79,6 +74,8 @@ class DeadMessageSearch(TableSearch):
         faults: the fault budgets that the search starts with, if they are lower than those of the system.
         options: as for ``TableSearch``.
     """
+
+    worker: ReducingWorker
 
     def __init__(
         self,
@@ -92,15 +89,19 @@ class DeadMessageSearch(TableSearch):
         faults = system.faults if faults is None else faults
         networks, self._obstacle = reducible_networks(system, self.properties, faults)
         self._dead = DeadMessages(self.tables, networks, faults)
-        worker = _ReducingWorker(system, self.properties, self.time_limit, known=self.worker)
-        worker.dead, self.worker = self._dead, worker
-        finds_deadlocks = any(prop.kind is PropertyKind.NO_DEADLOCK for prop in self.properties)
-        self._validator = Validator(self._dead, finds_deadlocks=finds_deadlocks)
+        self.worker = ReducingWorker(self.worker, self._dead, self.symmetry)
+        self._validator = Validator(self, self._dead)
         self._next_validation = FIRST_VALIDATION_STATES
         self._is_valid = False
-        self._has_lengthened_path = False
+        self._declared_symmetry = self.symmetry
+        self._suspended_networks: set[Network] = set()
+        self._suspects: list[Property] = []
+        self._why_unproved = UNDECIDED
+        """Empty once the final reduced graph is known to have no lasso."""
+        self._lengthened_paths: list[Path] = []
+        """The runs that have more steps than their reduced paths. Any other is shortest if its reduced path is."""
         self.discarded = Statistics()
-        """The sums of the states, transitions and depths of the searches that had to be repeated."""
+        """The sums of the states, transitions and depths of the searches other than the final one."""
 
     def _search(self) -> None:
         while True:
@@ -109,43 +110,114 @@ class DeadMessageSearch(TableSearch):
                 if self.time_limit.reason or self.stopped_by in (StopReason.MAX_MEMORY, StopReason.MAX_DISK):
                     return
                 if self._validate():
+                    self._why_unproved = self._rule_out_lassos()
                     self._is_valid = True
                     return
-            except _WrongGuessError:
+            except _RepeatError:
                 pass
-            except EverywayError:  # a property may have failed on a state that lacks a message
-                if self._validate(evaluates_goals=False):
+            except (EverywayError, NotSymmetricError):  # the cause may be a state that lacks a message
+                if self._validate(evaluates_promises=False):
                     raise
-            self.discarded.states += self.store.count
-            self.discarded.transitions += self.tally.transitions
-            self.discarded.depth += self.order.depth
-            self.stopped_by = ""
-            self._dead.start_over()
-            self._reset()
+            self._start_over()
+
+    def _start_over(self) -> None:
+        self._count_as_discarded(self)
+        self.stopped_by = ""
+        self._dead.start_over()
+        self.worker = ReducingWorker(self.worker, self._dead, self.symmetry)
+        real_lassos = self.lassos
+        self._reset()
+        self.lassos = real_lassos
+
+    def _count_as_discarded(self, search: TableSearch) -> None:
+        self.discarded.states += search.store.count
+        self.discarded.transitions += search.tally.transitions
+        self.discarded.depth += search.order.depth
 
     def _expand_batch(self, numbers: Numbers) -> None:
         super()._expand_batch(numbers)
         if self.store.count >= self._next_validation and not self.stopped_by:
             self._next_validation = self.store.count * VALIDATION_FACTOR
             if not self._validate():
-                raise _WrongGuessError
+                raise _RepeatError
+            if self._stop_when_decided or self.store.count < MAX_EARLY_LASSO_STATES:
+                self._rule_out_lassos()
+            self._confirm_suspects()
 
-    def _validate(self, *, evaluates_goals: bool = True) -> bool:
+    def _expand_narrow_levels(self) -> bool:
+        # The scout would predict states with their dead messages, and its batches would postpone the validation.
+        return not self._is_graph_reduced and super()._expand_narrow_levels()
+
+    def _validate(self, *, evaluates_promises: bool = True) -> bool:
         """Return whether the guesses so far are right."""
         if not self._dead.networks:
             return True
-        asked = list(self.properties)
-        for prop in self.properties:
-            if prop.kind is PropertyKind.RECOVERABLE:
-                asked += premises_of(prop)
-                for one in (prop, *premises_of(prop)) if evaluates_goals else ():
-                    self.marked(one)  # otherwise they would first read something after the search
-        tables = self.worker.property_tables
-        reads = [
-            read for prop in (*asked, tables.boundary) if prop is not None for read in tables.reads_of(prop)
+        return self._validator.validate(self.worker.expander, evaluates_promises=evaluates_promises)
+
+    # Liveness.
+
+    @property
+    def _is_graph_reduced(self) -> bool:
+        return bool(self._dead.removed_at) or self.symmetry is not None
+
+    def _rule_out_lassos(self) -> str:
+        """Raise ``_RepeatError`` if the reduced graph has a lasso. Return why that is unknown; empty if it has none."""
+        promises = [
+            prop for prop in self.properties if prop.kind is PropertyKind.TEMPORAL and prop not in self.lassos
         ]
-        moves = [self.model.move_list[move] for move in np.flatnonzero(self.tally.moves).tolist()]
-        return self._validator.validate(moves, reads)
+        if not promises or not self._is_graph_reduced:
+            return ""
+        fairness = self.system.fairness
+        may_starve = may_starve_timeouts(fairness, has_livelocks=len(self.worker.expander.livelocks) > 0)
+        class_of = reduced_fairness(
+            fairness,
+            Renamings(self.tables, self.symmetry),
+            are_timeouts_fair=not (may_starve and self._dead.removed_at),
+        )
+        try:
+            has_loop = find_lassos(self, promises, class_of)
+        except NoRoomError as error:
+            return str(error)
+        if not has_loop:
+            return ""
+        self._suspects = list(has_loop)
+        # A loop may be fair only because symmetry weakens fairness, so that it is enough to give up symmetry.
+        if self.symmetry is None or not all(has_loop.values()):
+            self._suspended_networks, self._dead.networks = self._dead.networks, set()
+        self.symmetry = None
+        self._next_validation = FIRST_VALIDATION_STATES
+        raise _RepeatError
+
+    def _confirm_suspects(self) -> None:
+        """Look for real lassos in the full graph. Raise ``_RepeatError`` if the reductions can then be used again."""
+        if not self._suspects or self._is_graph_reduced:
+            return
+        for prop in self._suspects:
+            if (verdict := violated_so_far(self, prop)) is None:
+                return
+            self.lassos[prop] = verdict
+        self._update_statistics()
+        if self._stop_when_decided and self._is_decided():
+            return
+        self._suspects = []
+        self._dead.networks |= self._suspended_networks
+        self._suspended_networks = set()
+        self.symmetry = self._declared_symmetry
+        self._next_validation = FIRST_VALIDATION_STATES
+        raise _RepeatError
+
+    def _search_for_lassos(self) -> None:
+        if not self._is_graph_reduced:
+            super()._search_for_lassos()
+
+    def known_liveness(self, prop: Property) -> Verdict | None:
+        """Return the verdict on a temporal property, unless the graph is the full one and has yet to decide it."""
+        if prop in self.lassos or not self._is_graph_reduced:
+            return super().known_liveness(prop)
+        why = self.limit_description or self._why_unproved
+        return Verdict(prop, Outcome.UNKNOWN if why else Outcome.HOLDS, why=why)
+
+    # Results.
 
     def _finish(self) -> None:
         if not self._is_valid:
@@ -154,9 +226,13 @@ class DeadMessageSearch(TableSearch):
             self._keep_certain_results()
         super()._finish()
         self._count_removed_messages()
-        reason = self._obstacle or "a property reads the messages in flight"
-        self.statistics.is_reduced = bool(self._dead.networks)
-        self.statistics.reduction_obstacle = "" if self._dead.networks else reason
+        statistics = self.statistics
+        suspicion = f"'{self._suspects[0].name}' could not be proved that way" if self._suspects else ""
+        statistics.is_reduced = bool(self._dead.networks)
+        if not statistics.is_reduced:
+            statistics.reduction_obstacle = self._obstacle or self._validator.obstacle or suspicion
+        if self.symmetry is not self._declared_symmetry:
+            statistics.asymmetry = suspicion
 
     def _validate_without_correction(self) -> bool:
         """Validate the guesses of a search that cannot be repeated. Paths need the guesses as they were."""
@@ -169,7 +245,7 @@ class DeadMessageSearch(TableSearch):
         self.order = _Unvalidated(self.order)  # type: ignore[assignment]
         for position, (number, is_step) in list(self.tally.found.items()):
             prop, is_real = self.properties[position], False
-            with suppress(EverywayError):
+            with suppress(EverywayError, NotSymmetricError):
                 is_false = (
                     explain_violation(prop, self.path_to(number, prop if is_step else None)) is not None
                 )
@@ -179,15 +255,10 @@ class DeadMessageSearch(TableSearch):
 
     def _count_removed_messages(self) -> None:
         """Count the steps that consume dead messages in the full system, so that no notice says they cannot happen."""
-        faults = self._dead.faults
         for envelope, values in self._dead.removed_at.items():
-            if self.system.is_kept(envelope):
-                continue
-            if any(self._dead.node_value(envelope, value).is_up for value in values):
-                self.statistics.count(Action(Kind.DELIVERY, node=envelope.to, envelope=envelope))
-            for kind, fault in ((Kind.LOSS, "losses"), (Kind.DUPLICATION, "duplicates")):
-                if getattr(faults, fault) and self.system.may_strike(fault, envelope):
-                    self.statistics.count(Action(kind, envelope=envelope))
+            for action, _ in self._dead.omitted_steps(envelope, values):
+                if action.kind is not Kind.DROP:
+                    self.statistics.count(action)
 
     def recall(self, worlds: Sequence[Any], atoms: Sequence[Property]) -> Recalled:
         """Like ``TableSearch.recall``. A world may have spent faults on dead messages, which the search did not."""
@@ -210,24 +281,13 @@ class DeadMessageSearch(TableSearch):
         ]
         return (evolve(world, left=left) for left in itertools.product(*ranges))
 
-    # Paths.
-
-    @property
-    def has_exact_lengths(self) -> bool:
-        """Whether the paths returned so far are as long as in the reduced graph, so that no real one is shorter.
-
-        In a bag, dead messages must be consumed before a late timeout or a deadlock.
-        """
-        return self._is_valid and not self._has_lengthened_path
-
-    @property
-    def finds_shortest(self) -> bool:
-        """Whether the paths returned so far are shortest."""
-        return self.has_exact_lengths and super().finds_shortest
+    # Runs.
 
     def path_to(self, number: int, prop: Property | None = None) -> Path:
         """Return a run of the full system to a state. With ``prop``, append a step that violates it."""
-        is_deadlock = any(
+        if not self._dead.removed_at:
+            return super().path_to(number, prop)
+        is_deadlock = prop is None and any(
             self.properties[position].kind is PropertyKind.NO_DEADLOCK and found == number
             for position, (found, _) in self.tally.found.items()
         )
@@ -235,52 +295,42 @@ class DeadMessageSearch(TableSearch):
         while number >= len(self.starts):
             numbers.append(number)
             number = self.store.read("parents", np.array([number])).item()
-        path = [Visit(None, self.starts[number])]
+        run = RealRun(self, self.starts[number])
         for target in reversed(numbers):
-            self._extend(path, target)
-        if is_deadlock:
-            while self._consume_dead_message(path, numbers[0] if numbers else number):
-                pass
+            run.step_to(self.world(target))
+        while is_deadlock and run.consume_dead_message():
+            pass
+        reduced_steps = len(numbers)
         if prop is not None:
-            path.append(self._breaking(prop, path[-1].state))
-        return tuple(path)
+            run.step_to_violation(prop)
+            reduced_steps += 1
+        path = tuple(run.visits)
+        if len(path) - 1 > reduced_steps:
+            self._lengthened_paths.append(path)
+        return path
 
-    def _extend(self, path: list[Visit], target: int) -> None:
-        """Add the step that leads to a state of the search, after consuming the dead messages that delay it."""
-        source, wanted = self.store.read("parents", np.array([target])).item(), self.world(target)
-        while True:
-            before: Any = path[-1].state
-            for action, after in self.steps_from(before):
-                if self._reduces_to(after, wanted, target):
-                    path.append(Visit(action, after))
-                    return
-            if not self._consume_dead_message(path, source):
-                raise EverywayError(
-                    f"internal error: the reduced search has a step from {before} to {wanted}, but the model "
-                    f"does not."
-                )
+    def verdicts(self) -> tuple[Verdict, ...]:
+        """Return the verdict on each property."""
+        if self._verdicts is None:
+            verdicts = super().verdicts()
+            with self.time_limit.extended():
+                self._verdicts = self.with_shortest_runs(verdicts)
+        return self._verdicts
 
-    def _consume_dead_message(self, path: list[Visit], number: int) -> bool:
-        """Add a step that only removes a dead message from a state of the search; return whether there is one."""
-        before: Any = path[-1].state
-        wanted = self.world(number)
-        for action, after in self.steps_from(before):
-            is_consumed = action.kind in (Kind.DELIVERY, Kind.DROP) and not action.handler and after != before
-            if is_consumed and self._reduces_to(after, wanted, number):
-                path.append(Visit(action, after))
-                self._has_lengthened_path = True
-                return True
-        return False
-
-    def _reduces_to(self, world: World, wanted: World, number: int) -> bool:
-        """Return whether removing the dead messages from a world gives ``wanted``, the state of this number."""
-        if evolve(world, mailboxes=wanted.mailboxes) != wanted:
-            return False
-        row, mailboxes = self.store.read("rows", np.array([number])), []
-        for name, part, mailbox in zip(self.tables.names, self.tables.nodes, world.mailboxes, strict=True):
-            value, reduced = int(self.model.layout.column(row, part)[0]), Mailbox()
-            for sender, link in mailbox.links:
-                network: Network = self.system.network_between(sender, name)
-                reduced = reduced.with_link(sender, self._dead.reduce_link(link, value), network)
-            mailboxes.append(reduced)
-        return tuple(mailboxes) == wanted.mailboxes
+    def with_shortest_runs(
+        self, verdicts: Sequence[Verdict], max_trap_states: int = MAX_TRAP_STATES
+    ) -> tuple[Verdict, ...]:
+        """Replace each run that is shortest only without its dead messages, or else say that it may not be shortest."""
+        if not self._is_valid:
+            return tuple(evolve(verdict, is_shortest=False) for verdict in verdicts)
+        doubtful = [
+            verdict for verdict in verdicts if verdict.is_shortest and verdict.path in self._lengthened_paths
+        ]
+        revised = {verdict.property: evolve(verdict, is_shortest=False) for verdict in doubtful}
+        if doubtful and not self.time_limit.reason:
+            with suppress(SearchAborted, MemoryError):
+                search = ShortestRuns(self, doubtful)
+                for verdict in search.shortened(max_trap_states):
+                    revised[verdict.property] = verdict
+                self._count_as_discarded(search)
+        return tuple(revised.get(verdict.property, verdict) for verdict in verdicts)

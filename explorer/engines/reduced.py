@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from everyway.explorer.check import Check
 from everyway.explorer.engine import Allowance, SearchEngine
+from everyway.explorer.verdict import Outcome
 from everyway.invariants.property import Property
 
 if TYPE_CHECKING:
@@ -38,6 +39,7 @@ class ReducedEngine(SearchEngine["ReducedSearch"]):
         operations = allowance.max_work / WORK_PER_OPERATION
         if (max_states := check.limits.max_states) is not None:
             operations = min(operations, MIN_OPERATIONS + OPERATIONS_PER_ALLOWED_STATE * max_states)
+        earlier_rules = set(check.system.applied_rules)
         search = ReducedSearch(
             check.system,
             check.properties,
@@ -47,7 +49,13 @@ class ReducedEngine(SearchEngine["ReducedSearch"]):
             symmetry=check.symmetry,
             max_work=operations,
         )
-        return search.run(allowance.spent_seconds)
+        search.run(allowance.spent_seconds)
+        if not search.is_complete and all(
+            verdict.outcome is Outcome.UNKNOWN for verdict in search.verdicts()
+        ):
+            # No verdict rests on its steps, and with late timeouts the system may not even have them.
+            check.system.applied_rules.intersection_update(earlier_rules)
+        return search
 
 
 REDUCED = ReducedEngine()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Mapping
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -14,6 +14,7 @@ from everyway.explorer.check import Check
 from everyway.explorer.control.building import BuildLimitError, build_within
 from everyway.explorer.engine import Allowance, SearchEngine
 from everyway.invariants.property import PropertyKind
+from everyway.language.system import System
 
 if TYPE_CHECKING:
     from everyway.explorer.large.ranks import Ranks
@@ -56,9 +57,9 @@ class TableEngine(SearchEngine["TableSearch"]):
         """Search, and start again without symmetry reduction if the model turns out not to be symmetric."""
         from everyway.explorer.tables.symmetry.symmetry import NotSymmetricError
 
-        networks, reduction_obstacle = _networks_to_reduce(check)
-        symmetry, asymmetry = _choose_symmetry(check, removes_messages=bool(networks))
-        new_search = self._constructor(check, keeper, removes_messages=bool(networks))
+        reduces = check.reduce and isinstance(check.system, System)
+        symmetry, asymmetry = _choose_symmetry(check, reduces=reduces)
+        new_search = self._constructor(check, keeper, reduces=reduces)
         resumes = self.resumes and keeper is not None
         spent_seconds = allowance.spent_seconds
         while True:
@@ -67,7 +68,8 @@ class TableEngine(SearchEngine["TableSearch"]):
                 construct = partial(new_search, symmetry=symmetry, on_progress=allowance.on_progress)
                 search = self._set_up_symmetry(check, construct) if symmetry else construct()
                 search.statistics.asymmetry = asymmetry
-                search.statistics.reduction_obstacle = reduction_obstacle
+                if check.reduce and not reduces:
+                    search.statistics.reduction_obstacle = "the model has no messages"
                 # Other ranks, or the process before a resume, may not have evaluated the properties on whole orbits.
                 is_partial = resumes or self.ranks is not None
                 if keeper is not None and resumes:
@@ -108,7 +110,7 @@ class TableEngine(SearchEngine["TableSearch"]):
             raise NotSymmetricError("setting it up exceeded the limit on time or memory") from None
 
     def _constructor(
-        self, check: Check, keeper: Checkpoints | None, *, removes_messages: bool
+        self, check: Check, keeper: Checkpoints | None, *, reduces: bool
     ) -> Callable[..., TableSearch]:
         """Return the class of the search, bound to the arguments that the check determines."""
         from everyway.explorer.tables.search import TableSearch
@@ -128,36 +130,25 @@ class TableEngine(SearchEngine["TableSearch"]):
             from everyway.explorer.large.store import LargeStore
 
             options["store"] = partial(LargeStore, disk=Disk(check.spill, keeper.folder if keeper else None))
-        if removes_messages:
+        if reduces:
             from everyway.explorer.dead_messages.search import DeadMessageSearch
 
             return partial(DeadMessageSearch, check.system, check.properties, **options)
         return partial(TableSearch, check.system, check.properties, **options)
 
 
-def _networks_to_reduce(check: Check) -> tuple[Collection[object], str]:
-    """Return the networks whose dead messages are removed, and why there are none although the check asks for it."""
-    if not check.reduce:
-        return (), ""
-    from everyway.explorer.dead_messages.applicability import reducible_networks
-
-    return reducible_networks(check.system, check.properties)
-
-
-def _choose_symmetry(check: Check, *, removes_messages: bool) -> tuple[bool, str]:
+def _choose_symmetry(check: Check, *, reduces: bool) -> tuple[bool, str]:
     """Return whether to use symmetry reduction, and why not if the model has interchangeable nodes."""
     from everyway.explorer.tables.symmetry.symmetry import interchangeable
 
     if not check.symmetry:
         return False, ""
-    if removes_messages:
-        reason = "it cannot be combined with the removal of dead messages"
-    elif any(prop.kind is PropertyKind.TEMPORAL for prop in check.properties):
-        # Fairness refers to individual nodes, and a cycle in the symmetry-reduced graph need not be a real cycle.
-        reason = "a liveness property refers to individual nodes"
-    else:
+    if reduces or all(prop.kind is not PropertyKind.TEMPORAL for prop in check.properties):
         return True, ""
-    return False, reason if any(interchangeable(check.system)) else ""
+    # Fairness refers to individual nodes, and a cycle in the symmetry-reduced graph need not be a real cycle.
+    return False, "a liveness property refers to individual nodes" if any(
+        interchangeable(check.system)
+    ) else ""
 
 
 TABLES = TableEngine()

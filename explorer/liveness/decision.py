@@ -9,7 +9,7 @@ from everyway.explorer.verdict import Outcome, Verdict, Visit, as_path
 from everyway.invariants.automaton import automaton_of
 from everyway.invariants.fair_runs import ClassOf, lasso_satisfies, unfairness
 from everyway.invariants.property import Broken, Property
-from everyway.invariants.temporal import Formula, negated
+from everyway.invariants.temporal import negated
 from everyway.language.semantics.runs import (
     Transition,
     ends_in,
@@ -51,17 +51,28 @@ def decide(
     Raises:
         EverywayError: if the lasso found is impossible, unfair or satisfies the property, which is an internal error.
     """
-    formula: Formula = prop.formula
-    automaton = automaton_of(negated(formula))
-    product = Product(graph, automaton, [letter_of(atom) for atom in automaton.atoms], claim)
-    component = fair_component(product, has_faults=isinstance(system, System))
-    if component is None:
+    lasso = find_lasso(prop, graph, letter_of, system, claim)
+    if lasso is None:
         return Verdict(prop, Outcome.UNKNOWN, why=limit) if limit else Verdict(prop, Outcome.HOLDS)
-    path, loop = _run(lasso_of(component), graph, state_of, system, class_of)
+    path, loop = _run(lasso, graph, state_of, system, class_of)
     path, loop = _shortened(path, loop)
     if limit and unfairness(system, [(visit.action, visit.state) for visit in path], loop, class_of):
         return Verdict(prop, Outcome.UNKNOWN, why=limit)  # late timeouts in livelocks are found last
     return violated(prop, path, loop, system, class_of)
+
+
+def find_lasso(
+    prop: Property,
+    graph: StateGraph,
+    letter_of: Callable[[Property], Any],
+    system: TransitionSystem,
+    claim: Callable[[int], None],
+) -> Lasso | None:
+    """Return a fair path of a graph that violates a temporal property, if any. The arguments are as for ``decide``."""
+    automaton = automaton_of(negated(prop.formula))
+    product = Product(graph, automaton, [letter_of(atom) for atom in automaton.atoms], claim)
+    component = fair_component(product, has_faults=isinstance(system, System))
+    return None if component is None else lasso_of(component)
 
 
 def _run(

@@ -13,6 +13,8 @@ from everyway.explorer.engines.reduced import REDUCED
 from everyway.explorer.engines.reference import REFERENCE
 from everyway.explorer.engines.tables import TABLES
 from everyway.explorer.engines.zones import COVERING, ZONES
+from everyway.language.network import Network
+from everyway.language.system import System
 from everyway.language.transition_system import has_parts
 
 from .roles import First, Recount, Remainder, Rescue, Retry, Role, Shorten, Supplement
@@ -57,11 +59,34 @@ def route_for(check: Check) -> Route:
             Stage(Shorten(), TABLES, max_states=SMALL_STATES),
             Stage(Recount(), DIAGRAMS, max_work=RESCUE_WORK),
         ]
+    if _has_unbounded_copies(check) and _suits_reduced_search(check):
+        return [
+            Stage(First(), TABLES, max_states=SMALL_STATES // 10),
+            Stage(Retry(), REDUCED, max_work=RESCUE_WORK),
+            Stage(Remainder(), TABLES),
+            Stage(Shorten(), TABLES, max_states=SMALL_STATES),
+        ]
     return [
         Stage(First(), TABLES),
         Stage(Recount(), DIAGRAMS, max_work=RESCUE_WORK),
         Stage(Rescue(), REDUCED, max_work=RESCUE_WORK),
     ]
+
+
+def _has_unbounded_copies(check: Check) -> bool:
+    """Return whether each further copy of a message gives a new state, so that the table engine cannot finish."""
+    system = check.system
+    return (
+        isinstance(system, System)
+        and system.faults.duplicates.is_unlimited
+        and system.networks != {Network.SET}
+    )
+
+
+def _suits_reduced_search(check: Check) -> bool:
+    """Return whether the reduced search applies to every promise. A low limit on states asks for a short check."""
+    is_short = (check.limits.max_states or math.inf) <= SMALL_STATES
+    return not is_short and not any(REDUCED.obstacle(check, prop) for prop in (None, *check.properties))
 
 
 def _reduced_opening(check: Check) -> Route:
@@ -74,13 +99,15 @@ def _reduced_opening(check: Check) -> Route:
         return [Stage(First(), REDUCED)]
     if any(REDUCED.obstacle(check, prop) for prop in check.properties):
         # The table engine must visit every state in any case, and decides the other promises on its way.
-        return [
+        if check.limits.max_seconds is None and not _has_unbounded_copies(check):
+            return [Stage(First(), TABLES), Stage(Retry(), REDUCED)]
+        return [  # it may not finish
             Stage(First(), REDUCED, max_work=SMALL_WORK),
             Stage(Retry(), TABLES),
             Stage(Retry(), REDUCED),
         ]
     return [
-        Stage(First(), REDUCED, max_work=SMALL_WORK),
+        Stage(First(), REDUCED, max_work=SMALL_WORK if _has_unbounded_copies(check) else SMALL_WORK / 10),
         Stage(Retry(), TABLES, max_states=SMALL_STATES),
         Stage(Retry(), REDUCED, max_work=4 * SMALL_WORK),
         Stage(Retry(), TABLES, max_states=20 * SMALL_STATES),

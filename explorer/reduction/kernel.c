@@ -1,7 +1,7 @@
 /* The kernel of the reduced search, and its entry points. kernel.py is the Python interface.
 
    Like the other kernels, this is a plain library without Python's headers. It is one translation unit, whose parts are
-   best read in the order in which they are included. docs/semantics.md says why the reductions are exact. */
+   best read in the order in which they are included. docs/internals/reductions.md says why the search is exact. */
 
 #include <setjmp.h>
 #include <stdbool.h>

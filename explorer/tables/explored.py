@@ -121,6 +121,10 @@ class ExploredStates(BoundedSearch):
         )
         return numbers if is_due else numbers[:0]
 
+    def known_liveness(self, prop: Property) -> Verdict | None:
+        """Return the verdict on a temporal property if the search has it already."""
+        return self.lassos.get(prop)
+
     def world(self, number: int) -> Any:
         """Return the world of a state."""
         return self.tables.world(self.store.read("rows", np.array([number]))[0])

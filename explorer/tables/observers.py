@@ -74,6 +74,11 @@ class ObserverTable:
         self._renamed: dict[tuple[int, int], tuple[Event, object]] = {}
         """By ``id()`` of a step and of a permutation: the representative of the image, and both, to keep them alive."""
 
+    @property
+    def reads(self) -> Reads:
+        """Everything that the observer has read of steps so far."""
+        return tuple(self._reads)
+
     def see(self, rows: Rows, moves: Numbers) -> None:
         """Update the observer's part in the target rows of some steps, in place."""
         memory = self._model.layout.column(rows, self.part)

@@ -32,7 +32,7 @@ BYTES_PER_STEP, BYTES_PER_STATE = 12, 32
 """Peak memory while the graph for temporal properties is built."""
 
 
-class _NoRoomError(MemoryError):
+class NoRoomError(MemoryError):
     """A temporal property cannot be decided for lack of memory; the message says how much is needed."""
 
 
@@ -50,10 +50,10 @@ def verdicts(search: ExploredStates) -> tuple[Verdict, ...]:
 def _replayed(search: ExploredStates, prop: Property) -> Verdict:
     """Return the verdict on a property of states or steps; unknown if there is no time to build its path."""
     if prop not in search.found:
-        return _verdict(search, prop)
+        return local_verdict(search, prop)
     try:
         with search.time_limit.replaying():
-            return _verdict(search, prop)
+            return local_verdict(search, prop)
     except SearchAborted:
         return Verdict(prop, Outcome.UNKNOWN, why=NOT_REPLAYED)
 
@@ -72,7 +72,8 @@ def _on_the_graph(search: ExploredStates, prop: Property, graph: list[StateGraph
         )
 
 
-def _verdict(search: ExploredStates, prop: Property) -> Verdict:
+def local_verdict(search: ExploredStates, prop: Property) -> Verdict:
+    """Return the verdict on a property of single states or steps."""
     if prop in search.found:
         number, is_step = search.found[prop]
         path = search.path_to(number, prop if is_step else None)
@@ -111,21 +112,21 @@ class Trapped(Set[Hashable]):
     """The set of states from which a goal is unreachable. Worlds are decoded on demand."""
 
     def __init__(self, search: ExploredStates, is_trapped: Mask) -> None:
-        self._search, self._is_trapped = search, is_trapped
+        self._search, self.mask = search, is_trapped
 
     @classmethod
     def _from_iterable(cls, states: Iterable[Hashable]) -> frozenset[Hashable]:  # type: ignore[override]
         return frozenset(states)
 
     def __len__(self) -> int:
-        return int(np.count_nonzero(self._is_trapped))
+        return int(np.count_nonzero(self.mask))
 
     def __iter__(self) -> Iterator[Hashable]:
-        return (self._search.world(number) for number in np.flatnonzero(self._is_trapped).tolist())
+        return (self._search.world(number) for number in np.flatnonzero(self.mask).tolist())
 
     def __contains__(self, state: object) -> bool:
         [number] = self._search.numbers_of([state])
-        return number != NONE and bool(self._is_trapped[number])
+        return number != NONE and bool(self.mask[number])
 
 
 def trapped(search: ExploredStates, prop: Property) -> Mask:
@@ -238,11 +239,11 @@ def decide_temporal(
 
     ``graph`` caches the state graph between calls. ``limit`` says why the graph is incomplete, if the search does not.
     """
-    if prop in search.lassos:
-        return search.lassos[prop]
+    if (known := search.known_liveness(prop)) is not None:
+        return known
     try:
         return _decided(search, prop, graph, limit)
-    except _NoRoomError as error:
+    except NoRoomError as error:
         return Verdict(prop, Outcome.UNKNOWN, why=search.limit_description or str(error))
 
 
@@ -252,8 +253,7 @@ def _decided(search: ExploredStates, prop: Property, graph: list[StateGraph], li
     class_of = fairness_classes(search.system)
     if not graph:
         graph.append(_graph(search, class_of))
-    for premise in premises_of(prop):
-        search.statistics.premises[prop.name] = int(search.marked(premise).sum())
+    _count_premises(search, prop)
     with search.time_limit:
         return decide(
             prop,
@@ -267,14 +267,38 @@ def _decided(search: ExploredStates, prop: Property, graph: list[StateGraph], li
         )
 
 
+def find_lassos(
+    search: ExploredStates, promises: Iterable[Property], class_of: ClassOf
+) -> dict[Property, bool]:
+    """Return the promises that a fair path of the stored graph violates, and whether that path loops rather than ends.
+
+    Nothing is replayed, so the graph may be a reduced one. Raises ``NoRoomError``.
+    """
+    from everyway.explorer.liveness.decision import find_lasso
+
+    graph, has_loop = _graph(search, class_of), {}
+    for prop in promises:
+        _count_premises(search, prop)
+        with search.time_limit:
+            lasso = find_lasso(prop, graph, search.marked, search.system, partial(_claim, search))
+        if lasso is not None:
+            has_loop[prop] = bool(lasso.loop)
+    return has_loop
+
+
+def _count_premises(search: ExploredStates, prop: Property) -> None:
+    for premise in premises_of(prop):
+        search.statistics.premises[prop.name] = int(search.marked(premise).sum())
+
+
 def _claim(search: ExploredStates, more: int) -> None:
-    """Raise ``_NoRoomError`` unless ``more`` bytes are available."""
+    """Raise ``NoRoomError`` unless ``more`` bytes are available."""
     memory = search.memory
     if memory.allows(more):
         return
     release_freed_memory()
     if more > memory.left:
-        raise _NoRoomError(
+        raise NoRoomError(
             f"to decide it, {format_size(memory.limit - memory.left + more)} of memory or more would be needed for "
             f"{search.statistics.transitions:,} transitions; there are {format_size(memory.limit)}"
         )
@@ -285,7 +309,7 @@ def _graph(search: ExploredStates, class_of: ClassOf) -> StateGraph:
     from everyway.explorer.liveness.graph import NO_CLASS, GraphBuilder
 
     if search.store.count > MAX_ROWS:
-        raise _NoRoomError(f"temporal properties can be decided on at most {MAX_ROWS:,} states")
+        raise NoRoomError(f"temporal properties can be decided on at most {MAX_ROWS:,} states")
     _claim(search, BYTES_PER_STEP * search.statistics.transitions + BYTES_PER_STATE * search.store.count)
     builder, classes = GraphBuilder(class_of), np.zeros(0, np.int32)
     is_expanded, blocks = search.order.is_expanded(), list(slices(search.store.count, MAX_READ_BLOCK))

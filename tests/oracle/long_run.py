@@ -3,7 +3,8 @@
     python tests/oracle/long_run.py --duration 30m
 
 Each seed also gives a protocol on which the reduced search must reach the same node states as the reference;
-``--reductions`` compares only these.
+``--reductions`` compares only these. ``--dead-messages`` compares only the table engine's removal of dead messages,
+with symmetry and every kind of promise, and prints how many systems used which feature.
 
 It exits with 1 if there is a difference. A seed gives the same system as long as the generators and the version of
 Hypothesis stay the same.
@@ -21,9 +22,11 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
+from typing import TypeVar
 
 sys.path.append(str(Path(__file__).resolve().parent.parent))  # the generators of all tests
 
+import dead_message_systems
 import hypothesis
 import reducible_systems
 from combinations import Combination, combinations, compare
@@ -33,12 +36,18 @@ from everyway import System, UsageError
 from everyway.support.naming import counted
 from everyway.support.quantity import parse_duration
 
+T = TypeVar("T")
 MAX_REFERENCE_STATES, MAX_TABLE_STATES = 300, 3_000
 """A system between these sizes is compared with the table engine, which is faster."""
 
 
 def drawn(seed: int) -> Combination:
-    """Return the combination of a seed: Hypothesis's second example, as the first is the simplest one."""
+    """Return the combination of a seed."""
+    return example_of(combinations(), seed)
+
+
+def example_of(strategy: hypothesis.strategies.SearchStrategy[T], seed: int) -> T:
+    """Return Hypothesis's second example, as the first is the simplest one."""
     found = []
     ignore_source_constants()
 
@@ -50,9 +59,9 @@ def drawn(seed: int) -> Combination:
         phases=[hypothesis.Phase.generate],
         suppress_health_check=list(hypothesis.HealthCheck),
     )
-    @hypothesis.given(combinations())
-    def collect(combination: Combination) -> None:
-        found.append(combination)
+    @hypothesis.given(strategy)
+    def collect(example: T) -> None:
+        found.append(example)
 
     collect()
     return found[-1]
@@ -63,14 +72,27 @@ def compare_reductions(system: System) -> bool:
     return bool(reducible_systems.compare(system, MAX_REFERENCE_STATES, MAX_TABLE_STATES)["compared"])
 
 
-def run(seeds: Iterable[int], deadline: float, only_reductions: bool = False) -> tuple[Counter[str], int]:
+def run(seeds: Iterable[int], deadline: float, only: str = "") -> tuple[Counter[str], int]:
     """Compare the systems of some seeds until a time, printing differences; return the counts and the last seed."""
     counts = Counter[str]()
-    comparisons = [(reducible_systems.random_system, compare_reductions)]
-    if not only_reductions:
-        comparisons.append((drawn, compare))
+
+    def compare_dead_messages(seed: int) -> bool:
+        if seed % 3:
+            features = dead_message_systems.compare_seed(seed)
+        else:
+            features = dead_message_systems.compare_case(
+                example_of(dead_message_systems.UNORDERED_CASES, seed), seed
+            )
+        counts.update(name for name in features if name.startswith("with "))
+        return "compared" in features
+
+    comparisons = {
+        "reductions": (reducible_systems.random_system, compare_reductions),
+        "dead messages": (int, compare_dead_messages),
+        "combinations": (drawn, compare),
+    }
     for seed in seeds:
-        for draw, comparison in comparisons:
+        for draw, comparison in [comparisons[only]] if only else comparisons.values():
             subject = draw(seed)
             try:
                 counts["compared" if comparison(subject) else "too large"] += 1
@@ -92,7 +114,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--duration", help="such as 90s or 30m (default: 1m, or only the given seed)")
     parser.add_argument("--seed", type=int, help="the first seed (default: a random one)")
     parser.add_argument("--processes", type=int, default=1, help="how many processes run (default: 1)")
-    parser.add_argument("--reductions", action="store_true", help="compare only the reduced search")
+    for only in ("reductions", "dead messages"):
+        flag = f"--{only.replace(' ', '-')}"
+        parser.add_argument(flag, dest="only", action="store_const", const=only, help=f"compare only {only}")
     options = parser.parse_args(arguments)
     try:
         seconds = parse_duration(options.duration or ("1m" if options.seed is None else None), "--duration")
@@ -104,17 +128,18 @@ def main(arguments: Sequence[str] | None = None) -> int:
     deadline, count = time.time() + (seconds or 0), options.processes
     shares = [range(first + offset, sys.maxsize, count) for offset in range(count)]
     if count == 1:
-        results = [run(shares[0], deadline, options.reductions)]
+        results = [run(shares[0], deadline, options.only)]
     else:
         with ProcessPoolExecutor(count) as pool:
-            results = list(
-                pool.map(run, shares, itertools.repeat(deadline), itertools.repeat(options.reductions))
-            )
+            results = list(pool.map(run, shares, itertools.repeat(deadline), itertools.repeat(options.only)))
     counts, last = sum((some for some, _ in results), Counter[str]()), max(seed for _, seed in results)
     print(
         f"{counted(counts['compared'], 'system')} compared, {counts['too large']:,} too large, "
         f"{counted(counts['different'], 'difference')}; seeds {first} to {last}"
     )
+    if options.only == "dead messages":
+        for feature in sorted(name for name in counts if name.startswith("with ")):
+            print(f"{counts[feature]:>7,} {feature}")
     return int(counts["different"] > 0)
 
 

@@ -20,7 +20,7 @@ def test_the_long_run_repeats_a_seed_and_reports_differences(monkeypatch, capsys
         long_run, "drawn", lambda seed: Combination(Indebted(()), (), "cached", 2, ("bounded",))
     )
     assert long_run.main(["--seed", "8"]) == 0
-    assert capsys.readouterr().out == "2 systems compared, 0 too large, 0 differences; seeds 8 to 8\n"
+    assert capsys.readouterr().out == "3 systems compared, 0 too large, 0 differences; seeds 8 to 8\n"
     monkeypatch.setattr(Expander, "are_ends", lambda self, rows, steps: rows[:, 0] < 0)
     assert long_run.main(["--seed", "8"]) == 1
     assert "repeat with: python tests/oracle/long_run.py --seed 8\n" in capsys.readouterr().out

@@ -13,14 +13,13 @@ from attrs import evolve, frozen
 
 from everyway.explorer.check import Check
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.dead_messages.applicability import reducible_networks
 from everyway.explorer.dead_messages.search import DeadMessageSearch
 from everyway.explorer.engine import Allowance, SearchEngine
 from everyway.explorer.statistics import Statistics
 from everyway.explorer.tables.order import Beam
 from everyway.explorer.tables.search import TableSearch
 from everyway.explorer.tables.symmetry.symmetry import MAX_FULL_PROPERTY_GROUP, interchangeable
-from everyway.explorer.tables.verdicts import decide_temporal, trapped, violation_in_trap
+from everyway.explorer.tables.verdicts import Trapped, decide_temporal, trapped, violation_in_trap
 from everyway.explorer.tables.worker import Worker
 from everyway.explorer.time_limit import SearchAborted
 from everyway.explorer.verdict import Outcome, Verdict
@@ -59,7 +58,7 @@ class SharedTableSearch(TableSearch):
             self.order.depth + self.discarded.depth + 1,
             int(np.count_nonzero(self.tally.moves)),
             sum(prop.kind is PropertyKind.TEMPORAL for prop in self.properties),
-            is_reduced=isinstance(self, DeadMessageSearch),
+            is_reduced=isinstance(self, DeadMessageSearch) and bool(self._dead.networks),
             is_symmetric=self.symmetry is not None,
             evaluations=self.worker.property_tables.evaluations if self.counts_evaluations else 0,
         )
@@ -111,7 +110,13 @@ class SharedTableSearch(TableSearch):
             if is_trapped.any():
                 path = self.path_to(self.order.nearest(is_trapped))
                 violation_in_trap(self, prop, path[-1].state, MAX_CONFIRMED_TRAP_STATES)
-                return Verdict(prop, Outcome.VIOLATED, path, is_shortest=self.is_complete)
+                return Verdict(
+                    prop,
+                    Outcome.VIOLATED,
+                    path,
+                    is_shortest=self.is_complete,
+                    trapped=Trapped(self, is_trapped),
+                )
         elif prop in self.found:
             number, is_step = self.found[prop]
             path = self.path_to(number, prop if is_step else None)
@@ -125,11 +130,11 @@ class _DeadMessageSearch(SharedTableSearch, DeadMessageSearch):
 
     @property
     def lacks_dead_messages(self) -> bool:
-        return self.is_complete and not self._dead.removed_at
+        return self.is_complete and self.statistics.is_reduced and not self._dead.removed_at
 
     def _verdict(self, prop: Property) -> Verdict:
-        verdict = super()._verdict(prop)
-        return verdict if self.has_exact_lengths else evolve(verdict, is_shortest=False)
+        [verdict] = self.with_shortest_runs([super()._verdict(prop)], MAX_CONFIRMED_TRAP_STATES)
+        return verdict
 
 
 @frozen
@@ -150,8 +155,9 @@ class SharedTableEngine(SearchEngine[SharedTableSearch]):
 
     def search(self, check: Check, allowance: Allowance) -> SharedTableSearch:
         """Search until every property is decided. Raises ``NotSymmetricError``."""
-        is_reduced = check.reduce and bool(reducible_networks(self.system, check.properties, self.faults)[0])
-        symmetry = check.symmetry and not is_reduced and _can_use_symmetry(self.system, check.properties)
+        is_reduced = check.reduce and isinstance(self.system, System)
+        has_liveness = any(prop.kind is PropertyKind.TEMPORAL for prop in check.properties)
+        symmetry = check.symmetry and _has_small_group(self.system) and (is_reduced or not has_liveness)
         kind = partial(_DeadMessageSearch, faults=self.faults) if is_reduced else SharedTableSearch
         search = kind(
             self.faults,
@@ -169,11 +175,10 @@ class SharedTableEngine(SearchEngine[SharedTableSearch]):
         return search.run(allowance.spent_seconds)
 
 
-def _can_use_symmetry(system: System | Shared, properties: Sequence[Property]) -> bool:
+def _has_small_group(system: System | Shared) -> bool:
     """Return whether there are interchangeable nodes, and so few that every permutation is tested."""
     permutations = math.prod(math.factorial(len(group)) for group in interchangeable(system))
-    has_liveness = any(prop.kind is PropertyKind.TEMPORAL for prop in properties)
-    return 1 < permutations <= MAX_FULL_PROPERTY_GROUP and not has_liveness
+    return 1 < permutations <= MAX_FULL_PROPERTY_GROUP
 
 
 def budget_of(faults: Faults) -> tuple[int, ...]:

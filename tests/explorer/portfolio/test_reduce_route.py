@@ -39,7 +39,7 @@ def test_a_recoverable_promise_gets_the_table_engine_without_dead_messages():
     report = check(Raft(), ["election safety", "everybody can catch up"], reduce=True)
     assert (report.outcome, report.statistics.states, report.statistics.is_reduced) == (
         Outcome.HOLDS,
-        6_111,
+        1_032,
         True,
     )
     assert report.statistics.engine_note == (
@@ -127,7 +127,7 @@ def test_the_table_engine_takes_over_when_the_work_is_used_up(monkeypatch):
     monkeypatch.setattr("everyway.explorer.engines.reduced.MIN_OPERATIONS", 1)
     monkeypatch.setattr("everyway.explorer.engines.reduced.OPERATIONS_PER_ALLOWED_STATE", 0)
     report = check(Raft(), "election safety", reduce=True)
-    assert (report.outcome, report.statistics.states) == (Outcome.HOLDS, 6_111)
+    assert (report.outcome, report.statistics.states) == (Outcome.HOLDS, 1_032)
     assert "the reduced search gave up" in report.statistics.engine_note
 
 

@@ -63,13 +63,9 @@ def test_a_search_that_fills_the_memory_is_freed_for_the_next_engine(
 
 
 def test_with_late_timeouts_the_table_engine_does_not_wait_if_it_must_run_anyway(monkeypatch):
-    monkeypatch.setattr(routes, "SMALL_WORK", 1e-6)
     monkeypatch.setattr(routes, "SMALL_STATES", 1)
     reduced, plain = (check(ThreePhaseCommit(), reduce=reduce) for reduce in (True, False))
-    assert attempts(reduced) == [
-        ("first", "the reduced search", "max_work"),
-        ("retry", "the table engine", ""),
-    ]
+    assert attempts(reduced) == [("first", "the table engine", "")]
     assert (results(reduced), reduced.findings) == (results(plain), plain.findings)
 
 
@@ -125,6 +121,25 @@ class Pinging(Protocol):
 was_sent = always(lambda world: world["sender"].has_sent or not world["receiver"].pings, name="was sent")
 once = always(lambda world: world["receiver"].pings < 2, name="once")
 few = always(lambda world: len(world.in_flight()) < 4, name="few")
+
+
+def test_an_assertion_decides_any_number_of_duplicates(monkeypatch):
+    monkeypatch.setattr(routes, "SMALL_STATES", 200)
+    report = assert_holds(Pinging(), was_sent, duplicates="any", timeouts="early")
+    assert attempts(report) == [
+        ("first", "the table engine", "max_states"),
+        ("retry", "the reduced search", ""),
+    ]
+
+
+def test_an_abandoned_reduced_search_leaves_no_assumption():
+    limits = Limits(max_states=150)
+    reduced = check(ThreePhaseCommit(), "commit validity", reduce=True, limits=limits)
+    assert attempts(reduced) == [
+        ("first", "the reduced search", "max_states"),
+        ("retry", "the table engine", ""),
+    ]
+    assert reduced.system.applied_rules == set()
 
 
 @pytest.fixture
