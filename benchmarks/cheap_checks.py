@@ -1,8 +1,8 @@
 """Does plain `everyway check` decide every configuration that one explicit check decides cheaply?
 
-For each model, the configurations are: no faults, each single fault, a crash with restart, and each parameter one
-higher. The automatic search runs until it has decided them or given them up. To save time it has no novelty search, and
-only the other half of the default budget. Each configuration that is left is then checked explicitly. It is an
+For each model, the configurations are: no faults, each single fault, and a crash with restart.
+The automatic search runs until it has decided them, or to its end.
+Each configuration that is left is then checked explicitly. It is an
 exception if that takes at most 4 CPU seconds. A configuration is not cheap if one below it is not.
 
     python benchmarks/cheap_checks.py [MODEL ...]
@@ -23,38 +23,35 @@ from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.configurations import Configuration, is_below
 from everyway.automatic.frontier.extent import Extent
 from everyway.automatic.frontier.frontier import combination
-from everyway.automatic.frontier.novelty_tasks import BUDGET_SHARE
-from everyway.automatic.frontier.targets import Tier, standard_targets
 from everyway.automatic.frontier.tasks import CheckTemplate, clear_cache
 from everyway.automatic.frontier.work import DEFAULT_WORK
 from everyway.language import EverywayError
 from everyway.models.catalogue import PLACES, model
 
 CHEAP_SECONDS = 4.0
-TIERS = (Tier.DEFAULT, Tier.ONE_FAULT, Tier.ONE_HIGHER)
 
 
 def undecided(search: Climb) -> list[Configuration]:
     """Return the configurations of this benchmark in which a promise is still undecided."""
     extent = Extent(search, ())
-    configs = [one.config for one in standard_targets(search.space) if one.tier in TIERS]
+    axes = [axis for axis in search.axes if axis.is_fault]
+    configs = [search.space.default, *(search.space.alone(axis, axis.usual + 1) for axis in axes)]
     return [one for one in configs if not extent.is_decided(one) and search.open_promises(one)]
 
 
 def search_until_covered(name: str) -> Climb:
-    """Run the automatic search of a model until it will check none of the undecided configurations."""
+    """Run the automatic search of a model until it has decided the configurations of this benchmark."""
     seen = {0}
 
     def stop(search: Climb) -> None:
         if search.checks not in seen:
             seen.add(search.checks)
-            left = undecided(search)
-            given_up = [one for one in left if not search.plan.will_check(one)]
-            if all(any(is_below(one, config) for one in given_up) for config in left):
+            if not undecided(search):
                 raise KeyboardInterrupt
 
-    work = (1 - BUDGET_SHARE) * DEFAULT_WORK
-    search = Climb(model(name)(), CheckTemplate(None, ()), within=math.inf, work=work, on_progress=stop)
+    search = Climb(
+        model(name)(), CheckTemplate(None, ()), within=math.inf, work=DEFAULT_WORK, on_progress=stop
+    )
     search.run()
     clear_cache()
     return search

@@ -9,7 +9,7 @@ from typing import Any
 import attrs
 from attrs import frozen
 
-from everyway.language.action import is_fault
+from everyway.language.action import is_repair
 from everyway.language.boundary import boundary_of
 from everyway.language.network import Link, Mailbox
 from everyway.language.node import Node
@@ -48,12 +48,12 @@ def fastest_growing(states: Sequence[Any]) -> Growth | None:
     )
 
 
-def growth_in_one_run(system: TransitionSystem) -> Growth | None:
-    """Return a part of the state that kept taking new values in a long random run without faults, if there is one."""
-    chooser, is_within = random.Random(0), boundary_of(system)
+def growth_in_one_run(system: TransitionSystem, seed: int = 0) -> Growth | None:
+    """Return a part of the state that kept taking new values in a long random run, in which no fault is repaired."""
+    chooser, is_within = random.Random(seed), boundary_of(system)
     run = [next(iter(system.initial()))]
     while len(run) <= RUN_STEPS:
-        successors = [after for action, after in system.steps(run[-1]) if not is_fault(action)]
+        successors = [after for action, after in system.steps(run[-1]) if not is_repair(action)]
         if not successors or (is_within is not None and not is_within(run[-1])):
             return None
         run.append(chooser.choice(successors))

@@ -208,11 +208,10 @@ def test_only_engines_start_searches() -> None:
 def test_only_the_portfolio_chooses_an_engine_for_a_check() -> None:
     engines = {module for module in FILES if module.startswith("everyway.explorer.engines.")}
     assert {module.removeprefix("everyway.") for module in FILES if imports_of(module) & engines} == {
+        "explorer.portfolio.methods",
         "explorer.portfolio.routes",
         "explorer.portfolio.runner",
         "api.simulate",  # the user has asked for random walks
-        "automatic.frontier.engine_checks",  # the automatic search schedules each engine as a task of its own
-        "automatic.frontier.work",  # for their units of work
     }
 
 

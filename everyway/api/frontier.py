@@ -173,7 +173,7 @@ def survival(
     with _prepared(subject, properties, options, within, 1, None, None) as ((model, template, _), settings):
         axes = fault_axes(as_system(model), max_faults)
         least, goals = Faults(heals=max_faults.heals), highest_configurations(axes)
-        search = Climb(model, template, least, axes=axes, max_raises=math.inf, goals=goals, **settings)
+        search = Climb(model, template, least, axes=axes, goals=goals, **settings)
         search.run()
     found = frontier_of(search, [kind for kind, budget in max_faults if budget])
     extent = Extent(search, found.impossible)
@@ -278,7 +278,11 @@ def _prepared(
     faults = options.get("faults")
     if faults is None and (budgets := {kind: others.pop(kind) for kind in FAULT_KINDS if kind in others}):
         faults = Faults(**budgets)  # type: ignore[arg-type]
-    template = CheckTemplate(None if listed is None else tuple(listed), tuple(others.items()))
+    template = CheckTemplate(
+        None if listed is None else tuple(listed),
+        tuple(others.items()),
+        has_given_restarts=options.get("restarts") is not None,
+    )
     deadline = time.monotonic() + parse_duration(within, "within")
     if not was_built:
         limits = Limits(max_seconds=max(0, deadline - time.monotonic()), max_memory=max_memory)

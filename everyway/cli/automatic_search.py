@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
-from attrs import evolve, frozen
+from attrs import define, evolve, frozen
 
 from everyway.api.frontier import climb, explanation_of, strength, trace_of, validate_work
 from everyway.automatic.frontier.axes import axes_of
@@ -33,11 +33,15 @@ from .terminal import results
 
 if TYPE_CHECKING:
     from everyway.api.report import Report
+    from everyway.automatic.frontier.climb import Climb
     from everyway.automatic.frontier.frontier import Frontier
     from everyway.counterexamples.explanation import Explanation
 
-SEARCH_SHARE = 0.75
-"""The share of ``--within`` for the search and the base check. Mutation testing gets the rest."""
+    from .frontier_progress import SearchProgress
+    from .frontier_summary import Opening
+
+SEARCH_SHARE, VERBOSE_SEARCH_SHARE = 0.9, 0.75
+"""The share of ``--within`` for the search and the base check. With ``-v``, mutation testing gets the rest."""
 BASE_CHECK_SHARE = 0.3
 """The largest share of ``--within`` for the base check, which the JSON reports as a single check."""
 OVERTIME_SHARE = 0.05
@@ -53,7 +57,7 @@ _PANEL = "Without bounds"
 WithinOption = Annotated[
     str,
     typer.Option(
-        help="Wall-clock time to search, e.g. 10s or 5m. By default it takes about a minute.",
+        help="Wall-clock time to search, e.g. 10s or 5m. By default a work budget ends the search.",
         metavar="TIME",
         show_default=False,
         rich_help_panel=_PANEL,
@@ -187,10 +191,11 @@ class _Budget:
             return cls(time.monotonic(), parse_duration(within, "--within"), work)
         return cls(time.monotonic(), None, work or DEFAULT_WORK)
 
-    def search_seconds(self, *, has_base_check: bool) -> float:
+    def search_seconds(self, *, has_base_check: bool, is_verbose: bool) -> float:
         if self.within is None:
             return math.inf
-        return self.within * (SEARCH_SHARE - has_base_check * BASE_CHECK_SHARE / 2)
+        share = VERBOSE_SEARCH_SHARE if is_verbose else SEARCH_SHARE
+        return self.within * (share - BASE_CHECK_SHARE if has_base_check else share)
 
     def base_check_limits(self, found: Frontier, max_memory: int | None) -> Limits:
         if self.within is None:
@@ -211,6 +216,30 @@ class _Budget:
         if self.within is None:
             return time.monotonic() + MUTATION_SECONDS * min(1, (self.work or math.inf) / DEFAULT_WORK)
         return self.started + self.within
+
+
+@define
+class _Watcher:
+    """Shows the progress of a search, and prints its first counterexample at once."""
+
+    progress: SearchProgress
+    report: ReportOptions
+    budget: _Budget
+    wants_opening: bool
+    opening: Opening | None = None
+
+    def on_progress(self, search: Climb) -> None:
+        from everyway.automatic.frontier.frontier import frontier_of
+
+        from .frontier_summary import print_opening
+
+        if self.wants_opening and search.has_counterexample:
+            self.wants_opening = False
+            found, must_abort = frontier_of(search), self.budget.output_abort()
+            if found.main_break is not None and trace_of(found.main_break, must_abort) is not None:
+                with self.progress.printing_opening():
+                    self.opening = print_opening(found, found.main_break, self.report)
+        self.progress.show_search(search)
 
 
 def run_automatic_search(
@@ -248,16 +277,21 @@ def run_automatic_search(
     budget, max_memory = _Budget.of(climbing.within, max_work), memory_of(context.params.get("memory") or "")
     # --debug needs the traceback, which a worker process cannot pass on.
     workers = 1 if context.params.get("debug") else parse_workers(climbing.on)
+    if context.params.get("restarts") is not None:  # only a keyword tells "--restarts 0" from no budget
+        options = {**options, **dict(options["faults"]), "faults": None}
     has_base_check, base, mutants = report.json and not report.brief, {}, None
     with search_progress(is_wanted=not report.quiet, ascii_only=report.ascii) as progress:
+        # These options print no run, or one with an explanation, which must wait for the end of the search.
+        waits = report.json or report.quiet or report.brief or report.verbose or pictures.graph
+        watcher = _Watcher(progress, report, budget, wants_opening=not waits)
         found = climb(
             subject,
-            within=budget.search_seconds(has_base_check=has_base_check),
+            within=budget.search_seconds(has_base_check=has_base_check, is_verbose=report.verbose),
             max_work=budget.work,
             stop_at_bug=budget.within is None,
             workers=workers,
             max_memory=max_memory,
-            on_progress=progress.show_search,
+            on_progress=watcher.on_progress,
             checkpoints=checkpoint,
             resumes=context.obj is not None,
             request=request_of(context),
@@ -291,8 +325,7 @@ def run_automatic_search(
             )
         deadline = budget.final_deadline()
         timing = _timing_condition(found, _seconds_until(deadline) / 2)
-        reports_strength = report.verbose or report.json or report.brief
-        if reports_strength and found.outcome is Outcome.HOLDS and not found.is_interrupted:
+        if report.verbose and found.outcome is Outcome.HOLDS and not found.is_interrupted:
             progress.show_stage("testing whether the promises detect injected bugs", found)
             mutants = strength(
                 subject,
@@ -310,7 +343,7 @@ def run_automatic_search(
         proof = load(SUGGESTIONS["proof"])(subject, words_of(context, model))
     silent = report.json or report.quiet
     with printing_frontier(
-        found, report, words_of(context, model), mutants, timing, base, proof, explanation
+        found, report, words_of(context, model), mutants, timing, base, proof, explanation, watcher.opening
     ):
         for line in () if silent else saved:
             typer.echo(printable(line), file=results())

@@ -37,6 +37,7 @@ class SearchProgress:
     def __init__(self, live: Live | None = None, *, ascii_only: bool = False) -> None:
         self._live, self._ascii_only = live, ascii_only
         self._table: list[Text] = []
+        self._shows_scope = True
         self._checks, self._updated, self._shown = -1, -math.inf, -math.inf
         if live is not None:
             from rich.spinner import Spinner
@@ -64,6 +65,18 @@ class SearchProgress:
             self._set_table(evolve(frontier, ended_by=None))  # like a preview, so that nothing is replayed
             self._show(stage)
 
+    @contextmanager
+    def printing_opening(self) -> Iterator[None]:
+        """Erase the display while the block prints the beginning of the report, and continue below that."""
+        if self._live is None:
+            yield
+            return
+        self._shows_scope, self._checks, self._updated = False, -1, -math.inf
+        self._live.update("", refresh=True)  # after a restart it erases as many lines as it had last
+        self._live.stop()
+        yield
+        self._live.start()
+
     def _set_table(self, frontier: Frontier) -> None:
         from rich.text import Text
 
@@ -72,7 +85,8 @@ class SearchProgress:
 
         out = console(sys.stderr, ascii_only=self._ascii_only)
         with out.capture() as captured:
-            print_body(summarize_standings(frontier, out), out)
+            summary = summarize_standings(frontier, out)
+            print_body(summary if self._shows_scope else evolve(summary, scope=()), out)
         self._table = list(Text.from_ansi(captured.get().rstrip("\n")).split())
 
     def _show(self, status: str) -> None:
@@ -91,15 +105,10 @@ class SearchProgress:
 
 
 def describe_progress(climb: Climb) -> str:
-    """Return how much of its budget a search has used, and what it is checking."""
-    from everyway.automatic.frontier.frontier import combination
-
-    parts = [counted(climb.checks, "check"), f"trying {combination(climb, climb.current).describe()}"]
-    if climb.within < math.inf:
-        parts.insert(0, f"{max(0, climb.within - climb.seconds):.0f} s left")
-    elif climb.budget.total < math.inf:
-        parts.insert(0, f"{min(1, climb.budget.used / climb.budget.total):.0%}")
-    return " · ".join(parts)
+    """Return the time and the stage of a search."""
+    has_deadline = climb.within < math.inf
+    clock = f"{max(0, climb.within - climb.seconds):.0f} s left" if has_deadline else f"{climb.seconds:.0f} s"
+    return " · ".join([clock, climb.plan.stage, counted(climb.checks, "check"), "Ctrl-C reports now"])
 
 
 @contextmanager

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
-from attrs import evolve
+from attrs import evolve, frozen
 
 from everyway.api.explanation import explain_variant
 from everyway.api.frontier import trace_of
@@ -31,6 +31,7 @@ from everyway.reports.frontier_wording import (
     obstacle_lines,
     strength_lines,
     timing_lines,
+    undecided_faults,
     untried_faults,
     visited_lines,
 )
@@ -38,7 +39,18 @@ from everyway.reports.wording import describe_scope, other_assumptions
 from everyway.support.printable import printable
 
 from .options import ReportOptions
-from .summary import ASCII_MARKS, MARKS, MORE_HINT, STYLES, ResultLine, Sections, ShownRun, Summary, printing
+from .summary import (
+    ASCII_MARKS,
+    MARKS,
+    MORE_HINT,
+    STYLES,
+    ResultLine,
+    Sections,
+    ShownRun,
+    Summary,
+    print_body,
+    printing,
+)
 from .terminal import console, print_json, supports_unicode, to_plain
 
 if TYPE_CHECKING:
@@ -57,6 +69,21 @@ _LINE_STYLES = {
 }
 
 
+@frozen
+class Opening:
+    """The beginning of a report, which was printed while the search was running."""
+
+    frontier: Frontier
+    """The results at that time."""
+    drawn: Break
+
+
+def print_opening(frontier: Frontier, drawn: Break, options: ReportOptions) -> Opening:
+    """Print the scope and the first counterexample of a running search."""
+    print_body(Summary(_scope(frontier), _runs(frontier, [drawn], None)), console(ascii_only=options.ascii))
+    return Opening(frontier, drawn)
+
+
 @contextmanager
 def printing_frontier(
     frontier: Frontier,
@@ -67,6 +94,7 @@ def printing_frontier(
     base: Mapping[str, Any] | None = None,
     proof: Sequence[str] = (),
     explanation: Explanation | None = None,
+    opening: Opening | None = None,
 ) -> Iterator[None]:
     """Print the result as JSON or as text, in which the output of the block comes before the verdict.
 
@@ -79,14 +107,17 @@ def printing_frontier(
         base: the JSON fields from the base check.
         proof: a line that suggests a proof, if one may succeed.
         explanation: the explanation of the first bug.
+        opening: what was printed before, and is left out.
     """
     if options.brief:
         print_json(frontier_in_brief(frontier, words, strength), ascii_only=options.ascii)
         yield
         return
     if options.json:
+        noticed, unnoticed = ((), ()) if strength is None else (strength.noticed, strength.unnoticed)
+        has_passed = frontier.outcome is Outcome.HOLDS and not frontier.is_interrupted
         values = as_json(frontier) | {
-            "strength": strength and {"noticed": len(strength.noticed), "unnoticed": len(strength.unnoticed)},
+            "strength": {"noticed": len(noticed), "unnoticed": len(unnoticed)} if has_passed else None,
             "timing": timing and {"property": timing[0], "holds": timing[1]},
         }
         print_json({**values, **(base or {})}, ascii_only=options.ascii)
@@ -95,7 +126,15 @@ def printing_frontier(
     out = console(ascii_only=options.ascii)
     drawn = [] if options.quiet else _breaks_to_draw(frontier, is_verbose=options.verbose)
     hint = f"{MORE_HINT}, --within 5m" if drawn else "-v, --within 5m"
+    scope, to_draw = _scope(frontier), drawn
+    if opening is not None:
+        printed = describe_scope(frontier.check, opening.frontier.findings)
+        scope = [line for line in describe_scope(frontier.check, frontier.findings) if line not in printed]
+        if opening.drawn.is_mistake or not frontier.mistakes:  # a bug is drawn even after a known limit
+            to_draw = []
+            drawn = [found for found in frontier.mistakes if _is_same(found, opening.drawn)]
     remarks = {
+        "undecided": undecided_faults(frontier) if rows(frontier) else (),
         **_coverage(frontier, is_verbose=options.verbose),
         "strength": strength_lines(strength),
         "timing": timing_lines(timing),
@@ -108,7 +147,8 @@ def printing_frontier(
     }
     summary = evolve(
         summarize_standings(frontier, out, drawn, is_verbose=options.verbose),
-        runs=_runs(frontier, drawn, explanation),
+        scope=scope,
+        runs=_runs(frontier, to_draw, explanation),
         remarks=remarks,
         verdict=describe_outcome(frontier)
         if frontier.standings
@@ -132,14 +172,25 @@ def summarize_standings(
         for text, kind in describe_standing(frontier, standing, is_beside_table=is_short, drawn=drawn):
             is_in_table = is_short and standing in rows(frontier) and kind is LineKind.KNOWN_LIMIT
             if not is_in_table:
+                lead = " " if standing.breaks and kind is LineKind.PLAIN else mark
                 results.append(
-                    ResultLine(mark, style, standing.property.name, "" if text == "possible" else text)
+                    ResultLine(lead, style, standing.property.name, "" if text == "possible" else text)
                 )
     return Summary(
-        scope=[*describe_scope(frontier.check, frontier.findings), *describe_design(frontier)],
+        scope=_scope(frontier),
         table=list(_table(frontier, out, ascii_only)) if has_table else (),
         results=results,
         is_verbose=is_verbose,
+    )
+
+
+def _scope(frontier: Frontier) -> list[str]:
+    return [*describe_scope(frontier.check, frontier.findings), *describe_design(frontier)]
+
+
+def _is_same(found: Break, other: Break) -> bool:
+    return (
+        found.verdict.property.name == other.verdict.property.name and found.combination == other.combination
     )
 
 

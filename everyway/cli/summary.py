@@ -86,7 +86,8 @@ def print_body(summary: Summary, out: Console) -> None:
     """Print all of a summary except its verdict."""
     for number, line in enumerate(summary.scope):
         say(out, line, "dim" if number else "bold")
-    out.print()
+    if summary.scope:
+        out.print()
     for run in summary.runs:
         _print_shown_run(run, out, is_verbose=summary.is_verbose)
     for row in summary.table:

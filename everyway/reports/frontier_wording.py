@@ -80,6 +80,14 @@ def impossible_faults(frontier: Frontier) -> list[str]:
     return [cannot_occur(kinds, reason) for reason, kinds in by_reason.items()]
 
 
+def undecided_faults(frontier: Frontier) -> list[str]:
+    """Return the reason for each "?" in the table."""
+    by_reason: dict[str, list[str]] = {}
+    for kind, reason in frontier.undecided_reasons.items():
+        by_reason.setdefault(reason, []).append(plural(kind))
+    return [f"{enumerated(kinds)}: {reason}" for reason, kinds in by_reason.items()]
+
+
 def exempt_nodes(frontier: Frontier) -> Iterator[str]:
     """Yield why faults do not strike some nodes, which the verdict names, and how to exempt them from fewer."""
     if frontier.scope.never_fail and frontier.kinds and not frontier.mistakes:
@@ -212,14 +220,16 @@ def describe_outcome(frontier: Frontier) -> str:
         # The result still says what the promises survive, so it names the nodes that these faults do not strike.
         has_claims = any(standing.survived for standing in frontier.standings)
         exemptions = frontier.scope.exemptions(_occurring(frontier)) if has_claims else ()
-        return "; ".join([f"bug found: “{name}” {what}" + also * bool(others), *exemptions])
+        return "; ".join(
+            [f"bug found: “{name}” {what}" + also * bool(others), *exemptions, *_safety_limits(frontier)]
+        )
     if frontier.fails_on_notices:
         return "no bug found, but --strict makes the check fail because of its notices"
     undecided = [one.property.name for one in frontier.standings if one.outcome is Outcome.UNKNOWN]
     if frontier.is_interrupted:
         parts = ["interrupted; no bug found so far"]
-    elif frontier.ended_by is Ending.SLOW_MODEL:
-        parts = ["no bug found, but a safety time limit ended the search early"]
+    elif cut_by := _safety_limits(frontier):
+        parts = [f"no bug found, but {enumerated(cut_by)}"]
     else:
         parts = ["no bug found" if undecided else "no bug found within the covered bounds"]
     if not frontier.is_interrupted:
@@ -235,6 +245,15 @@ def describe_outcome(frontier: Frontier) -> str:
             0, f"{enumerated(limits)} {'breaks' if len(limits) == 1 else 'break'} outside the design"
         )
     return "; ".join(parts)
+
+
+def _safety_limits(frontier: Frontier) -> list[str]:
+    """Describe the limits that have made the result depend on the machine."""
+    limits = {
+        "a safety time limit ended the search early": frontier.ended_by is Ending.SLOW_MODEL,
+        "some checks ran out of memory": frontier.is_out_of_memory,
+    }
+    return [text for text, applies in limits.items() if applies]
 
 
 def _partial_promises(frontier: Frontier) -> list[str]:
@@ -462,7 +481,8 @@ def obstacle_lines(frontier: Frontier) -> Iterator[str]:
 
 def _larger_budget(frontier: Frontier) -> str:
     """Return about four times the work of a search, as a multiple of the default budget."""
-    return f"{DEFAULT_WORK * max(1, round(4 * frontier.work / DEFAULT_WORK)):.0f}"
+    work = max(frontier.work, DEFAULT_WORK) if frontier.is_done else frontier.work
+    return f"{DEFAULT_WORK * max(1, round(4 * work / DEFAULT_WORK)):.0f}"
 
 
 def strength_lines(found: Strength | None) -> Iterator[str]:

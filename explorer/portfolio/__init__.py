@@ -3,6 +3,7 @@
 - ``routes.py`` is the table of which engine is tried when. Read it first.
 - ``roles.py`` defines the reasons to start an engine, in terms of the ``history.py`` of the check so far.
 - ``runner.py`` follows a route, and ``combined.py`` presents several searches as one.
+- ``methods.py`` names the engines for the automatic search, which interleaves the searches of many checks.
 """
 
 from .routes import reducing_engine

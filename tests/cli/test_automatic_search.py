@@ -14,6 +14,7 @@ import transfer as accounts
 from attrs import frozen
 
 from everyway import Node, Protocol, always, climb
+from everyway.cli.terminal import results
 from everyway.reports.frontier_wording import commands
 
 
@@ -61,7 +62,7 @@ def test_a_known_limit_has_its_own_mark_and_counterexample(everyway, transfer):
 def test_the_sample_in_the_manual_is_the_end_of_the_report(everyway):
     page = (Path(__file__).parents[2] / "docs" / "how-to/frontier.md").read_text(encoding="utf-8")
     sample = page.partition("```text\n")[2].partition("```")[0]
-    result = everyway("check", "2pc", "--max-work", 3, "--on", 1)
+    result = everyway("check", "2pc", "--on", 1)
     assert result.exit_code == 0
     assert result.stdout.endswith(sample)
 
@@ -154,6 +155,35 @@ def test_the_verdict_and_the_table_come_last(everyway, transfer):
     lines = everyway("check", transfer, "--on", 1).stdout.splitlines()
     assert lines[-1] == "bug found: “no money from nowhere” is broken by 1 duplicate"
     assert "✗ no money from nowhere   any        ✗ 1    any      any        any" in lines[-8:]
+
+
+def test_the_first_counterexample_is_printed_once_and_before_the_search_goes_on(
+    everyway, transfer, monkeypatch
+):
+    def next_stage(plan):
+        print("the next stage", file=results())
+        return iter(())
+
+    monkeypatch.setattr("everyway.automatic.frontier.plan.Plan._probe", next_stage)
+    before, after = everyway("check", transfer, "--on", 1).stdout.split("the next stage")
+    assert (before.count("ann: transfer"), after.count("ann: transfer")) == (1, 0)
+    assert before.splitlines()[1] not in after
+
+
+def test_json_has_the_keys_of_mutation_testing_without_running_it(everyway, transfer, monkeypatch):
+    monkeypatch.delattr("everyway.cli.automatic_search.strength")
+    result = everyway("check", transfer, "--variant", "careful", "--max-work", 0.01, "--on", 1, "--json")
+    assert json.loads(result.stdout)["strength"] == {"noticed": 0, "unnoticed": 0}
+
+
+def test_restarts_0_is_kept_although_restarts_are_fair(everyway, transfer):
+    def bounds(*options):
+        arguments = ("check", transfer, "--crashes", 1, "--fairness", "restarts=weak", "--json")
+        return json.loads(everyway(*arguments, *options).stdout)["bounds"]
+
+    automatic = ("--max-work", 0.01, "--on", 1)
+    assert bounds(*automatic, "--restarts", 0) == bounds("--restarts", 0)
+    assert bounds(*automatic) == bounds("--restarts", 1)
 
 
 def test_known_limits_are_in_the_json_and_the_exit_code_is_0(everyway, transfer):

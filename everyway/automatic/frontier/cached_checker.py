@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping
 from fractions import Fraction
 from typing import Any
 
-from attrs import evolve, field, frozen
+from attrs import asdict, evolve, field, fields_dict, frozen
 
 from everyway.automatic.novelty.search import NoveltySearch, Sample
 from everyway.automatic.novelty.strategy import Strategy
@@ -75,7 +75,10 @@ def _load_sets(stored: Mapping[str, Iterable[str]]) -> dict[str, frozenset[str]]
 
 
 def _load_effort(stored: Effort | Mapping[str, Any]) -> Effort:
-    return Effort(**stored) if isinstance(stored, Mapping) else stored
+    if isinstance(stored, Effort):
+        return stored
+    # Older journals have a count for each engine. A stored result costs nothing, so these are not needed.
+    return Effort(**{name: count for name, count in stored.items() if name in fields_dict(Effort)})
 
 
 def _names(names: Iterable[str]) -> frozenset[str]:
@@ -166,9 +169,8 @@ class CheckResult:
 
 @frozen
 class AttemptResult(CheckResult):
-    """The result of an attempt of the novelty search. It decides no promise, and is not stored in a journal."""
+    """The result of a novelty search that has found a violation or run out of states. No journal stores it."""
 
-    work: float = 0.0
     sample: Sample | None = None
     """The violation that it found, which has not been replayed yet."""
     exhausted: Strategy | None = None
@@ -284,7 +286,7 @@ class CachedChecker:
     @reduced_gc()
     def run_attempt(
         self, attempt: Attempt, faults: Faults, limits: Limits, on_progress: ProgressCallback | None = None
-    ) -> AttemptResult:
+    ) -> CheckResult:
         """Run an attempt of the novelty search on the same tables. Raises ``ModelError`` as ``run`` does."""
         self._allow(faults)
         search = NoveltySearch(
@@ -298,12 +300,16 @@ class CachedChecker:
             on_progress=on_progress,
         )
         self._worker = search.advance(attempt.work).worker
-        return AttemptResult(
-            *(search.statistics.states, False, True, search.stopped_by, {}, frozenset()),
-            work=search.work,
-            sample=search.sample,
-            exhausted=search.effective_strategy if search.is_exhausted else None,
+        result = evolve(
+            CheckResult.aborted(search.stopped_by),
+            states=search.statistics.states,
+            effort=Effort(engine_work=search.work),
+            max_work=attempt.work,
         )
+        if search.sample is None and not search.is_exhausted:
+            return result
+        exhausted = search.effective_strategy if search.is_exhausted else None
+        return AttemptResult(**asdict(result, recurse=False), sample=search.sample, exhausted=exhausted)
 
     def system_under(self, faults: Faults) -> System:
         """Return the protocol under some faults, as a view that shares the cached answers of its handlers."""

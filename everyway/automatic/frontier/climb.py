@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 import time
 from collections import deque
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from concurrent.futures import Executor
 from enum import StrEnum
 from typing import NamedTuple
@@ -20,21 +20,21 @@ from everyway.executors.pool import Job, Workers
 from everyway.explorer.control.deadline import AbortedError
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.portfolio.methods import Method
 from everyway.language import EverywayError, Faults, Model
 from everyway.language.copying import with_parameters
 
 from .axes import Axis
-from .cached_checker import UNLIMITED_WIDTH, CheckResult
+from .cached_checker import AttemptResult, CheckResult
 from .configurations import Configuration, is_unlimited
-from .diagram_policy import DIAGRAM_WIDTH
-from .engine_checks import REDUCED_WIDTH
 from .evidence import Evidence
 from .final_audit import audit_final_claims
 from .journal import Journal
-from .novelty_tasks import NoveltyTasks
-from .plan import Plan, Planned
-from .samples import FIRST_WIDTH, WIDTH_FACTOR
+from .novelty_schedule import Attempt
+from .plan import Plan
+from .requests import SAMPLE_WIDTH, SAMPLE_WORK, History, Request
 from .shrunk_violations import (
+    add_sample,
     add_with_default_parameters,
     add_with_numbers,
     lower_given_faults,
@@ -45,12 +45,6 @@ from .work import WORK_AFTER_BUG, SafetyLimits, WorkBudget
 
 MAX_DEPTH = 200
 """A beam search visits at most its width times this many states, because some state spaces are infinite."""
-MAX_RAISES = 3
-"""Configurations with more levels above the default are not sampled."""
-MAX_HEAD_START_WORK = 14.0
-"""The novelty search starts when no small target is left, or at the latest after this much work."""
-MIN_ALTERNATING_BUDGET = 60.0
-"""With a smaller budget, half of this goes to the affordable targets first."""
 QUEUE_DEPTH = 6
 """How many checks are chosen ahead of the first result. It is fixed, so the choice is independent of the workers."""
 
@@ -75,7 +69,7 @@ class Ending(StrEnum):
 class _Running(NamedTuple):
     """A check that was submitted."""
 
-    planned: Planned
+    request: Request
     job: Job[Task, CheckResult | TaskFailure]
     is_recalled: bool
     """Whether the result comes from the journal."""
@@ -89,12 +83,11 @@ class Climb(Evidence):
         template: the properties and options of each check.
         faults: the fault budgets of the first check; by default none.
         axes: what the search may change; by default every parameter and every fault that applies.
-        max_raises: the maximum number of levels above the default.
-        goals: the configurations to decide instead of the standard ``targets.py``. No fault is then unlimited.
+        goals: the configurations to decide instead of those of the usual plan. No fault is then unlimited.
         within: the wall-clock limit in seconds. If it is infinite, a finite ``work`` implies ``SafetyLimits``.
         work: the work budget; see ``work.py``.
         stop_at_bug: whether to end soon after a bug has been found and minimised.
-        novelty_seed: the seed of the novelty search that runs beside the checks; by default there is none.
+        novelty_seed: the seed of the novelty search.
         max_memory: the memory limit of each process, in bytes.
         executor: runs the checks; by default they run in this process.
         on_progress: called several times a second, possibly from another thread. It may stop the search by raising
@@ -112,12 +105,11 @@ class Climb(Evidence):
         faults: Faults | None = None,
         *,
         axes: Sequence[Axis] | None = None,
-        max_raises: float = MAX_RAISES,
         goals: Sequence[Configuration] | None = None,
         within: float = 60.0,
         work: float = math.inf,
         stop_at_bug: bool = False,
-        novelty_seed: int | None = None,
+        novelty_seed: int = 0,
         max_memory: int | None = None,
         executor: Executor | None = None,
         on_progress: Callable[[Climb], None] | None = None,
@@ -134,18 +126,26 @@ class Climb(Evidence):
         """Says which function of the model did not return before the time limit; empty if all did."""
         self.journal: Journal | None = None
         """Supplies the results of an earlier search, and stores those of this one."""
-        self.plan, self._stop_at_bug = Plan(self, self.budget, max_raises, goals), stop_at_bug
+        self.has_counterexample = False
+        """Whether a violation is minimised and ready to show. The first progress callback that sees this is called
+        between two checks, so it may call the model."""
+        self.removes_dead_messages = self._uses_symmetry = True
+        """Each is switched off when a check has found that it does not apply."""
+        self.history = History(self)
+        self.plan = Plan(self, self.history, self.budget, goals, novelty_seed)
+        self._stop_at_bug = stop_at_bug
         self._max_memory, self._on_progress = max_memory, on_progress
         self._safety = SafetyLimits.for_budget(work) if within == math.inf else SafetyLimits()
         self._workers: Workers[Task, CheckResult | TaskFailure] = Workers(run, executor, self._report)
-        self._novelty = NoveltyTasks(
-            self, self.budget, self._workers, self._make_task, None if self.is_timed else novelty_seed
-        )
         self._started, self._ended, self._deadline = time.monotonic(), math.inf, math.inf
         self._is_finishing = False
         """Whether a bug has reduced the budget to ``WORK_AFTER_BUG``."""
         self._has_skipped_checks = False
         """Whether a planned check did not fit into the budget."""
+        self._waiting: deque[Request] = deque()
+        self._urgent: deque[Request] = deque()
+        """The samples that minimise a violation. They come first, and run even if the budget is used up."""
+        self._repeated: set[Request] = set()
         self._running: deque[_Running] = deque()
         self._pure: set[Hashable] = set()
         """The ``_purity_key`` of each check that has tested the predicates."""
@@ -160,19 +160,9 @@ class Climb(Evidence):
         self._started = time.monotonic()
         self._deadline = self._started + min(self.within, self._safety.seconds)
         try:
-            while self._submit_checks() | self._submit_attempts():
-                if self._running and not self._novelty.is_due:
-                    self._take_result()
-                elif (config := self._novelty.take_result(self._deadline, self.journal)) is not None:
-                    self.plan.samples.minimise(config)
-                lower_given_faults(self, self._deadline)
-                is_due = self._stop_at_bug and not self._is_finishing and self.has_found_bug
-                if is_due and self.has_confirmed_bug(are_faults_tried=not self.plan.has_fault_targets):
-                    self._finish_soon()
-            if time.monotonic() >= self._deadline:
-                self._novelty.take_ready_results(self._deadline)
-            self.ended_by = self._ending()
+            self.ended_by = self._run_plan()
             self._cancel_running()
+            self._add_stored_results()
             audit_final_claims(self, self.budget.used, self._deadline)
             self.ended_by = Ending.AUDIT if self.difference else self.ended_by
             shrink_violations(self, self._deadline)
@@ -189,142 +179,99 @@ class Climb(Evidence):
         if self._on_progress is not None:
             self._on_progress(self)
 
+    def _run_plan(self) -> Ending:
+        for batch in self.plan.batches():
+            if self.journal is not None and self.journal.has_other_plan:
+                self._add_stored_results()
+            if (ending := self._run_batch(batch)) is not None:
+                return ending
+            self._announce_counterexample()
+            if self._has_skipped_checks:
+                return Ending.BUG if self._is_finishing else Ending.MAX_WORK
+        return Ending.MAX_MEMORY if self.stopped_by else Ending.DONE
+
+    def _run_batch(self, batch: Iterable[Request]) -> Ending | None:
+        """Run some requests and those that minimise their violations; return the ending, if the search must end."""
+        self._waiting.extend(batch)
+        while (ending := self._forced_ending()) is None:
+            if self._stop_at_bug and not self._is_finishing:
+                self._finish_after_bug()
+            self._fill_queue()
+            if not self._running:
+                return None
+            self._take_result()
+        if ending is Ending.MAX_SECONDS:
+            self._running = deque(check for check in self._running if not check.job.future.cancel())
+            while self._running:  # they have the same deadline, and may have found a violation
+                self._take_result()
+        return ending
+
+    def _announce_counterexample(self) -> None:
+        if not self.has_counterexample and self.has_confirmed_run:
+            shrink_violations(self, self._deadline)
+            lower_given_faults(self, self._deadline)
+            self.has_counterexample = True
+            self._report()
+
     # Limits.
 
-    @property
-    def _is_too_slow(self) -> bool:
-        """Whether a safety limit was exceeded."""
-        if self._safety.seconds == math.inf:
-            return False
-        return (
-            StopReason.MAX_SECONDS in self.stopped_by
-            or self.budget.cpu_seconds > self._safety.cpu_seconds
-            or time.monotonic() >= self._deadline
-        )
-
-    def _fits_budget(self, planned: Planned) -> bool:
-        is_first = not (self.budget.used or self._reserved_work)
-        return (
-            planned.role == "urgent"
-            or planned.work <= self._work_left
-            or (is_first and self.budget.total > 0)
-        )
-
-    @property
-    def _work_left(self) -> float:
-        return self.budget.left - self._reserved_work - self._novelty.reserved_work
+    def _forced_ending(self) -> Ending | None:
+        if self.difference:
+            return Ending.AUDIT
+        is_late = StopReason.MAX_SECONDS in self.stopped_by or time.monotonic() >= self._deadline
+        if is_late or self.budget.cpu_seconds > self._safety.cpu_seconds:
+            return Ending.MAX_SECONDS if self._safety.seconds == math.inf else Ending.SLOW_MODEL
+        return None
 
     @property
     def _reserved_work(self) -> float:
-        return sum(one.planned.work for one in self._running if not one.is_recalled)
+        return sum(check.request.work for check in self._running if not check.is_recalled)
 
-    def _finish_soon(self) -> None:
-        """Reduce the budget after a bug, and cancel the running checks if they would delay its minimisation."""
-        self._is_finishing = True
-        self.budget.total = min(self.budget.total, self.budget.used + WORK_AFTER_BUG)
-        if self._novelty.is_running or sum(one.planned.work for one in self._running) > WORK_AFTER_BUG:
-            for one in self._running:
-                self.plan.put_back(one.planned)
-            self._cancel_running()
+    def _finish_after_bug(self) -> None:
+        """If there is a bug, reduce the budget, and cancel the checks that would delay its minimisation."""
+        if self.has_confirmed_bug(are_faults_tried=self.plan.has_tried_faults):
+            self._is_finishing = True
+            self.budget.total = min(self.budget.total, self.budget.used + WORK_AFTER_BUG)
+            if not all(check.request.is_sample for check in self._running):
+                cancelled = [check.request for check in self._running]
+                self.history.started.difference_update(cancelled)
+                self._waiting.extendleft(reversed(cancelled))
+                self._cancel_running()
 
     def _cancel_running(self) -> None:
-        self._workers.cancel([*(one.job for one in self._running), *self._novelty.drop_running()])
+        self._workers.cancel([check.job for check in self._running])
         self._running.clear()
-
-    def _ending(self) -> Ending:
-        has_more = bool(self._running) or not self.plan.is_finished
-        is_late = self._is_too_slow or time.monotonic() >= self._deadline
-        is_unfinished = (has_more and is_late) or StopReason.MAX_SECONDS in self.stopped_by
-        if is_unfinished and self._is_too_slow:
-            return Ending.SLOW_MODEL
-        if is_unfinished:
-            return Ending.MAX_SECONDS
-        if has_more or self._has_skipped_checks:
-            return Ending.BUG if self._is_finishing else Ending.MAX_WORK
-        return Ending.MAX_MEMORY if self.stopped_by else Ending.DONE
 
     # Submitting checks.
 
-    def _submit_checks(self) -> bool:
-        """Fill the queue of running checks; return whether there is a result to wait for."""
-        if self._is_too_slow or self.difference:
-            return False
-        while len(self._running) < QUEUE_DEPTH and time.monotonic() < self._deadline:
-            if self._is_time_for_novelty:
-                self._novelty.start()
-            if (planned := self.plan.next(self._work_left)) is None:
-                break
-            if (task := self._task(planned)) is None:
-                self.plan.discard(planned)
-            elif (known := self._recall(planned.config, task)) is not None:
-                self._running.append(_Running(planned, Job.done(task, known), is_recalled=True))
-            elif self._fits_budget(planned):
-                self._running.append(_Running(planned, self._workers.submit(task), is_recalled=False))
-            elif self._running:  # they may use less than their limits
-                self.plan.put_back(planned)
-                break
-            else:
-                self.plan.discard(planned)
-                self._has_skipped_checks = True
-        return bool(self._running)
+    def _fill_queue(self) -> None:
+        while len(self._running) < QUEUE_DEPTH and (queue := self._urgent or self._waiting):
+            work_left = math.inf if self._urgent else self.budget.left - self._reserved_work
+            if queue[0].work > work_left and self._running:
+                return  # they may use less than their limits
+            self._submit(queue.popleft(), work_left)
 
-    @property
-    def _is_time_for_novelty(self) -> bool:
-        """Whether the novelty search should start to alternate with the checks."""
-        if self.budget.total < MIN_ALTERNATING_BUDGET:
-            return self.budget.used >= MIN_ALTERNATING_BUDGET / 2 or not self.plan.has_affordable_targets
-        return self.budget.used >= MAX_HEAD_START_WORK or not self.plan.has_small_targets
-
-    def _submit_attempts(self) -> bool:
-        """Start attempts of the novelty search; return whether there is a result to wait for."""
-        if (
-            self._is_too_slow
-            or self.difference
-            or time.monotonic() >= self._deadline
-            or not (self._running or self._has_skipped_checks or not self.plan.is_finished)
-        ):
-            return False
-        expected = sum(one.planned.expected_work for one in self._running if not one.is_recalled)
-        self._novelty.submit(self._reserved_work, expected)
-        return self._novelty.is_running
-
-    def _task(self, planned: Planned) -> Task | None:
-        """Return the task of a planned check; None if the model rejects its configuration."""
-        config = planned.config
-        task = self._make_task(config, planned.work, planned.skipped, planned.width)
+    def _submit(self, request: Request, work_left: float) -> None:
+        """Start a check, unless it is unnecessary or there is no work left for it."""
+        names = self.history.promises_for(request)
+        task = self._task(request, names) if names else None
         if task is None:
-            return None
-        if self.is_timed:  # a sample is then the beginning of a complete check
-            return evolve(task, max_work=planned.work)
-        # With a lowered parameter, the test of the predicates would take longer than the check.
-        samples_predicates = not (self.space.is_lowered(config) or self._purity_key(config) in self._pure)
-        if planned.width == REDUCED_WIDTH:
-            is_sampled = samples_predicates and self.space.has_default_parameters(config)
-            return evolve(task, max_work=planned.work, samples_predicates=is_sampled)
-        if planned.width == DIAGRAM_WIDTH:
-            return evolve(task, diagram_work=planned.work)
-        known_moves, is_large = (
-            self.budget.known_moves(self.space.parameters_of(config)),
-            planned.width > FIRST_WIDTH,
-        )
-        return evolve(
-            task,
-            max_work=planned.work if planned.width == UNLIMITED_WIDTH else math.inf,
-            known_moves=known_moves,
-            reduces=is_large and self.plan.reduces,  # in a small check, guesses cost more than they save
-            symmetry=planned.symmetry,
-            counts_evaluations=is_large or not known_moves,
-            samples_predicates=samples_predicates,
-        )
+            if request.attempt is not None:
+                self.plan.novelty.discard(request.attempt.bounds)
+            return
+        self.history.started.add(request)
+        if self.journal is not None and (stored := self.journal.take(request, task.skipped)) is not None:
+            self._running.append(_Running(request, Job.done(task, stored), is_recalled=True))
+        elif self.checks and work_left < (request.work if request.is_sample else SAMPLE_WORK):
+            self._has_skipped_checks = True
+        else:
+            if not request.is_sample:
+                task = evolve(task, max_work=min(request.work, work_left))
+            self._running.append(_Running(request, self._workers.submit(task), is_recalled=False))
 
-    def _purity_key(self, config: Configuration) -> Hashable:
-        """Return a key for the checks that share a purity test. Many conditions are evaluated only after a crash."""
-        return self.space.parameters_of(config), self.space.level("crashes", config) > 0
-
-    def _make_task(
-        self, config: Configuration, work: float, skipped: frozenset[str] = frozenset(), width: int = 0
-    ) -> Task | None:
-        """Return a task with an estimated amount of work; None if the model rejects its configuration."""
+    def _task(self, request: Request, names: set[str]) -> Task | None:
+        """Return the task that checks some promises; None if the model rejects its configuration."""
+        config = request.config
         parameters, faults = self.space.subject(config)
         if self.undeclared is not None and faults is not None and faults.crashes:
             return None
@@ -332,38 +279,49 @@ class Climb(Evidence):
             model = with_parameters(self.model, parameters)
         except EverywayError:
             return None
-        seconds = min(self._safety.check_seconds(work), max(0, self._deadline - time.monotonic()))
-        limits = Limits(
-            None, None if width == UNLIMITED_WIDTH else width * MAX_DEPTH, seconds, self._max_memory
+        seconds = min(self._safety.check_seconds(request.work), max(0, self._deadline - time.monotonic()))
+        max_states = request.width * MAX_DEPTH if request.is_sample else None
+        known_moves = self.budget.known_moves(self.space.parameters_of(config))
+        is_wide = request.width > SAMPLE_WIDTH
+        return Task(
+            self.template,
+            model,
+            faults,
+            frozenset(self.properties.keys() - names),
+            request.width,
+            Limits(None, max_states, seconds, self._max_memory),
+            method=request.method,
+            attempt=request.attempt,
+            # Under time bounds, a sample is the beginning of a complete check.
+            max_work=math.inf if request.is_sample and not self.is_timed else request.work,
+            deadline=self._workers.worker_deadline(self._deadline),
+            records_inputs=self.journal is not None,
+            known_moves=known_moves,
+            counts_evaluations=is_wide or not known_moves,
+            samples_predicates=self._needs_purity_test(request),
+            # In a small check, these cost more than they save.
+            reduces=is_wide and self.removes_dead_messages,
+            symmetry=self._uses_symmetry and not request.is_sample and self.has_many_states(config),
         )
-        deadline, records_inputs = self._workers.worker_deadline(self._deadline), self.journal is not None
-        return Task(self.template, model, faults, skipped, width, limits, deadline, records_inputs)
 
-    def _recall(self, config: Configuration, task: Task) -> CheckResult | None:
-        """Return the result of a task from the journal; None if it must run."""
-        if self.journal is None:
-            return None
-        known = self.journal.recall(_key(config, task))
-        if task.width == REDUCED_WIDTH:
-            return None if known is None or (known.is_cut and known.max_work < task.max_work) else known
-        if task.width == UNLIMITED_WIDTH and (known is None or known.is_cut):
-            if known is not None and known.max_work >= task.max_work:
-                return known
-            beams = (evolve(task, width=FIRST_WIDTH * WIDTH_FACTOR**power) for power in range(1, 7))
-            results = (self.journal.recall(_key(config, beam)) for beam in beams)
-            known = next((one for one in results if one is not None and one.is_complete), None)
-        # An old journal lacks the coverage or the reads. These checks are cheap, and show which faults can occur and
-        # which results follow from others.
-        is_old = known is not None and (known.coverage is None or not known.parts_read)
-        return None if is_old and self.space.raises(config) <= 1 else known
+    def _needs_purity_test(self, request: Request) -> bool:
+        """Return whether a check tests the predicates. In the cases left out, that takes longer than the check."""
+        config = request.config
+        if request.method is Method.REDUCED and not self.space.has_default_parameters(config):
+            return False
+        return not (self.space.is_lowered(config) or self._purity_key(config) in self._pure)
+
+    def _purity_key(self, config: Configuration) -> Hashable:
+        """Return a key for the checks that share a purity test. Many conditions are evaluated only after a crash."""
+        return self.space.parameters_of(config), self.space.level("crashes", config) > 0
 
     # Taking results.
 
     def _take_result(self) -> None:
         """Wait for the oldest running check and record its result."""
-        planned, job, is_recalled = self._running[0]
-        config = self.current = planned.config
-        deadline = min(self._deadline, time.monotonic() + self._safety.check_seconds(planned.work))
+        request, job, is_recalled = self._running[0]
+        self.current = request.config
+        deadline = min(self._deadline, time.monotonic() + self._safety.check_seconds(request.work))
         try:
             result = self._workers.result(job, deadline + ABORT_AFTER_SECONDS)
         except AbortedError:
@@ -371,41 +329,82 @@ class Climb(Evidence):
             result = CheckResult.aborted(StopReason.MAX_SECONDS)
         self._running.popleft()
         if isinstance(result, TaskFailure):
-            self.plan.discard(planned)
-            self.add_failure(config, result)
+            self.add_failure(request.config, result)
+            if request.attempt is not None:
+                self.plan.novelty.discard(request.attempt.bounds)
             return
         if self.journal is not None:
-            self.journal.record(_key(config, job.task), result)
+            self.journal.record(request, job.task.skipped, result)
         if result.stopped_by == StopReason.INTERRUPT:
             raise KeyboardInterrupt
         if result.stopped_by in (StopReason.MAX_SECONDS, StopReason.MAX_MEMORY):
             self.stopped_by.add(result.stopped_by)
             self.stuck_call = self.stuck_call or result.stuck_call
-            if not result.states:
-                self.plan.discard(planned)
-                return
-        work = self._charge(config, result, is_recalled=is_recalled)
-        if self.add_result(config, result) and not is_unlimited(config):
-            self.plan.samples.minimise(config, is_shrunk=False)
-        for name, violation in result.broken.items():
-            if is_unlimited(config):
-                if (finite := add_with_numbers(self, config, name, violation, self._deadline)) is not None:
-                    self.plan.samples.minimise(finite, is_shrunk=not result.is_from_reduced_search)
-            elif self.is_timed and self.space.is_lowered(config):
-                add_with_default_parameters(self, config, name, violation)
-        self.plan.record(planned, result, work)
+        if result.is_cut and job.task.max_work < request.work:
+            self._has_skipped_checks = True
+        self._charge(request.config, result, is_recalled=is_recalled)
+        if request.attempt is None:
+            self._add_check(request, result)
+        else:
+            self._add_attempt(request.attempt, result)
+        lower_given_faults(self, self._deadline)
 
-    def _charge(self, config: Configuration, result: CheckResult, *, is_recalled: bool) -> float:
-        """Count the work of a check, and return it."""
+    def _charge(self, config: Configuration, result: CheckResult, *, is_recalled: bool) -> None:
         work = self.budget.charge(result.effort, self.space.parameters_of(config))
         self.budget.cpu_seconds += result.cpu_seconds
         if result.effort.purity_cases and result.stopped_by in ("", StopReason.DECIDED):
             self._pure.add(self._purity_key(config))
         if is_recalled:  # a resumed search has its whole budget for new checks
             self.budget.total += work
-        else:
-            self._novelty.work_of_checks += work
-        return work
+
+    def _add_check(self, request: Request, result: CheckResult) -> None:
+        config = request.config
+        self.history.record(request, result)
+        if result.stopped_by in self.stopped_by and not result.states:
+            return  # it was aborted
+        self.removes_dead_messages &= not result.lacks_dead_messages
+        self._uses_symmetry &= not result.lacks_symmetry
+        if self.add_result(config, result) and not is_unlimited(config):
+            self._minimise(config, is_shrunk=False)
+        for name, violation in result.broken.items():
+            if is_unlimited(config):
+                numbered = add_with_numbers(self, config, name, violation, self._deadline)
+                self._minimise(numbered, is_shrunk=not result.is_from_reduced_search)
+            elif self.is_timed and self.space.is_lowered(config):
+                add_with_default_parameters(self, config, name, violation)
+        # A check may stop soon after a violation. It runs once more, for the promises that it has left open.
+        has_stopped_early = self.lacks_implicit(result) or (result.broken and result.max_work)
+        if has_stopped_early and request not in self._repeated:
+            self._repeated.add(request)
+            self.history.started.discard(request)
+            self._waiting.append(request)
+
+    def _add_attempt(self, attempt: Attempt, result: CheckResult) -> None:
+        self.states += result.states
+        if result.stopped_by:
+            self.plan.novelty.discard(attempt.bounds)
+        if not isinstance(result, AttemptResult):
+            return
+        if result.exhausted is not None:
+            self.plan.novelty.record_exhausted(attempt, result.exhausted, result.effort.engine_work)
+        if result.sample is not None:
+            self.plan.novelty.discard(attempt.bounds)
+            self._minimise(
+                add_sample(self, attempt.bounds.levels, result.sample, self._deadline), is_shrunk=True
+            )
+
+    def _minimise(self, config: Configuration | None, *, is_shrunk: bool) -> None:
+        if config is not None:
+            self._urgent.extend(self.plan.simplifications(config, is_shrunk=is_shrunk))
+
+    def _add_stored_results(self) -> None:
+        """Add the results in the journal that the plan has not asked for.
+
+        Old formats do not record what the promises read, so the samples of single faults must have shown that first.
+        """
+        if self.journal is not None and self.plan.has_sampled_single_faults:
+            for config, result in self.journal.take_remaining():
+                self.add_result(config, result)
 
 
 def stop_after(checks: int, states: int, *, stop_at_first_bug: bool = False) -> Callable[[Climb], None]:
@@ -422,8 +421,3 @@ def stop_after(checks: int, states: int, *, stop_at_first_bug: bool = False) -> 
             raise KeyboardInterrupt
 
     return stop
-
-
-def _key(config: Configuration, task: Task) -> str:
-    """Return the key of a check in the journal."""
-    return f"{config} {task.width} {sorted(task.skipped)}"

@@ -24,6 +24,8 @@ from .handler_errors import NO_HANDLER_FAILS
 from .inference import REPAIRABLE, names_used, restarts_repair
 from .tasks import CheckTemplate, TaskFailure
 
+MANY_STATES = 100_000
+
 
 class LoweredViolation(NamedTuple):
     """A violation under the fault budgets that its run needs, which may be below those at which the search starts."""
@@ -55,9 +57,12 @@ class Evidence:
         system = self.check.system
         self._are_restarts_fair = isinstance(system, System) and system.fairness.restarts is not Strength.NONE
         if self._are_restarts_fair and faults is not None and faults.restarts.count < faults.crashes.count:
-            restarts = evolve(faults.restarts, count=faults.crashes.count)
-            self.check = template.check(model, evolve(faults, restarts=restarts))
-            system = self.check.system
+            if template.has_given_restarts or faults.restarts:
+                self._are_restarts_fair = False  # the caller wants a node to stay down
+            else:
+                restarts = evolve(faults.restarts, count=faults.crashes.count)
+                self.check = template.check(model, evolve(faults, restarts=restarts))
+                system = self.check.system
         self.axes = tuple(axes_of(system) if axes is None else axes)
         self._has_given_axes = axes is not None
         self.space = ConfigurationSpace(
@@ -274,14 +279,16 @@ class Evidence:
         singles = (self.space.alone(axis, min(axis.usual + 1, len(axis.values) - 1)) for axis in axes)
         return not all(self.is_implied(name, config) for config in singles)
 
-    def would_confirm_bug(self, config: Configuration) -> bool:
-        """Return whether a configuration decides if a violation with lowered parameters is a bug."""
-        return any(
-            one != config == self.space.restored(one)
-            and not self.is_held(name, config)
-            and config not in self.violations[name]
-            for name, one in self._bugs()
-        )
+    @property
+    def has_confirmed_run(self) -> bool:
+        """Whether some violation has a run, and none needs a lowered parameter, which a later result may withdraw."""
+        configs = [
+            config
+            for violations in self.violations.values()
+            for config, violation in violations.items()
+            if violation.path is not None
+        ]
+        return bool(configs) and not any(map(self.space.is_lowered, configs))
 
     # Implications.
 
@@ -337,6 +344,17 @@ class Evidence:
             and (space.is_lowered(config) or not space.is_lowered(violated))
             for violated, violation in self.violations[name].items()
         ) or self.is_held(name, config)
+
+    def is_broken(self, name: str, config: Configuration) -> bool:
+        """Return whether a promise is known to be violated in a configuration or below it, at no lowered size."""
+        space, config = self.space, self.deciding_configuration(name, config)
+        restarts = space.level("restarts", config) if self.restarts_repair[name] else 0
+        return any(
+            self.includes(name, config, violated)
+            and not space.is_lowered(violated)
+            and restarts <= space.level("restarts", violated)
+            for violated in self.violations[name]
+        )
 
     def is_held(self, name: str, config: Configuration) -> bool:
         """Return whether a promise is known to hold in a configuration, from a check there or under more faults."""
@@ -397,20 +415,6 @@ class Evidence:
             for d, (axis, level) in enumerate(zip(self.axes, config, strict=True))
         )
 
-    def estimate_states(self, config: Configuration) -> float | None:
-        """Estimate the size of a configuration from the growth between its checked neighbours; None without any."""
-        sizes = self.sizes
-        if config in sizes:
-            return sizes[config]
-        estimates = []
-        for d, level in enumerate(config):
-            below = moved(config, d, -1)
-            if level == 0 or below not in sizes:
-                continue
-            ratios = [
-                sizes[moved(config, e, -1)] / sizes[moved(below, e, -1)]
-                for e, other in enumerate(below)
-                if other and e != d and {moved(config, e, -1), moved(below, e, -1)} <= sizes.keys()
-            ]
-            estimates.append(sizes[below] * max(ratios, default=4.0))
-        return max(estimates, default=None)
+    def has_many_states(self, config: Configuration) -> bool:
+        """Return whether a configuration is known to be so large that symmetry or a symbolic search may pay off."""
+        return max(self.sizes.get(config, 0), self.sizes.get(self.space.default, 0)) >= MANY_STATES

@@ -250,22 +250,12 @@ class Extent:
         """Return whether each promise is known to hold in a configuration, or to be violated in it or below it."""
         if config not in self._decided:
             self._decided[config] = bool(self._names) and all(
-                self.holds(name, config) or self._is_broken(name, config) or self._is_absent(name, config)
+                self.holds(name, config)
+                or self._evidence.is_broken(name, config)
+                or self._is_absent(name, config)
                 for name in self._names
             )
         return self._decided[config]
-
-    def _is_broken(self, name: str, config: Configuration) -> bool:
-        evidence = self._evidence
-        config = evidence.deciding_configuration(name, config)
-        repairs = evidence.restarts_repair[name]
-        restarts = self._counts(config).get("restarts", 0)
-        return any(
-            evidence.includes(name, config, violated)
-            and not evidence.space.is_lowered(violated)
-            and not (repairs and self._counts(violated).get("restarts", 0) < restarts)
-            for violated in evidence.violations[name]
-        )
 
     def _is_absent(self, name: str, config: Configuration) -> bool:
         """Return whether the model omits a promise with the parameters of a configuration."""

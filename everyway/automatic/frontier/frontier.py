@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import builtins
-import time
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from itertools import zip_longest
 from typing import Any
@@ -12,10 +11,9 @@ from attrs import evolve, field, frozen
 
 from everyway.explorer.audit import engine_fault
 from everyway.explorer.check import Check
-from everyway.explorer.control.deadline import try_until
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.dead_messages.applicability import reducible_networks
-from everyway.explorer.growth import Growth, growth_in_one_run
+from everyway.explorer.growth import Growth
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.purity import Purity
 from everyway.explorer.sample import Sample
@@ -23,7 +21,7 @@ from everyway.explorer.satisfied_by_fault import SATISFIED_BY_FAULT, find_satisf
 from everyway.explorer.vacuity import FAIR_REPAIRS, cannot_occur
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.property import Property, PropertyKind
-from everyway.language import EverywayError, Faults
+from everyway.language import Faults
 from everyway.language.fairness import Strength
 from everyway.language.faults import FAULTS, Scope
 from everyway.language.finding import Finding
@@ -40,9 +38,8 @@ from .configurations import Configuration, is_below
 from .coverage import UNUSED_BUDGET
 from .extent import Extent
 from .inference import REPAIRABLE
+from .undecided import find_growth, why_undecided
 
-GROWTH_SECONDS = 1.0
-"""The time for the run that looks for a growing part of the state."""
 VACUITY_SAMPLE_WORK = 3_000
 """The size of each sample that looks for promises which a fault satisfies, in steps of the reference semantics."""
 
@@ -220,6 +217,10 @@ class Standing:
         despite = self.broken_despite_restarts
         return [*found, despite] if kind == "restarts" and despite and despite[0] <= count else found
 
+    def is_decided_under(self, kind: str) -> bool:
+        """Return whether it is known to survive one fault of a kind, or to be broken by some."""
+        return bool(self.most_survived(kind) or self.violations_under(kind, ANY))
+
     def _deciding_kind(self, kind: str) -> str:
         return "restarts" if kind == "crashes" and self.relies_on_restarts else kind
 
@@ -238,7 +239,7 @@ class Frontier:
     """The total number of states that they visited."""
     seconds: float
     is_done: bool
-    """Whether the search checked every configuration that it planned, before any limit ended it."""
+    """Whether the search reached the end of its plan. A larger budget may still decide more."""
     is_interrupted: bool
     kinds: tuple[str, ...]
     """The kinds of faults that apply to the model."""
@@ -268,6 +269,8 @@ class Frontier:
     """Whether its checks could remove dead messages."""
     growth: Growth | None = None
     """If a promise is not decided even without faults: the part of the state that kept growing in one run."""
+    undecided_reasons: Mapping[str, str] = field(factory=dict)
+    """For each kind of fault of which not even one is decided for some promise: why not."""
 
     def __bool__(self) -> bool:
         return true_with_warning(self.outcome is Outcome.HOLDS, self.outcome.value)
@@ -294,11 +297,7 @@ class Frontier:
             return self.check.scope
         undecided = []
         for kind in self.kinds:
-            is_decided = (
-                kind in self.impossible
-                or standing.most_survived(kind)
-                or standing.violations_under(kind, ANY)
-            )
+            is_decided = kind in self.impossible or standing.is_decided_under(kind)
             single: Any = only(kind, 1)
             if not is_decided and all(
                 limit.allows(prop.name, Faults(**single)) for limit in system.protocol.assumes
@@ -332,9 +331,9 @@ class Frontier:
 
     @property
     def mistakes(self) -> tuple[Break, ...]:
-        """The bugs: violations within the protocol's assumptions, those with the fewest faults and steps first."""
+        """The bugs: violations within the protocol's assumptions. Safety comes first, then the fewest faults."""
         found = [one for standing in self.standings for one in standing.breaks if one.is_mistake]
-        return tuple(sorted(found, key=lambda one: one.order))
+        return tuple(sorted(found, key=lambda bug: (bug.verdict.property.kind in REPAIRABLE, bug.order)))
 
     @property
     def known_limits(self) -> tuple[Break, ...]:
@@ -368,7 +367,7 @@ def frontier_of(climb: Climb, required: Collection[str] = ()) -> Frontier:
     """Return the result of a search.
 
     Args:
-        climb: the search, after it has ended.
+        climb: the search, after it has ended or between two checks.
         required: the kinds of faults that the user asked for, besides those of the first check. Each one that cannot
             occur produces a notice.
     """
@@ -394,6 +393,7 @@ def frontier_of(climb: Climb, required: Collection[str] = ()) -> Frontier:
         notices.append(climb.journal.problem)
     shown = [prop for name, prop in climb.properties.items() if breaks[name] or not is_implicit(prop)]
     standings = tuple(_standing(climb, extent, prop, breaks[prop.name]) for prop in shown)
+    is_undecided = any(standing.outcome is Outcome.UNKNOWN for standing in standings)
     return Frontier(
         climb.check,
         standings,
@@ -413,22 +413,29 @@ def frontier_of(climb: Climb, required: Collection[str] = ()) -> Frontier:
         stuck_call=climb.stuck_call,
         ended_by=climb.ended_by,
         work=climb.budget.used,
-        is_reducible=climb.plan.reduces
+        is_reducible=climb.removes_dead_messages
         and not climb.is_timed
         and bool(reducible_networks(climb.check.system, climb.check.properties)[0]),
-        growth=_growth(climb) if any(one.outcome is Outcome.UNKNOWN for one in standings) else None,
+        growth=find_growth(climb, climb.space.default) if is_undecided else None,
+        undecided_reasons=_undecided_reasons(climb, standings, impossible),
     )
 
 
-def _growth(climb: Climb) -> Growth | None:
-    """Look for a counter without a bound, if the search has run out of its budget on the default configuration."""
-    is_exhausted = climb.ended_by in (Ending.MAX_WORK, Ending.MAX_SECONDS, Ending.SLOW_MODEL)
-    if not is_exhausted or climb.is_timed or climb.stuck_call or climb.space.default in climb.complete:
-        return None
-    try:
-        return try_until(time.monotonic() + GROWTH_SECONDS, lambda: growth_in_one_run(climb.check.system))
-    except EverywayError:
-        return None  # the model fails beyond the states that were searched; this is only a hint
+def _undecided_reasons(
+    climb: Climb, standings: Iterable[Standing], impossible: Collection[str]
+) -> dict[str, str]:
+    """Return ``Frontier.undecided_reasons``. A promise that is undecided even without faults has its own reason."""
+    rows = [
+        standing
+        for standing in standings
+        if standing.outcome is not Outcome.UNKNOWN and standing.property.kind is not PropertyKind.POSSIBLE
+    ]
+    return {
+        axis.name: why_undecided(climb, climb.space.alone(axis, 1))
+        for axis in climb.axes
+        if axis.is_fault and axis.name not in impossible
+        if not all(standing.is_decided_under(axis.name) for standing in rows)
+    }
 
 
 def preview_of(climb: Climb) -> Frontier:
@@ -505,7 +512,7 @@ def _satisfied_by_faults(climb: Climb) -> Iterator[Finding]:
     pending = [prop for prop in climb.check.properties if prop.kind is PropertyKind.TEMPORAL]
     if (
         not pending
-        or climb.ended_by is Ending.INTERRUPT
+        or climb.ended_by in (None, Ending.INTERRUPT)
         or not Purity(climb.check.system, pending).has_user_code
     ):
         return

@@ -2,6 +2,7 @@
 
 The next check depends only on the results of earlier ones. A resumed search therefore starts from the beginning and
 takes each result from the journal. Checks that found a violation run again, because counterexamples are not stored.
+Results that the plan does not ask for, such as those of an earlier release, are added as evidence.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from filelock import FileLock
 from everyway.explorer.check import Check
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.portfolio.methods import Method
 from everyway.explorer.provenance.corrections import corrections_since
 from everyway.explorer.provenance.inputs import merge_inputs, recording_inputs
 from everyway.explorer.provenance.provenance import (
@@ -37,10 +39,9 @@ from everyway.support.input_files import MAX_STORED_BYTES, parse_json, read_line
 from everyway.support.output_files import write_file
 
 from .axes import Axis, axes_of
-from .cached_checker import CachedChecker, CheckResult
-from .configurations import is_unlimited
-from .diagram_policy import DIAGRAM_WIDTH
-from .engine_checks import REDUCED_WIDTH
+from .cached_checker import AttemptResult, CachedChecker, CheckResult
+from .configurations import Configuration, is_unlimited
+from .requests import Request
 
 FORMAT = "everyway-climb/6"
 READABLE = (
@@ -53,7 +54,7 @@ READABLE = (
 )
 """The formats that can be continued. Format 1 has only the sources of its provenance; 1 and 2 have no work counts.
 Formats 1 to 3 have neither unlimited faults nor checks with a work limit. Formats 1 to 4 have neither the reads of the
-promises nor results of the reduced search. Formats 1 to 5 lack the faults of witnesses."""
+promises nor results of the reduced search. Formats 1 to 5 lack the faults of witnesses and the novelty searches."""
 NAME = "climb.jsonl"
 """The journal file. Its first line describes the search; every other line has a result, or the inputs of a check."""
 NOT_REPRODUCIBLE = (StopReason.MAX_SECONDS, StopReason.MAX_MEMORY, StopReason.INTERRUPT)
@@ -64,6 +65,8 @@ RERUN_SECONDS = 10
 """Time limit for each of them."""
 _KEY = re.compile(r"(\(.*?\)) (\d+) (\[.*\])", re.DOTALL)
 """Identifies a check: the level of each axis, the beam width, and the promises that were skipped."""
+_METHOD_WIDTHS, _NOVELTY_WIDTH = {Method.SYMBOLIC: 0, Method.REDUCED: 1}, 2
+"""These stand for the width in the keys of other searches. A novelty search has its seed in place of the promises."""
 
 
 def requested(folder: Path) -> Mapping[str, Any] | None:
@@ -97,6 +100,10 @@ class Journal:
     request: Mapping[str, Any] = field(factory=dict)
     problem: str = field(init=False, default="")
     """Why results were not used or not stored; empty if all were."""
+    has_other_plan: bool = field(init=False, default=False)
+    """Whether a release with another plan wrote it, so that few of its checks will be asked for."""
+    _taken: set[str] = field(init=False, factory=set)
+    """The keys of the results that the search has."""
     _lock: FileLock = field(init=False)
     _results: dict[str, CheckResult] = field(init=False, factory=dict)
     _provenance: Provenance = field(init=False)
@@ -167,6 +174,7 @@ class Journal:
             levels = {key: _parse(key)[0] for key in self._results}
         except (LookupError, TypeError, ValueError, SyntaxError):
             raise _damaged(self.folder) from None
+        self.has_other_plan = written["format"] != FORMAT
         is_upgraded = then.build != now.build
         is_same = all(written[name] == head[name] for name in ("of", "promises"))
         if (
@@ -259,9 +267,7 @@ class Journal:
             is_special = (
                 self._results[key].max_work or self._results[key].effort.is_symmetric or self.check.timing
             )
-            is_plain = width not in (DIAGRAM_WIDTH, REDUCED_WIDTH) and not (
-                is_special or is_unlimited(levels)
-            )
+            is_plain = width > _NOVELTY_WIDTH and not (is_special or is_unlimited(levels))
             if states > 0 and is_default and is_plain:
                 yield key
                 states -= self._results[key].states + RERUN_STATES // 10  # a check has a fixed cost too
@@ -270,21 +276,36 @@ class Journal:
         """Return the stored result of a check; None if there is none."""
         return self._results.get(key)
 
-    def record(self, key: str, result: CheckResult) -> None:
+    def take(self, request: Request, skipped: frozenset[str]) -> CheckResult | None:
+        """Return the stored result of a request; None if it must run."""
+        key = _key(request, skipped)
+        stored = self.recall(key)
+        if stored is None or (stored.is_cut and not request.is_sample and stored.max_work < request.work):
+            return None
+        if request.is_sample and (stored.coverage is None or not stored.parts_read):
+            return None  # an old format. The sample shows which faults occur, and which results follow from others
+        return stored
+
+    def take_remaining(self) -> Iterator[tuple[Configuration, CheckResult]]:
+        """Yield the results in which promises hold, and that the search does not have yet."""
+        for key, result in self._results.items():
+            if result.held and key not in self._taken:
+                self._taken.add(key)
+                yield _parse(key)[0], result
+
+    def record(self, request: Request, skipped: frozenset[str], result: CheckResult) -> None:
         """Store the result of a check. Its inputs are always stored, since later checks reuse its cached responses."""
-        self.record_inputs(result.inputs)
+        key = _key(request, skipped)
+        if new := self._provenance.add_inputs(result.inputs):
+            self._append({"inputs": new})
+        self._taken.add(key)
         if (
             self._results.get(key) is not result
-            and not (result.broken or result.difference)
+            and not (result.broken or result.difference or isinstance(result, AttemptResult))
             and result.stopped_by not in NOT_REPRODUCIBLE
         ):
             self._results[key] = result
             self._append([key, _stored(result)])
-
-    def record_inputs(self, inputs: Mapping[str, str]) -> None:
-        """Store the digests of the files and environment variables that the model has read."""
-        if new := self._provenance.add_inputs(inputs):
-            self._append({"inputs": new})
 
     def _append(self, line: Any) -> None:
         try:
@@ -303,6 +324,12 @@ def _current_folder(folder: Path) -> Path:
     while (folder / RESTARTED / NAME).exists():
         folder /= RESTARTED
     return folder
+
+
+def _key(request: Request, skipped: frozenset[str]) -> str:
+    if request.attempt is not None:
+        return f"{request.config} {_NOVELTY_WIDTH} [{request.attempt.seed}]"
+    return f"{request.config} {_METHOD_WIDTHS.get(request.method, request.width)} {sorted(skipped)}"
 
 
 def _parse(key: str) -> tuple[tuple[int, ...], int, frozenset[str]]:

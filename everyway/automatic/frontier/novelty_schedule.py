@@ -58,9 +58,11 @@ class Schedule:
     Args:
         shares: the configurations with their shares, as ``choose_bounds`` returns them.
         seed: the attempts' seeds are derived from it.
+        first_work: the work of a configuration's first attempt.
     """
 
-    def __init__(self, shares: Mapping[Bounds, float], seed: int = 0) -> None:
+    def __init__(self, shares: Mapping[Bounds, float], seed: int = 0, first_work: float = FIRST_WORK) -> None:
+        self._first_work = first_work
         self._accounts = {bounds: _Account(share) for bounds, share in shares.items()}
         self._next_seed = seed << 32
 
@@ -78,14 +80,14 @@ class Schedule:
             max_work: the most work that it may do.
             is_decided: whether the properties of a configuration have been decided by another search.
         """
-        while self._accounts and max_work >= FIRST_WORK:
+        while self._accounts and max_work >= self._first_work:
             bounds, account = min(
-                self._accounts.items(), key=lambda item: (item[1].work + FIRST_WORK / 2) / item[1].share
+                self._accounts.items(), key=lambda item: (item[1].work + self._first_work / 2) / item[1].share
             )
             if not account.strategies or is_decided(bounds):
                 self.discard(bounds)
                 continue
-            work = min(FIRST_WORK * WORK_GROWTH**account.attempts, MAX_WORK, max_work)
+            work = min(self._first_work * WORK_GROWTH**account.attempts, MAX_WORK, max_work)
             attempt = Attempt(bounds, account.strategies[0], self._next_seed, work)
             account.strategies.rotate(-1)
             account.attempts, account.work = account.attempts + 1, account.work + work

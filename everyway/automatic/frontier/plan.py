@@ -1,468 +1,404 @@
-"""Chooses the next check of the automatic search.
+"""The plan of the automatic search: a fixed list of stages. ``docs/internals/planner.md`` has it as a table.
 
-The ``targets.py`` come first: the cheap ones in the order of their importance, then the others by expected work. Each
-gets a narrow beam search, which finds most bugs and decides a small configuration, and then complete checks with
-growing work limits. Meanwhile the ``samples.py`` get a small share. When no affordable target is left, they
-share the rest with the expensive targets.
-
-A check that hits its limit is repeated, on cached responses of the model. Limits grow geometrically, so that the
-repetitions take about half of the work of the last try at most.
-
-The ``reduced_plan.py`` decides safety promises in between, and the tables get what it leaves open.
-
-The choice depends only on the results so far and on counted work.
+A stage is a generator of batches. The requests of a batch may run in parallel, and the generator continues when all
+their results are in the evidence. Stages ask freely, because ``requests.History`` skips what is known or too large.
+No choice here affects what a result means, and none depends on a clock.
 """
 
 from __future__ import annotations
 
+import itertools
 import math
-from collections import Counter, defaultdict
-from collections.abc import Sequence
-from typing import Literal
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import NamedTuple
 
-from attrs import evolve, frozen
-
-from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.implicit import is_implicit
-from everyway.language.faults import FAULTS
+from everyway.explorer.portfolio.methods import Method
+from everyway.explorer.shrinking.violations import SAFETY
 
-from .cached_checker import UNLIMITED_WIDTH, CheckResult
+from .axes import ANY, MAX_INCREASE, Axis
 from .configurations import Configuration, is_unlimited
-from .diagram_policy import DIAGRAM_WIDTH, DiagramPolicy
-from .engine_checks import REDUCED_WIDTH
 from .evidence import Evidence
-from .reduced_plan import ReducedPlan
-from .samples import FIRST_CHECK_WORK, FIRST_WIDTH, URGENT, Samples
-from .targets import Target, Tier, assumed_targets, beyond, combined, standard_targets
+from .inference import free_faults
+from .novelty_bounds import Bounds, choose_bounds
+from .novelty_schedule import Schedule
+from .requests import History, Request
 from .work import DEFAULT_WORK, WorkBudget, work_of
 
-CHEAP_WORK = 1.0
-"""Targets that are expected to take less are checked in the order of their importance."""
-SMALL_WORK = 3.0
-"""Targets that are expected to take less are checked before the novelty search starts."""
-MIN_LIMIT, MAX_LIMIT, LIMIT_FACTOR = 0.5, 2_000.0, 3
-"""The work limit of a complete check lies between these, and is this multiple of its estimate and of the last limit."""
-AFFORDABLE_WORK, IMPORTANT_AFFORDABLE_WORK = 8.0, 25.0
-"""The largest limit of an affordable target. The second is for the default configuration, on which the verdict depends,
-and for a crash with restart, which is behind most bugs that need a fault. They grow with a budget."""
-MIN_BEYOND_WORK, MAX_BEYOND_WORK = 0.3, 10.0
-"""Levels beyond the sampled ones get half as much work as all other checks, within these bounds."""
-MIN_SYMMETRY_STATES = 100_000
-"""A check that is expected to have this many states uses symmetry. With fewer, testing it costs more than it saves."""
-MAX_EXPENSIVE_RUNNING = 2
-"""While this many targets are running, no other starts unless it is cheap: their results may offer a better one."""
-DIAGRAM_SAVING = 2
-"""Diagrams are tried if an explicit check is expected to take this multiple of their work limit."""
-SAMPLE_SHARE = 0.2
-"""The work of the samples relative to that of the targets, while these are affordable."""
-REDUCED_SHARE = 0.7
-"""The share of all checks' work up to which the reduced search goes on to larger sizes."""
-TIER_WEIGHTS = {Tier.ANY_COMBINATION: 2, Tier.ONE_HIGHER: 2, Tier.FURTHER: 3, Tier.BEYOND: 3}
-"""Factors on the expected work in the order of the targets, for those that matter less."""
-UNLIMITED_FAILURE_FACTOR = 2
-"""Factor on the expected work for each unfinished check with unlimited faults, whose states may be infinitely many."""
+VERDICT_WORK, CELL_WORK = 20.0, 4.0
+"""The work limits of a check without faults, and of the first try at a cell of the table."""
+MIN_SLICE_WORK, MAX_SLICE_WORK = 0.5, 2.0
+"""All other checks get one *slice*: the work that the first stage has taken, within these bounds."""
+EXPECTED_GROWTH = 4
+"""The next level of an axis is tried only if this multiple of the work of the last one fits into a slice."""
+PROBES, PROBE_WORK = 2, 0.7
+DEEP_ATTEMPTS, DEEP_WORK = 11, 4.5
+"""The number of novelty searches before and after the complete checks, and the most work of each."""
+LARGE_MODEL_WORK = 7.0
+"""A model whose table has taken this much gets the whole deep search. A cheaper one gets fewer, shorter attempts."""
+WIDE_SAMPLE_SCALE = 8
+"""A cell that stays undecided gets a sample that is this many times as wide."""
+BATCH_SIZE = 4
+"""The size of a batch in the stages that adapt to their own results."""
+PASS_SCALES = (1, 4, 16, 64, 256, 1024, 4096)
+"""The factor on all limits and beam widths in each pass. The default budget has only the first pass."""
 
-Role = Literal["urgent", "target", "sample", "expensive", "reduced"]
-"""Why a check runs. An urgent one minimises a violation."""
+Batches = Iterator[list[Request]]
 
 
-@frozen
-class Planned:
-    """A check that was chosen."""
+class Stage(NamedTuple):
+    """One row of the plan."""
 
-    config: Configuration
-    width: int
-    """That of a beam search, or ``UNLIMITED_WIDTH`` for a complete check, ``DIAGRAM_WIDTH`` or ``REDUCED_WIDTH``."""
-    work: float
-    """An estimate for a beam search; otherwise the limit."""
-    role: Role
-    target: Target | None = None
-    skipped: frozenset[str] = frozenset()
-    """The names of the promises that need not be checked."""
-    symmetry: bool = False
-    estimate: float = math.inf
-    """The expected work of a check that has no target."""
-
-    @property
-    def expected_work(self) -> float:
-        """The work that it is expected to take."""
-        return min(self.work, self.estimate if self.target is None else self.target.estimate)
+    name: str
+    batches: Callable[[], Batches]
+    slices: float = math.inf
+    """It starts no further batch after this much work."""
 
 
 class Plan:
-    """The checks that are still to run.
+    """Chooses the checks of one search.
 
     Args:
         evidence: the results so far.
+        history: the checks so far.
         budget: the work budget.
-        max_raises: the maximum number of levels above the default in a sample.
-        goals: the configurations to decide instead of the standard targets.
+        goals: the configurations to decide; None for the usual plan.
+        seed: the seed of the novelty search.
     """
 
     def __init__(
-        self, evidence: Evidence, budget: WorkBudget, max_raises: float, goals: Sequence[Configuration] | None
+        self,
+        evidence: Evidence,
+        history: History,
+        budget: WorkBudget,
+        goals: Sequence[Configuration] | None,
+        seed: int,
     ) -> None:
-        self._evidence, self._budget, space = evidence, budget, evidence.space
-        targets = standard_targets(space) if goals is None else (Target(one, Tier.GOAL) for one in goals)
-        self._targets = {one.config: one for one in targets}
-        if goals is None:
-            assumed = assumed_targets(space, self._default)
-            self._targets |= {one.config: one for one in assumed if one.config not in self._targets}
-        if goals is None and evidence.is_timed and space.smallest != space.default:
-            # Zones have no narrow beam that reaches deep bugs, so the smallest instance takes its place.
-            self._targets[space.smallest] = self._default.below = Target(space.smallest, Tier.DEFAULT)
-        self.samples = Samples(evidence, max_raises)
-        self.samples.add(space.default)
-        self.samples.add(space.smallest)
-        self._diagrams = DiagramPolicy(space.default)
-        self._scale = max(1, budget.total / DEFAULT_WORK) if budget.total < math.inf else 1
-        self.reduced = ReducedPlan(evidence, self._scale, self._beyond_allowance, is_wanted=goals is None)
-        self._started: set[Configuration] = set()
-        """The configurations whose first beam search was chosen."""
-        self._work: defaultdict[Role, float] = defaultdict(float)
-        """The work so far, with the estimates of the running samples and expensive targets."""
-        self._beyond_work = 0.0
-        """The part of it that targets beyond the sampled levels have taken."""
-        self._running = Counter[Role]()
-        self._uses_symmetry = True
-        self.reduces = True
-        """Whether complete checks and wide beams remove dead messages; false once a search has found none."""
+        self._evidence, self._history, self._budget, self._goals = evidence, history, budget, goals
+        self._space = space = evidence.space
+        self._faults = [axis for axis in space.axes if axis.is_fault]
+        self._parameters = [axis for axis in space.axes if axis.kind not in ("fault", "narrows")]
+        self._singles = [self._raised(axis) for axis in self._faults]
+        self._cells = [*self._singles, *(space.assumed() if goals is None else ())]
+        """The faults that the verdict is about."""
+        self._max_raises = math.inf if goals else MAX_INCREASE
+        self._seeds = itertools.count(seed << 8)
+        self._scale, self._slice = 1, MIN_SLICE_WORK
+        self._table_work = 0.0
+        self._is_large = False
+        """Whether the model has too many states for a sample even without faults."""
+        self._has_sampled_all = False
+        self.stage = ""
+        """The name of the current stage."""
+        self.has_sampled_single_faults = False
+        self.has_tried_faults = False
+        """Whether the stages with the default parameters are over, so that a goal which is not reached is a bug."""
+        self.novelty = Schedule({})
+        """The schedule of the current novelty search."""
 
-    @property
-    def has_affordable_targets(self) -> bool:
-        """Whether a target is running or waiting that is expected to fit its limit."""
-        return (
-            bool(self._running["target"] or self._affordable(math.inf)) or self.reduced.has_default_sizes_left
-        )
-
-    @property
-    def has_small_targets(self) -> bool:
-        """Whether such a target is expected to take at most ``SMALL_WORK``."""
-        return any(one.estimate <= SMALL_WORK for one in self._pending())
-
-    @property
-    def has_fault_targets(self) -> bool:
-        """Whether such a target only adds faults, and is cheap if it adds several of a kind."""
-        return any(
-            self._evidence.space.has_default_parameters(one.config)
-            and not (one.is_further and one.estimate > CHEAP_WORK)
-            for one in self._pending()
-        )
-
-    def will_check(self, config: Configuration) -> bool:
-        """Return whether a configuration is a target that is running, or is expected to fit its limit."""
-        return config in self._targets and self._is_pending(self._targets[config])
-
-    def _pending(self) -> list[Target]:
-        return [*self._affordable(math.inf), *(one for one in self._targets.values() if one.is_running)]
-
-    @property
-    def is_finished(self) -> bool:
-        """Whether no check is left."""
-        return not (self.samples or self._ready()) and self.reduced.is_finished
-
-    # Choosing a check.
-
-    def next(self, left: float) -> Planned | None:
-        """Return the next check, given the work that is left; None if there is none before another result."""
-        while (planned := self._choose_reduced(left) or self._choose(left)) is not None:
-            if planned.role == "reduced":
-                self._start(planned)
-                return planned
-            config, target = planned.config, planned.target
-            if planned.width == FIRST_WIDTH:
-                if config in self._started and config not in self.samples.repeated:
-                    continue
-                self._started.add(config)
-            if names := self._open_promises(config, target, is_first=planned.width == FIRST_WIDTH):
-                self._start(planned)
-                if planned.width == DIAGRAM_WIDTH:
-                    self._diagrams.start(config)
-                return evolve(planned, skipped=frozenset(self._evidence.properties.keys() - names))
-            if target is not None:
-                target.is_closed = True
-        return None
-
-    def _choose_reduced(self, left: float) -> Planned | None:
-        """Return a check of the reduced search, if it is its turn.
-
-        It begins after the beam searches of single faults, which find most bugs and show which faults can occur. Larger
-        sizes wait until the tables are done with the default sizes, and then get their share of the work.
-        """
-        singles = (target for target in self._targets.values() if target.tier <= Tier.ONE_FAULT)
-        if self.samples.is_urgent or any(
-            self._needs_beam(target) and not target.is_closed for target in singles
-        ):
-            return None
-        if not self._evidence.checks:
-            return None
-        if self._running["reduced"] >= MAX_EXPENSIVE_RUNNING or (best := self.reduced.best()) is None:
-            return None
-        if not self._evidence.space.has_default_parameters(best.config):
-            pending = self._pending()
-            if any(map(self._precedes_larger_sizes, pending)):
-                return None
-            if (self.samples or pending) and self._work["reduced"] > REDUCED_SHARE * sum(self._work.values()):
-                return None
-        if left <= 0 or best.estimate > left:
-            return None
-        skipped = frozenset(self._evidence.properties.keys() - best.names)
-        limit = min(best.limit, left)
-        return Planned(best.config, REDUCED_WIDTH, limit, "reduced", skipped=skipped, estimate=best.estimate)
-
-    def _precedes_larger_sizes(self, target: Target) -> bool:
-        """Return whether a target fills a cell of the table: a single fault, or any number if that is cheap."""
-        return target.tier <= Tier.ONE_FAULT or (
-            target.tier < Tier.ONE_HIGHER and target.estimate <= CHEAP_WORK
-        )
-
-    def _choose(self, left: float) -> Planned | None:
-        if not self.samples.is_urgent:
-            work, affordable, running = self._work, self._affordable(left), self._running["target"]
-            best = min(affordable, key=self._rank, default=None)
-            running += self._running["reduced"]
-            is_samples_turn = bool(self.samples) and work["sample"] < SAMPLE_SHARE * (
-                work["target"] + work["reduced"]
-            )
-            if best is not None:
-                check = self._check_of(best, "target", self._max_limit(best))
-                is_cheap = self._rank(best)[0] <= CHEAP_WORK
-                has_room = not running or (
-                    check.work <= left and (is_cheap or running < MAX_EXPENSIVE_RUNNING)
-                )
-                if has_room and (is_cheap or not is_samples_turn):
-                    return check if check.width == FIRST_WIDTH else evolve(check, work=min(check.work, left))
-            if (best is not None or running) and not is_samples_turn:
-                return None
-            fitting = [one for one in self._ready() if self._least_limit(one) <= left]
-            if fitting and not (affordable or running):
-                best = min(fitting, key=self._rank)
-                if not self.samples or work["expensive"] + self._limit(best) <= work["sample"]:
-                    return self._check_of(best, "expensive", left)
-        if (beam := self.samples.pop({one.config for one in self._pending()})) is None:
-            return None
-        return Planned(beam.config, beam.width, beam.work, "urgent" if beam.priority == URGENT else "sample")
-
-    def _check_of(self, target: Target, role: Role, max_limit: float) -> Planned:
-        config, evidence = target.config, self._evidence
-        if self._needs_beam(target):
-            return Planned(config, FIRST_WIDTH, FIRST_CHECK_WORK, role, target)
-        states = evidence.sizes[config] // 2 if target.failures and not is_unlimited(config) else 0
-        work = self._diagrams.work_for(config, states, self._budget.left) if states else 0
-        if 0 < DIAGRAM_SAVING * work <= target.estimate:
-            return Planned(config, DIAGRAM_WIDTH, work, role, target)
-        limit = self._limit(target)
-        # A limit just below the largest would leave no room for another try.
-        # Zones cache nothing for another try either.
-        limit = max_limit if 2 * limit > max_limit or evidence.is_timed else limit
-        smaller = (config,) if target.below is None else (config, target.below.config)
-        symmetry = (
-            self._uses_symmetry and max(evidence.sizes.get(one, 0) for one in smaller) >= MIN_SYMMETRY_STATES
-        )
-        return Planned(config, UNLIMITED_WIDTH, limit, role, target, symmetry=symmetry)
-
-    def _needs_beam(self, target: Target) -> bool:
-        return not (
-            target.config in self._started or is_unlimited(target.config) or target.tier is Tier.BEYOND
-        )
-
-    def _is_fault_beam(self, target: Target) -> bool:
-        """Return whether the next check of a target is a beam search on the tables of the default parameters."""
-        return self._needs_beam(target) and self._evidence.space.has_default_parameters(target.config)
-
-    def _ready(self) -> list[Target]:
-        """Return the targets that can be checked now."""
+    def _stages(self) -> list[Stage]:
+        if self._goals is not None:
+            return [
+                Stage("single faults", self._sample_single_faults),
+                Stage("the given faults", self._decide_goals),
+                Stage("combinations", self._sample_combinations, slices=2),
+            ]
         return [
-            one
-            for one in self._targets.values()
-            if not (one.is_closed or one.is_running)
-            if self._is_ready(one)
+            Stage("single faults", self._sample_single_faults),
+            Stage("probes", self._probe),
+            Stage("all faults at once", self._reduce_all_faults),
+            Stage("pairs of faults", self._sample_pairs, slices=3),
+            Stage("the table", self._fill_table),
+            Stage("any number of faults", self._remove_fault_limits),
+            Stage("more faults", self._raise_budgets, slices=1.5),
+            Stage("one size larger", self._sample_larger_sizes, slices=3),
+            Stage("larger sizes", self._raise_parameters, slices=1.5),
+            Stage("combinations", self._sample_combinations, slices=1),
+            Stage("deep bugs", self._search_deep),
+            Stage("undecided cells", self._retry_table),
         ]
 
-    def _is_ready(self, target: Target) -> bool:
-        evidence, below = self._evidence, target.below
-        if is_unlimited(target.config):
-            if target.tier is Tier.ANY_COMBINATION:
-                is_due = not any(
-                    one.is_running and one.tier is Tier.ANY_NUMBER for one in self._targets.values()
-                )
-            else:
-                is_due = target.kind in evidence.occurred_alone
-            return is_due and (below is None or below.is_closed) and self._is_affordable(target)
-        if below is None:
-            return target.tier is Tier.DEFAULT or evidence.checks > 0
-        if target.tier is Tier.BEYOND:
-            return self._beyond_work < self._beyond_allowance() and self._is_affordable(target)
-        if self._needs_beam(target) and not target.is_further:
-            return evidence.checks > 0
-        if self._is_fault_beam(target):
-            return below.is_closed or below.beam_work > 0
-        # A search in breadth-first order may find a bug even if it cannot finish.
-        return below.is_closed or (self._is_restart(target) and not self._is_pending(self._default))
+    def batches(self) -> Batches:
+        """Yield the batches of all stages. A budget above the default repeats them with higher limits."""
+        budget_scale = self._budget.total / DEFAULT_WORK
+        for scale in PASS_SCALES:
+            self._slice *= scale / self._scale
+            self._scale = scale
+            for stage in self._stages():
+                self.stage = stage.name
+                end = self._budget.used + stage.slices * self._slice
+                for batch in stage.batches():
+                    if self._budget.used >= end:
+                        break
+                    yield batch
+            is_asked_for_more = scale < budget_scale < math.inf
+            if budget_scale <= 1 or not (is_asked_for_more or self._has_open_combinations()):
+                return
 
-    def _beyond_allowance(self) -> float:
-        """Return the work that each engine may spend on levels beyond the sampled ones."""
-        others = self._work["target"] + self._work["sample"] - self._beyond_work
-        return self._scale * min(max(others / 2, MIN_BEYOND_WORK), MAX_BEYOND_WORK)
-
-    @property
-    def _default(self) -> Target:
-        return self._targets[self._evidence.space.default]
-
-    def _is_pending(self, target: Target) -> bool:
-        return not target.is_closed and (target.is_running or self._is_affordable(target))
-
-    def _is_restart(self, target: Target) -> bool:
-        return target.tier is Tier.ONE_FAULT and target.kind == "restarts"
-
-    def _affordable(self, left: float) -> list[Target]:
-        """Return the targets that can be checked now, within their limits and the work that is left."""
-        return [one for one in self._ready() if self._is_affordable(one) and self._least_limit(one) <= left]
-
-    def _is_affordable(self, target: Target) -> bool:
-        limit = self._max_limit(target)
-        if target.tier is Tier.GOAL or self._least_limit(target) > limit:
-            return False
-        if self._is_left_to_reduced(target):
-            return False
-        if self._is_restart(target) or self._is_fault_beam(target):
-            return True
-        is_first = not (target.is_further or target.failures)
-        return (target.least_estimate if is_first else self._expected(target)) <= limit
-
-    def _is_left_to_reduced(self, target: Target) -> bool:
-        """Return whether the next check of a target is one that the reduced search will probably make unnecessary."""
-        if self._needs_beam(target) or (target.estimate <= CHEAP_WORK and self._work["reduced"]):
-            return False
-        return self.reduced.is_better_for(target.config)
-
-    def _max_limit(self, target: Target) -> float:
-        is_important = target.tier is Tier.DEFAULT or self._is_restart(target)
-        return self._scale * (IMPORTANT_AFFORDABLE_WORK if is_important else AFFORDABLE_WORK)
-
-    def _rank(self, target: Target) -> tuple[float, int]:
-        """Return the weighted work of the next check of a target, and its importance."""
-        is_further = target.is_further
-        is_cheap_beam = self._is_fault_beam(target) or (self._needs_beam(target) and not is_further)
-        weighted = 0 if is_cheap_beam else TIER_WEIGHTS.get(target.tier, 1) * self._expected(target)
-        return max((2 if is_further else 1) * CHEAP_WORK, weighted), target.tier
-
-    def _expected(self, target: Target) -> float:
-        return target.estimate * (
-            UNLIMITED_FAILURE_FACTOR**target.failures if is_unlimited(target.config) else 1
+    def _has_open_combinations(self) -> bool:
+        """Return whether a wider sample could decide more."""
+        return not self._has_sampled_all or any(
+            self._history.promises_for(Request.sample(config, self._scale + 1))
+            for config in self._evidence.cut
+            if self._is_sampled(config)
         )
 
-    def _limit(self, target: Target) -> float:
-        return min(MAX_LIMIT, max(MIN_LIMIT, LIMIT_FACTOR * max(target.estimate, target.last_limit)))
+    # The stages.
 
-    def _least_limit(self, target: Target) -> float:
-        """Return the least work for which another check of a target is worth starting."""
-        return 0 if self._needs_beam(target) else max(FIRST_CHECK_WORK, 1.5 * target.last_limit)
+    def _sample_single_faults(self) -> Batches:
+        space = self._space
+        yield self._samples([space.default])
+        if (
+            self._evidence.is_timed
+        ):  # zones have no beam that reaches deep states, so a small instance stands in
+            yield self._explicit([space.smallest], self._scale * CELL_WORK)
+        yield self._samples(self._cells)
+        if not self.has_sampled_single_faults:
+            self.has_sampled_single_faults = True
+            self._is_large = space.default in self._evidence.cut
+            self._slice = min(max(self._budget.used, MIN_SLICE_WORK), MAX_SLICE_WORK)
 
-    def _open_promises(self, config: Configuration, target: Target | None, *, is_first: bool) -> set[str]:
-        """Return the promises that a configuration must be checked for; if none, go on to its neighbours."""
+    def _probe(self) -> Batches:
+        if self._is_large and self._scale == 1:
+            yield from self._novelty_attempts(PROBES, PROBE_WORK)
+
+    def _reduce_all_faults(self) -> Batches:
+        default = self._space.default
+        yield [
+            *self._reduced([default], self._reduced_work(VERDICT_WORK)),
+            *self._reduced(self._with_all_faults(default), self._reduced_work(CELL_WORK)),
+        ]
+
+    def _sample_pairs(self) -> Batches:
+        pairs = [
+            tuple(a + b - usual for a, b, usual in zip(first, second, self._space.default, strict=True))
+            for first, second in itertools.combinations_with_replacement(self._singles, 2)
+        ]
+        yield from self._samples_by_rank(pairs)
+
+    def _fill_table(self) -> Batches:
+        limit = self._reduced_work(CELL_WORK)
+        for cells in self._cells_by_size():
+            yield self._reduced(cells, limit)
+        yield self._reduced([self._space.alone(axis, ANY) for axis in self._faults], limit)
+        for cells in self._cells_by_size():
+            yield self._explicit(cells, self._scale * CELL_WORK)
+            if self._space.default in cells:
+                yield self._retries([self._space.default])
+        self._table_work = self._budget.used / self._scale
+
+    def _remove_fault_limits(self) -> Batches:
+        """Try any number of each fault, then of all that a promise survives."""
+        space, evidence = self._space, self._evidence
+        axes = [axis for axis in self._faults if self._may_raise(axis, self._raised(axis))]
+        # For an explicit search, any number of duplicates has infinitely many states.
+        yield self._explicit(
+            [space.alone(axis, ANY) for axis in axes if axis.name != "duplicates"], self._slice
+        )
+        together = [
+            space.with_any([axis.name for axis in axes if space.alone(axis, ANY) in held])
+            for held in evidence.held.values()
+        ]
+        yield self._explicit(together, self._slice)
+
+    def _raise_budgets(self) -> Batches:
+        """Sample three faults of each kind. Then decide 2, 3, 6, 12 and so on, while that is cheap."""
+        yield self._samples(self._raised(axis, MAX_INCREASE) for axis in self._faults)
+        axes, count = self._faults, 1
+        while axes := [axis for axis in axes if self._may_raise(axis, self._raised(axis, count))]:
+            count = count + 1 if count < MAX_INCREASE else 2 * count
+            yield self._explicit([self._raised(axis, count) for axis in axes], self._slice / 2)
+
+    def _sample_larger_sizes(self) -> Batches:
+        faults = [self._space.default, *self._singles]
+        yield from self._samples_by_rank(
+            larger for config in faults for larger in self._space.larger_parameters(config)
+        )
+
+    def _raise_parameters(self) -> Batches:
+        """Decide each parameter at higher and higher values, while that succeeds and adds states."""
+        axes, by = self._parameters, 1
+        while axes := [axis for axis in axes if axis.usual + by <= axis.highest]:
+            for axis in axes:
+                config = self._raised(axis, by)
+                yield self._reduced(self._with_all_faults(config), self._slice)
+                yield [*self._reduced([config], self._slice), *self._explicit([config], self._slice)]
+            for axis in axes:
+                singles = [tuple(map(max, self._raised(axis, by), single)) for single in self._singles]
+                yield self._reduced(singles, self._slice / 2)
+            axes = [axis for axis in axes if self._has_grown(axis, by)]
+            by += 1
+
+    def _sample_combinations(self) -> Batches:
+        """Sample outwards from the default and from the smallest instance, the fewest changes first."""
+        self._has_sampled_all = False
+        seen = {self._space.default, self._space.smallest}
+        waiting = sorted((self._rank(config), config) for config in seen)
+        while waiting:
+            configs = [config for _, config in waiting[:BATCH_SIZE]]
+            yield self._samples(configs)
+            new = {other for config in configs for other in self._neighbours(config)} - seen
+            seen |= new
+            ranked = [(self._rank(config), config) for config in new if self._is_sampled(config)]
+            waiting = sorted(waiting[BATCH_SIZE:] + ranked)
+        self._has_sampled_all = True
+
+    def _search_deep(self) -> Batches:
+        self.has_tried_faults = True
+        share = 1 if self._is_large else min(1, self._table_work / LARGE_MODEL_WORK)
+        yield from self._novelty_attempts(math.ceil(share * self._scale * DEEP_ATTEMPTS), share * DEEP_WORK)
+
+    def _retry_table(self) -> Batches:
+        """Spend the rest of the budget on the cells that are still undecided."""
+        for cells in self._cells_by_size():
+            yield [Request.sample(config, self._scale * WIDE_SAMPLE_SCALE) for config in cells]
+            yield self._reduced(filter(self._evidence.open_promises, cells), self._reduced_work(VERDICT_WORK))
+            yield self._explicit(cells, self._scale * CELL_WORK)
+            yield self._retries(cells)
+            yield self._symbolic(cells)
+            yield self._explicit([self._space.default], self._scale * VERDICT_WORK)
+
+    def _decide_goals(self) -> Batches:
+        goals = self._goals or ()
+        yield self._samples(goals)
+        yield self._explicit(goals, self._scale * CELL_WORK)
+        yield self._symbolic(goals)
+
+    # Requests.
+
+    def _samples(self, configs: Iterable[Configuration]) -> list[Request]:
+        return [Request.sample(config, self._scale) for config in configs]
+
+    def _samples_by_rank(self, configs: Iterable[Configuration]) -> Batches:
+        ranked = sorted(configs, key=self._rank)
+        for start in range(0, len(ranked), BATCH_SIZE):
+            yield self._samples(ranked[start : start + BATCH_SIZE])
+
+    def _explicit(self, configs: Iterable[Configuration], work: float) -> list[Request]:
+        return [Request(config, work) for config in configs]
+
+    def _retries(self, configs: Iterable[Configuration]) -> list[Request]:
+        """Return longer explicit checks of the configurations that seem to be within reach."""
+        limit = self._scale * VERDICT_WORK
+        return self._explicit([config for config in configs if self._expected_work(config) <= limit], limit)
+
+    def _reduced(self, configs: Iterable[Configuration], work: float) -> list[Request]:
+        free = free_faults(self._evidence.check.system)
+        return [Request(self._space.with_any(free, config), work, Method.REDUCED) for config in configs]
+
+    def _reduced_work(self, work: float) -> float:
+        """Return the limit of a reduced search. Its timeouts fire at any time, which can make a small model huge."""
+        return self._scale * work if self._is_large else self._slice
+
+    def _symbolic(self, configs: Iterable[Configuration]) -> list[Request]:
+        large = filter(self._evidence.has_many_states, configs)
+        return [Request(config, self._scale * CELL_WORK, Method.SYMBOLIC) for config in large]
+
+    def _novelty_attempts(self, count: int, work: float) -> Batches:
+        """Yield novelty searches with ``count * work`` in all. One that runs out of states leaves room for another."""
+        evidence, budget = self._evidence, self._budget
+        names = [name for name, prop in evidence.properties.items() if prop.kind in SAFETY]
+        if evidence.is_timed or evidence.has_found_bug or not (names and count):
+            return
+
+        def is_decided(bounds: Bounds) -> bool:
+            return all(evidence.is_implied(name, bounds.levels) for name in bounds.properties)
+
+        self.novelty = Schedule(
+            choose_bounds(evidence.check.system, evidence.axes, names), next(self._seeds), work
+        )
+        end = budget.used + count * work
+        while not (evidence.has_found_bug or self.novelty.is_finished):
+            size = min(BATCH_SIZE, round((end - budget.used) / work))
+            if size <= 0:
+                return
+            attempts = [self.novelty.next(is_decided=is_decided) for _ in range(size)]
+            yield [
+                Request(attempt.bounds.levels, attempt.work, attempt=attempt)
+                for attempt in attempts
+                if attempt
+            ]
+
+    def simplifications(self, config: Configuration, *, is_shrunk: bool) -> list[Request]:
+        """Return the samples that show whether a new run needs all its faults, sizes and steps.
+
+        A run that was shrunk may lie in a configuration that is too large for a sample.
+        """
+        configs = [*self._space.simplifications(config), config]
+        return [Request.sample(simpler) for simpler in configs if self._is_sampled(simpler) or not is_shrunk]
+
+    # Configurations.
+
+    def _raised(self, axis: Axis, by: int = 1) -> Configuration:
+        return self._space.alone(axis, axis.usual + by)
+
+    def _cells_by_size(self) -> Iterator[list[Configuration]]:
+        """Yield the default and the cells in groups, so that a check that is too large spares those above it."""
+        for _, cells in itertools.groupby(sorted([self._space.default, *self._cells], key=sum), key=sum):
+            yield list(cells)
+
+    def _with_all_faults(self, config: Configuration) -> list[Configuration]:
+        """Return a configuration with any number of all faults; for each promise, without those that break it alone."""
+        space, configs = self._space, []
+        for name in self._evidence.properties:
+            kinds = [
+                axis.name
+                for axis in self._faults
+                if not self._evidence.is_broken(name, space.alone(axis, ANY))
+            ]
+            if self._evidence.properties[name].kind in SAFETY:
+                configs.append(space.with_any(kinds, config))
+        return configs
+
+    def _is_sampled(self, config: Configuration) -> bool:
+        space = self._space
+        return not (
+            is_unlimited(config)
+            or space.has_spare_restarts(config)
+            or space.raises(config) > self._max_raises
+        )
+
+    def _rank(self, config: Configuration) -> float:
+        """Return a sort key for samples. Each raised level makes a bug rarer, and outside the assumptions is none."""
+        space = self._space
+        may_have_bug = any(
+            space.is_within_assumptions(name, config) for name in self._evidence.open_promises(config)
+        )
+        rank = space.raises(config) + space.lowerings(config) / 2
+        if not space.has_default_parameters(config):
+            rank += 0.5  # the results of the handlers are not cached
+        return rank if may_have_bug else rank + 1.5
+
+    def _neighbours(self, config: Configuration) -> Iterable[Configuration]:
+        """Return what to sample after a configuration. A fault that did not occur may need larger parameters."""
         evidence = self._evidence
-        names = evidence.open_promises(config)
-        if target is not None and target.names is not None:
-            names &= target.names
-        properties = [evidence.properties[name] for name in names]
-        is_beyond = target is not None and target.tier is Tier.BEYOND
-        if all(map(is_implicit, properties)) and (is_beyond or evidence.has_found_bug):
-            return set()
-        if names and not evidence.adds_only_impossible_fault(config, properties):
-            return names
-        if is_first and names:
-            self.samples.add_larger_parameters(config)
-        elif is_first:
-            self.samples.add_neighbours(config)
-        return set()
+        if not evidence.raise_had_no_effect(config):
+            return self._space.successors(config, is_cut=config in evidence.cut)
+        return self._space.larger_parameters(config) if evidence.unused_faults(config) else ()
 
-    # Results.
+    # Conclusions from earlier results.
 
-    def _start(self, planned: Planned, sign: int = 1) -> None:
-        self._running[planned.role] += sign
-        if planned.role == "reduced":
-            self.reduced.set_running(planned.config, is_running=sign > 0)
-        elif planned.role in ("sample", "expensive"):
-            self._work[planned.role] += sign * planned.work
-        target = self._targets.get(planned.config)
-        if target is not None and (planned.target is not None or planned.width == FIRST_WIDTH):
-            target.is_running = sign > 0
+    def _may_raise(self, axis: Axis, config: Configuration) -> bool:
+        """Return whether a cheap, complete check has used up its budget of a fault."""
+        result = self._history.explicit.get(config)
+        if result is None or not result.is_complete or result.coverage is None:
+            return False
+        is_cheap = EXPECTED_GROWTH * work_of(result.effort, result.effort.moves) <= self._slice
+        return is_cheap and axis.name in result.coverage.struck and axis.name in result.coverage.exhausted
 
-    def discard(self, planned: Planned) -> None:
-        """Record that a check has no result, and that another would not either."""
-        self._start(planned, -1)
-        if planned.role == "reduced":
-            self.reduced.record(planned.config, None)
-        elif planned.target is not None:
-            planned.target.is_closed, planned.target.work = True, MAX_LIMIT
+    def _has_grown(self, axis: Axis, by: int) -> bool:
+        """Return whether some promise holds with a raised parameter, unless the raise is known to add no states."""
+        evidence, config = self._evidence, self._raised(axis, by)
+        names = [name for name, prop in evidence.properties.items() if not is_implicit(prop)]
+        is_same = config in evidence.complete and evidence.sizes[config] == evidence.sizes.get(
+            self._raised(axis, by - 1)
+        )
+        return not is_same and any(evidence.is_held(name, config) for name in names)
 
-    def put_back(self, planned: Planned) -> None:
-        """Record that a check was cancelled, so that it can be chosen again."""
-        self._start(planned, -1)
-        if planned.width == FIRST_WIDTH:
-            self._started.discard(planned.config)
-        if planned.target is None and planned.role != "reduced":
-            self.samples.push(planned.config, planned.width, planned.work, is_urgent=planned.role == "urgent")
-
-    def record(self, planned: Planned, result: CheckResult, work: float) -> None:
-        """Record the result of a check, which the evidence has already, and the work that it took."""
-        config, target = planned.config, self._targets.get(planned.config)
-        self._start(planned, -1)
-        self._work[planned.role] += work
-        if planned.role == "reduced":
-            self.reduced.record(config, result, work_of(result.effort))
-            return
-        self.reduces = self.reduces and not result.lacks_dead_messages
-        self._uses_symmetry = self._uses_symmetry and not result.lacks_symmetry
-        if planned.width == DIAGRAM_WIDTH:
-            self._diagrams.record(result)
-        elif planned.width != UNLIMITED_WIDTH:
-            self.samples.record(config, planned.width, result, work)
-        if target is None or target.is_closed:
-            return
-        self._beyond_work += work * (target.tier is Tier.BEYOND)
-        target.work = max(target.work, work_of(result.effort))
-        if planned.width == FIRST_WIDTH:
-            target.beam_work = work_of(result.effort)
-        if not result.is_cut:
-            target.is_closed = target.is_repeated or not self._evidence.lacks_implicit(result)
-            target.is_repeated = True
-        elif planned.width == UNLIMITED_WIDTH:
-            target.record_unfinished(result)
-            target.is_closed = result.stopped_by != StopReason.MAX_STATES or planned.work >= MAX_LIMIT
-        if target.tier is Tier.ANY_NUMBER and result.held:
-            self._combine_unlimited()
-        elif target.is_further and target.is_closed and result.is_complete:
-            self._extend(target, result)
-
-    def _extend(self, target: Target, result: CheckResult) -> None:
-        """Add the next level of an axis, unless the last one has had no effect."""
-        evidence, below, coverage = self._evidence, target.below, result.coverage
-        if target.kind in FAULTS and evidence.space.has_default_parameters(target.config):
-            has_effect = coverage is not None and target.kind in coverage.exhausted
-        else:
-            has_effect = below is not None and result.states != evidence.sizes.get(below.config)
-        if has_effect and (higher := beyond(evidence.space, target, self._targets)) is not None:
-            # More restarts might repair a violation, but the table shows only the fewest faults that cause one.
-            goals = (name for name, configs in evidence.unreached.items() if target.config in configs)
-            higher.names = result.held.union(goals)
-            self._targets[higher.config] = higher
-
-    def _combine_unlimited(self) -> None:
-        """Replace the targets in which each promise meets all faults together that it survives in any number."""
-        evidence, wanted = self._evidence, dict[Configuration, Target]()
-        parts = [one for one in self._targets.values() if one.tier is Tier.ANY_NUMBER]
-        for name, held in evidence.held.items():
-            own = [one for one in parts if one.config in held]
-            if len(own) > 1:
-                target = combined(own)
-                target = wanted.setdefault(target.config, target)
-                target.names = frozenset({name, *(target.names or ())})
-        self._targets = {
-            config: one
-            for config, one in self._targets.items()
-            if one.tier is not Tier.ANY_COMBINATION or one.is_running or one.work
-        }
-        for config, target in wanted.items():
-            self._targets.setdefault(config, target)
+    def _expected_work(self, config: Configuration) -> float:
+        """Estimate the work of an explicit check from the share of its states that an unfinished one has expanded."""
+        result = self._history.explicit.get(config)
+        if result is None:
+            return math.inf
+        expanded = result.states - result.waiting
+        return result.max_work * (result.states / expanded) ** 2 if expanded else result.max_work

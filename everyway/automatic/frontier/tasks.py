@@ -17,6 +17,7 @@ from everyway.explorer.control.memory import release_freed_memory
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import AuditLevel
 from everyway.explorer.engine import Allowance
+from everyway.explorer.portfolio.methods import Method
 from everyway.explorer.provenance.inputs import recording_inputs
 from everyway.explorer.tables.symmetry.symmetry import NotSymmetricError
 from everyway.explorer.time_limit import ProgressCallback
@@ -25,7 +26,7 @@ from everyway.language import EverywayError, Faults
 from everyway.support.errors import UndeclaredFieldError
 
 from .cached_checker import CachedChecker, CheckResult
-from .engine_checks import REDUCED_WIDTH, check_with_diagrams, check_with_reductions, check_with_zones
+from .engine_checks import check_by_method
 from .handler_errors import with_handler_promise
 from .novelty_schedule import Attempt
 
@@ -46,6 +47,8 @@ class CheckTemplate:
     excluded: frozenset[str] = frozenset()
     """The names of properties that are not checked, even if they are listed or implicit."""
     tests_purity: bool = True
+    has_given_restarts: bool = False
+    """Whether the caller has named the budget of restarts, even as 0. Fair restarts then do not raise it."""
 
     def check(self, model: Any, faults: Faults | None) -> Check:
         """Return the check of a model under fault budgets, which are None for a model without nodes.
@@ -71,8 +74,7 @@ class Task:
     width: int
     """The maximum number of states expanded at each depth; see ``Beam``."""
     limits: Limits
-    diagram_work: float = field(default=0.0, kw_only=True)
-    """If positive, the check uses decision diagrams instead of a beam search, with this work limit."""
+    method: Method = field(default=Method.EXPLICIT, kw_only=True)
     max_work: float = field(default=math.inf, kw_only=True)
     """The work limit of a complete check."""
     known_moves: int = field(default=0, kw_only=True)
@@ -137,17 +139,13 @@ def _run(task: Task, on_progress: ProgressCallback) -> CheckResult | TaskFailure
     try:
         with forbid_exit(), recording_inputs(enabled=task.records_inputs) as inputs:
             checker = _checker(task)
-            if checker.is_timed:
-                result = _run_zones(task, on_progress)
-            elif task.attempt is not None:
-                faults = task.faults or Faults()
-                result = checker.run_attempt(task.attempt, faults, task.limits, on_progress)
-            elif task.width == REDUCED_WIDTH:
-                result = _run_reduced(checker, task, on_progress)
-            elif task.diagram_work:
-                result = _run_diagrams(task, on_progress)
-            else:
+            if task.attempt is not None:
+                attempt = evolve(task.attempt, work=min(task.attempt.work, task.max_work))
+                result = checker.run_attempt(attempt, task.faults or Faults(), task.limits, on_progress)
+            elif task.method is Method.EXPLICIT and not checker.is_timed:
                 result = _run_search(checker, task, on_progress)
+            else:
+                result = _run_method(checker, task, on_progress)
         return evolve(result, inputs=inputs, cpu_seconds=time.process_time() - started)
     except EverywayError as error:
         return TaskFailure(error, isinstance(error, UndeclaredFieldError), checker is not None)
@@ -174,36 +172,24 @@ def _run_search(checker: CachedChecker, task: Task, on_progress: ProgressCallbac
         return evolve(_run_search(checker, evolve(task, symmetry=False), on_progress), lacks_symmetry=True)
 
 
-def _run_diagrams(task: Task, on_progress: ProgressCallback) -> CheckResult:
-    check = _narrowed(task.template.check(task.model, task.faults), task)
-    return check_with_diagrams(
-        check, Allowance(task.diagram_work, on_progress=on_progress), _audit_level(task)
+def _run_method(checker: CachedChecker, task: Task, on_progress: ProgressCallback) -> CheckResult:
+    if (
+        task.method is Method.REDUCED and not checker.is_timed
+    ):  # it can use the cached results of the handlers
+        check = Check(checker.system_under(task.faults or Faults()), checker.properties)
+    else:
+        check = task.template.check(task.model, task.faults)
+    properties = [prop for prop in check.properties if prop.name not in task.skipped]
+    check = evolve(check, properties=properties, limits=task.limits)
+    return check_by_method(
+        check, task.method, Allowance(task.max_work, on_progress=on_progress), _audit_level(task)
     )
 
 
-def _run_reduced(checker: CachedChecker, task: Task, on_progress: ProgressCallback) -> CheckResult:
-    system = checker.system_under(task.faults or Faults())
-    check = _narrowed(Check(system, checker.properties, stop_when_decided=True), task)
-    audit_level = _audit_level(task, samples_predicates=task.samples_predicates)
-    return check_with_reductions(check, Allowance(task.max_work, on_progress=on_progress), audit_level)
-
-
-def _run_zones(task: Task, on_progress: ProgressCallback) -> CheckResult:
-    check = _narrowed(task.template.check(task.model, task.faults), task)
-    allowance = Allowance(task.max_work, on_progress=on_progress)
-    return check_with_zones(check, allowance, _audit_level(task), covers=task.width == REDUCED_WIDTH)
-
-
-def _narrowed(check: Check, task: Task) -> Check:
-    """Return a check with the limits of a task, and without the promises that it skips."""
-    properties = [prop for prop in check.properties if prop.name not in task.skipped]
-    return evolve(check, properties=properties, limits=task.limits)
-
-
-def _audit_level(task: Task, *, samples_predicates: bool = True) -> AuditLevel:
+def _audit_level(task: Task) -> AuditLevel:
     if not task.template.tests_purity:
         return AuditLevel.NONE
-    return AuditLevel.FULL_IF_COMPLETE if samples_predicates else AuditLevel.SMALL
+    return AuditLevel.FULL_IF_COMPLETE if task.samples_predicates else AuditLevel.SMALL
 
 
 def _checker(task: Task) -> CachedChecker:

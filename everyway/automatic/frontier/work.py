@@ -12,15 +12,15 @@ from collections.abc import Hashable
 
 from attrs import define, field, frozen
 
-from everyway.explorer.engines import reduced, zones
-
 DEFAULT_WORK = 100.0
-"""The budget of ``everyway check`` without ``--within``: about a minute on two cores."""
+"""The budget of ``everyway check`` without ``--within``. Only the plan of a large model needs all of it."""
 WORK_AFTER_BUG = 0.5
 """The work that is still spent after the first bug, on shorter counterexamples and on the other promises."""
 
 PER_MODEL = 0.02
 """Building the system for one combination of parameters."""
+PER_ENGINE_START = 0.015
+"""Setting up and auditing a search that counts its own work."""
 PER_LEVEL = 2.2e-3
 PER_STATE = 4e-7
 PER_TRANSITION = 1.8e-7
@@ -53,8 +53,8 @@ class Effort:
     moves: int = 0
     """The number of distinct moves that were taken; each is one cached response of the model."""
     liveness_properties: int = 0
-    diagram_work: float = 0.0
-    """The work of a check with decision diagrams, as counted by that engine."""
+    engine_work: float = 0.0
+    """The work of a search that counts its own: any but a breadth-first search on the shared tables."""
     is_reduced: bool = False
     """Whether it removed dead messages."""
     is_symmetric: bool = False
@@ -63,10 +63,6 @@ class Effort:
     """The number of calls of predicates; 0 if the check has used the cached results of earlier ones."""
     purity_cases: int = 0
     """The number of pairs of a state and a promise in the sample on which the user's predicates were tested."""
-    timed_transitions: int = 0
-    """The number of steps between zones, in a check under time bounds."""
-    reduced_operations: int = 0
-    """The work of a reduced search, as counted by that engine."""
 
 
 def work_of(effort: Effort, known_moves: int = 0) -> float:
@@ -77,9 +73,7 @@ def work_of(effort: Effort, known_moves: int = 0) -> float:
     return (
         PER_LEVEL * effort.levels
         + (REDUCTION_FACTOR if effort.is_reduced else 1) * search
-        + effort.diagram_work
-        + reduced.WORK_PER_OPERATION * effort.reduced_operations
-        + zones.WORK_PER_TRANSITION * effort.timed_transitions
+        + (PER_ENGINE_START + effort.engine_work if effort.engine_work else 0)
         + PER_MOVE * effort.moves
         + (PER_SYMMETRIC_MOVE * effort.moves if effort.is_symmetric else calls)
         + PER_EVALUATION * effort.evaluations

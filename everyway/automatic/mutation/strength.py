@@ -21,7 +21,7 @@ from attrs import evolve, frozen
 from everyway.automatic.frontier.axes import axes_of
 from everyway.automatic.frontier.cached_checker import CachedChecker
 from everyway.automatic.frontier.climb import Climb, stop_after
-from everyway.automatic.frontier.engine_checks import check_with_zones
+from everyway.automatic.frontier.engine_checks import check_by_method
 from everyway.automatic.frontier.frontier import Break, Combination, Frontier, frontier_of
 from everyway.automatic.frontier.tasks import CheckTemplate, clear_cache
 from everyway.executors.pool import Job, Workers
@@ -34,6 +34,7 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import AuditLevel
 from everyway.explorer.engine import Allowance
 from everyway.explorer.implicit import is_implicit
+from everyway.explorer.portfolio.methods import Method
 from everyway.language import Budget, EverywayError, Faults, Model, System
 from everyway.language.world import World
 from everyway.support.naming import enumerated, shown
@@ -305,7 +306,7 @@ def _broken_under(template: CheckTemplate, model: Model, faults: Faults | None) 
     if check.timing is None:
         result = CachedChecker(check, tests_purity=False).run(faults or Faults(), limits=limits)
     else:
-        result = check_with_zones(evolve(check, limits=limits), Allowance(), AuditLevel.NONE)
+        result = check_by_method(evolve(check, limits=limits), Method.EXPLICIT, Allowance(), AuditLevel.NONE)
     if result.stopped_by == StopReason.INTERRUPT:
         raise KeyboardInterrupt
     return frozenset(result.broken)

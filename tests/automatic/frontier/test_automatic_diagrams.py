@@ -6,22 +6,23 @@ import math
 
 import pytest
 from attrs import evolve
+from test_plan import Dials
 from transfer import Transfer
 
 from everyway import Faults, Outcome, climb
-from everyway.automatic.frontier import diagram_policy, plan
-from everyway.automatic.frontier.cached_checker import CachedChecker, CheckResult
-from everyway.automatic.frontier.diagram_policy import DiagramPolicy
-from everyway.automatic.frontier.engine_checks import check_with_diagrams
+from everyway.automatic.frontier import evidence, shared_tables
+from everyway.automatic.frontier.cached_checker import CachedChecker
+from everyway.automatic.frontier.engine_checks import check_by_method
 from everyway.explorer import Check
 from everyway.explorer.decide import AuditLevel
 from everyway.explorer.engine import Allowance
+from everyway.explorer.portfolio.methods import Method
 from everyway.models.duel import Duel
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 
 def with_diagrams(check, max_work=100):
-    return check_with_diagrams(check, Allowance(max_work), AuditLevel.FULL_IF_COMPLETE)
+    return check_by_method(check, Method.SYMBOLIC, Allowance(max_work), AuditLevel.FULL_IF_COMPLETE)
 
 
 @pytest.mark.parametrize(
@@ -45,38 +46,15 @@ def test_an_unsupported_or_unfinished_check_decides_nothing():
         assert (found.is_complete, found.held, found.stopped_by) == (False, frozenset(), "max_states")
 
 
-def test_diagrams_are_abandoned_after_two_failures_except_for_the_default_configuration():
-    policy = DiagramPolicy((0,))
-
-    def work_of_try(level):
-        if work := policy.work_for((level,), 10**6, 80):
-            policy.start((level,))
-        return work
-
-    assert [work_of_try(level) for level in (1, 1, 2, 3)] == [2, 0, 2, 0]
-    policy.record(CheckResult(1, True, False, "", {}, frozenset()))
-    assert [work_of_try(level) for level in (3, 4, 5, 0)] == [2, 2, 0, 5]
-
-
-@pytest.mark.parametrize("is_resumed", [False, pytest.param(True, marks=pytest.mark.slow)])
 @pytest.mark.usefixtures("without_reduced_search")
-def test_the_search_decides_a_configuration_that_an_explicit_check_has_not(monkeypatch, tmp_path, is_resumed):
-    monkeypatch.setattr(plan, "DIAGRAM_SAVING", 0.001)
-    monkeypatch.setattr(plan, "MIN_LIMIT", 0.001)
-    monkeypatch.setattr(plan, "LIMIT_FACTOR", 0.001)
-    monkeypatch.setattr(diagram_policy, "MIN_STATES", 0)
-    monkeypatch.setattr(diagram_policy, "MAX_BUDGET_SHARE", math.inf)
-    monkeypatch.setattr(diagram_policy, "DEFAULT_CONFIGURATION_WORK", 1.0)
-
-    def stop_when_decided(search):
-        if search.held["agreement"] >= {search.space.default}:
-            raise KeyboardInterrupt
-
-    options = {"within": math.inf, "workers": 1, "checkpoints": tmp_path, "on_progress": stop_when_decided}
-    model = TwoPhaseCommit(participants=4)
-    options |= {"timeouts": "early", "network": "fifo"}  # on a bag, the reduced search would decide it
-    found = climb(model, "agreement", **options)
-    if is_resumed:
-        found = climb(model, "agreement", resumes=True, **options)
-    assert found["agreement"].outcome is Outcome.HOLDS
-    assert " 0 [" in (tmp_path / "climb.jsonl").read_text()
+def test_the_search_decides_a_configuration_that_an_explicit_check_has_not(monkeypatch, tmp_path):
+    monkeypatch.setattr(shared_tables, "work_of", lambda *_: math.inf)
+    monkeypatch.setattr(evidence, "MANY_STATES", 0)
+    monkeypatch.setattr("everyway.automatic.frontier.plan.DEEP_ATTEMPTS", 0)
+    monkeypatch.setattr("everyway.automatic.frontier.plan.PROBES", 0)
+    for resumes in (False, True):
+        found = climb(
+            Dials(), within=math.inf, max_work=100, workers=1, checkpoints=tmp_path, resumes=resumes
+        )
+        assert found.outcome is Outcome.HOLDS
+        assert (tmp_path / "climb.jsonl").read_text().count('"() 0 [') == 1

@@ -165,8 +165,9 @@ def test_a_fault_may_strike_only_at_a_larger_size():
 def test_a_search_without_a_bug_reports_its_extent():
     found = search(Crowd(), anything)
     assert extent_sections(found)["covered"][0].startswith(
-        "up to greeters = 2 without faults; 2 crashes; 3 crashes with restart;"
+        "up to greeters = 2 without faults; 1 crash; 3 crashes with restart;"
     )
+    assert found["anything"].most_survived("crashes") == math.inf
     assert all(one.parameters.get("greeters", 1) <= 2 for one in found.not_covered)
     assert "4 crashes with restart" not in [one.describe() for one in found.covered]
     stopped = search(

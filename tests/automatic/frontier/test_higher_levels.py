@@ -100,7 +100,7 @@ def test_the_budget_of_an_assumption_is_checked_even_if_no_other_level_is(monkey
     class Tolerant(Pings):
         assumes = assume(duplicates=7)
 
-    monkeypatch.setattr(plan, "MAX_BEYOND_WORK", 0)
+    monkeypatch.setattr(plan, "EXPECTED_GROWTH", math.inf)
     assert [str(one.combination) for one in search(Tolerant(), fewer_than(8)).mistakes] == ["7 duplicates"]
 
 

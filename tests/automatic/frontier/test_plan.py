@@ -24,7 +24,7 @@ from everyway import (
     timeout,
 )
 from everyway.api.frontier import trace_of
-from everyway.automatic.frontier import plan
+from everyway.automatic.frontier import plan, requests
 from everyway.automatic.frontier.frontier import combination
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.reports.frontier_json import as_json
@@ -38,14 +38,14 @@ def search(model, *properties, max_work=5, **options):
 @pytest.fixture
 def checked(monkeypatch):
     """The configuration of each check that has run on the tables, in words."""
-    names, record = [], plan.Plan.record
+    names, record = [], requests.History.record
 
-    def note(self, planned, *others):
-        if planned.role != "reduced":
-            names.append(combination(self._evidence, planned.config).describe())
-        record(self, planned, *others)
+    def note(self, request, result):
+        if not result.is_from_reduced_search:
+            names.append(combination(self._evidence, request.config).describe())
+        record(self, request, result)
 
-    monkeypatch.setattr(plan.Plan, "record", note)
+    monkeypatch.setattr(requests.History, "record", note)
     return names
 
 
@@ -61,16 +61,16 @@ def lines(frontier, name):
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_reduced_search")
 def test_single_faults_come_first(checked):
-    search(TwoPhaseCommit(), "agreement", max_work=1.5)
+    search(TwoPhaseCommit(), "agreement", max_work=0.6)
     assert checked[:7] == [
         "no faults",
         *("1 loss", "1 duplicate", "1 crash", "1 crash with restart", "1 partition", "1 premature timeout"),
     ]
-    assert checked.index("any number of losses") < checked.index("no faults (participants = 3)")
+    assert checked[7:9] == ["2 losses", "1 loss + 1 duplicate"]
 
 
 def test_agreement_survives_any_number_of_faults():
-    found = search(TwoPhaseCommit(), "agreement", max_work=1.5)
+    found = search(TwoPhaseCommit(), "agreement", max_work=0.5)
     assert lines(found, "agreement") == ["survives any number of faults"]
     json.dumps(as_json(found), allow_nan=False)
 
@@ -180,8 +180,7 @@ class Endless(Protocol):
 
 
 @pytest.mark.slow
-def test_numbers_remain_if_unlimited_faults_have_infinitely_many_states(monkeypatch):
-    monkeypatch.setattr(plan, "AFFORDABLE_WORK", plan.MIN_LIMIT)
+def test_numbers_remain_if_unlimited_faults_have_infinitely_many_states():
     found = search(Endless(), always(lambda world: True, name="anything"), max_work=None)
     assert found.is_done
     assert cells(found, "anything")["restarts"] in range(6, 200)
@@ -233,9 +232,9 @@ class Dials(Protocol):
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_reduced_search")
 def test_a_check_that_hits_its_limit_is_continued(monkeypatch, checked, tmp_path):
-    monkeypatch.setattr(plan, "LIMIT_FACTOR", 1.5)
-    monkeypatch.setattr(plan, "MIN_LIMIT", 0.01)
-    monkeypatch.setattr(plan, "SAMPLE_SHARE", 0)
+    monkeypatch.setattr(plan, "CELL_WORK", 0.05)
+    monkeypatch.setattr(plan, "PROBES", 0)
+    monkeypatch.setattr(plan, "DEEP_ATTEMPTS", 0)
     stopped = search(Dials(), max_work=0.4, checkpoints=tmp_path)
     assert stopped.outcome is Outcome.UNKNOWN
     assert list(deciding_commands(stopped, ["m.py"])) == [
@@ -268,7 +267,7 @@ class Wide(Protocol):
 @pytest.mark.slow
 @pytest.mark.parametrize(("model", "component"), [(Ticking(), "node T, field ticks"), (Wide(), None)])
 def test_a_counter_without_a_bound_is_named_and_a_larger_limit_is_not_advised(model, component, monkeypatch):
-    monkeypatch.setattr("everyway.automatic.frontier.frontier.GROWTH_SECONDS", 60)
+    monkeypatch.setattr("everyway.automatic.frontier.undecided.GROWTH_SECONDS", 60)
     monkeypatch.setattr("everyway.automatic.frontier.climb.MAX_DEPTH", 2)
     found = search(model, always(lambda world: True, name="anything"), max_work=0.01)
     assert (found.growth and found.growth.component) == component

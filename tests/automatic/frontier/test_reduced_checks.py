@@ -22,7 +22,7 @@ from everyway import (
     timeout,
 )
 from everyway.api.frontier import trace_of
-from everyway.automatic.frontier import plan, reduced_plan
+from everyway.automatic.frontier import plan, requests
 from everyway.automatic.frontier.axes import ANY
 from everyway.automatic.frontier.frontier import Size
 from everyway.reports.frontier_wording import extent_sections
@@ -35,14 +35,14 @@ def search(model, *properties, max_work=1, **options):
 @pytest.fixture
 def reduced_results(monkeypatch):
     """The results of the reduced search."""
-    results, record = [], plan.Plan.record
+    results, record = [], requests.History.record
 
-    def note(self, planned, result, work):
-        if planned.role == "reduced":
+    def note(self, request, result):
+        if result.is_from_reduced_search:
             results.append(result)
-        record(self, planned, result, work)
+        record(self, request, result)
 
-    monkeypatch.setattr(plan.Plan, "record", note)
+    monkeypatch.setattr(requests.History, "record", note)
     return results
 
 
@@ -85,7 +85,9 @@ class Flood(Protocol):
 
 
 @pytest.mark.slow
-def test_an_invariant_is_decided_under_all_faults_where_the_tables_decide_nothing():
+def test_an_invariant_is_decided_under_all_faults_where_the_tables_decide_nothing(monkeypatch):
+    monkeypatch.setattr("everyway.automatic.frontier.climb.MAX_DEPTH", 4)
+    monkeypatch.setattr(plan, "PROBES", 0)
     found = search(Flood(), max_work=4)
     kinds = ("losses", "duplicates", "crashes", "restarts", "partitions")
     assert [found["was sent"].most_survived(kind) for kind in kinds] == [ANY] * 5
@@ -165,12 +167,13 @@ def test_a_promise_that_reads_messages_does_not_keep_the_others_from_the_reduced
 
 @pytest.mark.slow
 def test_the_tables_take_over_when_the_reduced_search_gives_up(monkeypatch, reduced_results):
-    monkeypatch.setattr(reduced_plan, "MIN_LIMIT", 1e-6)
-    monkeypatch.setattr(reduced_plan, "MAX_LIMIT", 1e-6)
+    monkeypatch.setattr(plan.Plan, "_reduced_work", lambda *_: 1e-6)
+    monkeypatch.setattr(plan, "PROBES", 0)
+    monkeypatch.setattr(plan.Plan, "_sample_pairs", lambda _: iter(()))
 
     @frozen
     class Smaller(Flood):
         items: int = parameter(11, at_least=11, no_more_than=11)
 
     assert search(Smaller(), max_work=2).outcome is Outcome.HOLDS
-    assert [result.is_complete for result in reduced_results] == [False]
+    assert {result.is_complete for result in reduced_results} == {False}

@@ -122,7 +122,7 @@ def test_faults_that_are_assumed_away_need_not_be_decided():
 
 
 def test_a_covered_size_says_under_which_faults():
-    found = search(Upload(), recoverable(lambda world: True, name="anything"), max_work=0.5)
+    found = search(Upload(), recoverable(lambda world: True, name="anything"), max_work=2)
     assert "attempts = 3 with" in extent_sections(found, is_beside_table=True)["covered"][0]
 
 

@@ -55,7 +55,7 @@ def test_the_result_does_not_depend_on_the_workers_caches():
 @pytest.mark.parametrize("variant", [None, "commit-on-majority"])
 def test_the_result_does_not_depend_on_the_number_of_workers(variant):
     model = TwoPhaseCommit.variants().get(variant, TwoPhaseCommit)()
-    one, three = (without_time(search(model, 2, workers, stop_at_bug=True)) for workers in (1, 3))
+    one, three = (without_time(search(model, 1, workers, stop_at_bug=True)) for workers in (1, 3))
     assert one == three
 
 
