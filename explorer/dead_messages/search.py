@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from typing import Any
+from typing import Any, NoReturn
 
 import numpy as np
 from attrs import evolve
@@ -17,7 +17,7 @@ from everyway.explorer.statistics import Statistics
 from everyway.explorer.tables.kernel import Mask, Numbers
 from everyway.explorer.tables.search import TableSearch
 from everyway.explorer.tables.symmetry.symmetry import NotSymmetricError
-from everyway.explorer.tables.verdicts import NoRoomError, find_lassos, violated_so_far
+from everyway.explorer.tables.verdicts import NoRoomError, decide_temporal, find_lassos, violated_so_far
 from everyway.explorer.time_limit import UNDECIDED, SearchAborted
 from everyway.explorer.verdict import Outcome, Path, Verdict
 from everyway.invariants.property import Property, PropertyKind
@@ -111,6 +111,7 @@ class DeadMessageSearch(TableSearch):
                     return
                 if self._validate():
                     self._why_unproved = self._rule_out_lassos()
+                    self._give_up_suspects()
                     self._is_valid = True
                     return
             except _RepeatError:
@@ -125,9 +126,9 @@ class DeadMessageSearch(TableSearch):
         self.stopped_by = ""
         self._dead.start_over()
         self.worker = ReducingWorker(self.worker, self._dead, self.symmetry)
-        real_lassos = self.lassos
+        settled = self.lassos
         self._reset()
-        self.lassos = real_lassos
+        self.lassos = settled
 
     def _count_as_discarded(self, search: TableSearch) -> None:
         self.discarded.states += search.store.count
@@ -197,8 +198,23 @@ class DeadMessageSearch(TableSearch):
                 return
             self.lassos[prop] = verdict
         self._update_statistics()
-        if self._stop_when_decided and self._is_decided():
-            return
+        if not (self._stop_when_decided and self._is_decided()):
+            self._resume_reductions()
+
+    def _give_up_suspects(self) -> None:
+        """Raise ``_RepeatError`` if the suspects need too many states, so that the other promises are still decided."""
+        has_others = len({*self._suspects, *self.lassos}) < len(self.properties)
+        if (
+            self._suspects
+            and has_others
+            and self.stopped_by == StopReason.MAX_STATES
+            and not self._stop_when_decided
+        ):
+            for prop in self._suspects:
+                self.lassos[prop] = decide_temporal(self, prop, [])
+            self._resume_reductions()
+
+    def _resume_reductions(self) -> NoReturn:
         self._suspects = []
         self._dead.networks |= self._suspended_networks
         self._suspended_networks = set()

@@ -7,6 +7,7 @@ from everyway import (
     Envelope,
     EverywayError,
     Faults,
+    Limits,
     Message,
     Node,
     Outcome,
@@ -323,6 +324,14 @@ def test_after_a_real_lasso_the_other_promises_get_the_reductions(monkeypatch):
     explored = reduced(system, eventually(is_done), recoverable(is_done))
     assert results(explored) == [(Outcome.VIOLATED, 0), (Outcome.HOLDS, None)]
     assert explored.statistics.states == 6
+
+
+def test_a_lasso_beyond_the_limit_on_states_leaves_only_its_own_promise_unknown():
+    protocol = machines("AB 0 go > 1 C!junk", "AB 1 go > done C!junk", alike="AB")
+    promises = [eventually(lambda world: world["C"].state == "1", name="C moves"), recoverable(is_done)]
+    report = check(protocol, promises, reduce=True, limits=Limits(max_states=7))
+    assert [verdict.outcome for verdict in report.verdicts] == [Outcome.UNKNOWN, Outcome.HOLDS]
+    assert (report.outcome, report["C moves"].why) == (Outcome.UNKNOWN, "stopped at the limit of 7 states")
 
 
 def test_large_orbits_keep_symmetry_and_give_up_the_removal(monkeypatch):

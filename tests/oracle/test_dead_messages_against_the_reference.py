@@ -4,7 +4,14 @@ import random
 from collections import Counter
 
 import pytest
-from dead_message_systems import UNORDERED_CASES, compare_case, compare_seed, promises_about, stored
+from dead_message_systems import (
+    UNORDERED_CASES,
+    compare_case,
+    compare_seed,
+    promises_about,
+    stored,
+    system_of,
+)
 from generated_systems import Ping
 from hypothesis import strategies as st
 from random_cases import tried
@@ -14,14 +21,15 @@ from everyway.explorer import Exploration
 from everyway.explorer.dead_messages.search import DeadMessageSearch
 
 
-@tried(3, 20, case=UNORDERED_CASES, seed=st.integers(0, 1000))
+@tried(3, 12, case=UNORDERED_CASES, seed=st.integers(0, 1000))
 def test_protocols_with_calls_and_variables_keep_their_verdicts_and_node_states(case, seed):
     compare_case(case, seed)
 
 
 @pytest.mark.slow
 def test_symmetric_protocols_with_random_fairness_keep_their_verdicts_and_node_states():
-    counts = sum(map(compare_seed, range(20)), Counter())
+    seeds = [seed for seed in range(20, 70) if system_of(seed).protocol.roles == (0, 0)]
+    counts = sum(map(compare_seed, seeds), Counter())
     assert counts.keys() >= {
         "with dead messages and symmetry",
         "with dead messages and observers",

@@ -128,6 +128,14 @@ class SharedTableSearch(TableSearch):
 class _DeadMessageSearch(SharedTableSearch, DeadMessageSearch):
     """The same without dead messages."""
 
+    def _search(self) -> None:
+        self._allowed_work = self.max_work
+        super()._search()
+
+    def _start_over(self) -> None:
+        super()._start_over()
+        self.max_work = self._allowed_work  # a violation has lowered it, but must now be found again
+
     @property
     def lacks_dead_messages(self) -> bool:
         return self.is_complete and self.statistics.is_reduced and not self._dead.removed_at
