@@ -163,7 +163,6 @@ class Caption:
 
     title: str
     """Empty if the headline has been printed already."""
-    promise: str = ""
     is_known_limit: bool = False
     is_verbose: bool = False
     """Whether to add the whole explanation, and the messages that are still in flight."""

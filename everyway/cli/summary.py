@@ -101,7 +101,7 @@ def _print_shown_run(run: ShownRun, out: Console, *, is_verbose: bool) -> None:
     from everyway.counterexamples.terminal import Caption
 
     title = describe_violation(run.trace, run.faults)
-    caption = Caption(title, run.verdict.property.promise, run.is_known_limit, is_verbose)
+    caption = Caption(title, run.is_known_limit, is_verbose)
     print_run(out, run.trace, run.explanation, caption)
     out.print()
 

@@ -108,6 +108,7 @@ def strength_in_brief(found: Strength) -> dict[str, Any]:
             ],
             "more_unnoticed": max(0, len(found.unnoticed) - MAX_LINES),
             "broken_anyway": list(found.broken),
+            "assumptions": list(found.assumptions),
             "not_tried": found.left,
         }
     )

@@ -154,6 +154,7 @@ def strength_as_json(found: Strength) -> dict[str, Any]:
         "unnoticed": len(found.unnoticed),
         "left": found.left,
         "broken_anyway": list(found.broken),
+        "assumptions": list(found.assumptions),
         "seconds": round(found.seconds, 3),
         "mutants": [_attempt(one) for one in found.attempts],
     }

@@ -18,6 +18,13 @@ def test_undetected_mutants_are_listed_with_their_runs(everyway):
     assert max(map(len, result.stdout.splitlines())) <= 80
 
 
+def test_the_assumptions_stand_above_the_score(everyway, monkeypatch):
+    monkeypatch.setattr("everyway.automatic.mutation.strength.mutants_of", lambda model: [])
+    text = everyway("strength", "2pc", "-p", "agreement", "--on", "1").stdout
+    assert "in flight" in " ".join(text.partition("\nassumes")[2].split())
+    assert text.endswith("its promises detect 0 of 0 injected bugs\n")
+
+
 def test_mutants_that_were_not_tested_are_counted(everyway):
     report = json.loads(everyway("strength", transfer.__file__, "--within", "0s", "--json").stdout)
     assert (report["schema"], report["mutants"], report["left"]) == ("everyway-strength/1", [], 9)

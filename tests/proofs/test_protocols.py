@@ -32,7 +32,9 @@ def _one_stage(monkeypatch):
 
 
 def test_a_correct_protocol_is_proved_for_all_sizes():
-    (result,) = assert_proved(Party).promises
+    proof = assert_proved(Party)
+    (result,) = proof.promises
+    assert repr(proof) == f"<proof of party: <{result.promise.name} proved>>"
     assert [(one.name, one.least, one.most) for one in result.attempt.ranges] == [("guests", 1, None)]
 
 

@@ -271,6 +271,7 @@ def test_a_crowded_timeline_fits_into_80_ascii_columns(everyway):
     writes = [f'{process} :{kind} :write "{"é" * 99}"' for kind in ("invoke", "ok") for process in range(20)]
     text = "\n".join([*writes[:20], "99 :invoke :read nil", *writes[20:], "99 :ok :read 1"])
     report = check_history(read_history("h", text, "register"), max_seconds=600)
+    assert repr(report) == "<linearizability of h: violated>"
     assert max(map(len, timeline_lines(intervals(report), 80))) <= 80
     assert everyway("history", "-", "--object", "register", "--ascii", typed=text).stdout.isascii()
 

@@ -341,7 +341,8 @@ def test_an_unknown_layout_is_refused_with_the_option_that_reads_it(tmp_path):
     with pytest.raises(UsageError, match=r"use --field record=page\.items\.body"):
         outcome_of(items(CORRECT), tmp_path)
     fields = {"record": "page.items.body", "node": "host"}
-    assert assert_explained(TwoPhaseCommit, tmp_path, fields=fields).lines == 7
+    report = assert_explained(TwoPhaseCommit, tmp_path, fields=fields)
+    assert repr(report).endswith(": holds, 7 of 7 lines explained>")
 
 
 def test_a_path_to_several_values_of_one_step_is_refused(tmp_path):

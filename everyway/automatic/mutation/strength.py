@@ -16,7 +16,7 @@ from functools import lru_cache
 from typing import Any
 
 import attrs
-from attrs import evolve, frozen
+from attrs import evolve, field, frozen
 
 from everyway.automatic.frontier.axes import axes_of
 from everyway.automatic.frontier.cached_checker import CachedChecker
@@ -97,6 +97,8 @@ class Strength:
     """The promises that were not checked, because the unchanged model violates them."""
     seconds: float
     is_interrupted: bool = False
+    assumptions: tuple[str, ...] = field(default=(), kw_only=True)
+    """The assumptions of the search of the unchanged model, unless the caller has run that search."""
 
     def __repr__(self) -> str:
         return f"<mutants: {len(self.noticed)} detected, {len(self.unnoticed)} undetected, {self.left} not tried>"
@@ -160,6 +162,7 @@ class MutationRun:
     ) -> None:
         self.within, self._started = within, time.monotonic()
         self.attempts: list[MutantResult] = []
+        self._assumptions: tuple[str, ...] = ()
         self.check = template.check(model, faults)
         self.mutants = mutants_of(model)
         self._model, self._template, self._faults, self._known = model, template, faults, broken
@@ -205,7 +208,13 @@ class MutationRun:
         is_interrupted = bool(waiting or running) and not self._is_over
         left = len(waiting) + len(running) - len(late)
         return Strength(
-            self.check, tuple(self.attempts), left + aborted, broken, self.seconds, is_interrupted
+            self.check,
+            tuple(self.attempts),
+            left + aborted,
+            broken,
+            self.seconds,
+            is_interrupted,
+            assumptions=self._assumptions,
         )
 
     @property
@@ -218,11 +227,10 @@ class MutationRun:
         return self.seconds >= self.within
 
     def _broken(self) -> tuple[str, ...]:
-        """Return the promises that the unchanged model violates."""
-        mistakes = _short_search(
-            self._model, self._template, self._faults, self._report, self._max_memory
-        ).mistakes
-        return tuple(dict.fromkeys(one.verdict.property.name for one in mistakes))
+        """Return the promises that the unchanged model violates, and keep the assumptions of that search."""
+        found = _short_search(self._model, self._template, self._faults, self._report, self._max_memory)
+        self._assumptions = found.assumptions
+        return tuple(dict.fromkeys(bug.verdict.property.name for bug in found.mistakes))
 
     def _report(self, *_: object) -> None:
         if self._is_over:

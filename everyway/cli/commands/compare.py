@@ -27,7 +27,7 @@ from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
 from everyway.language import Model
 from everyway.reports.exit_codes import INTERRUPTED
 from everyway.reports.frontier_wording import MAX_LISTED, cause, needs
-from everyway.reports.wording import describe_violation
+from everyway.reports.wording import describe_scope, describe_violation, other_assumptions
 from everyway.support.naming import counted
 from everyway.support.spelling import match_case
 
@@ -87,8 +87,11 @@ def compare(
 
 
 def _assumptions(found: Comparison) -> Iterator[str]:
-    """Yield the assumptions of the two searches, with the protocol's name unless they share one."""
-    first, second = (frontier.assumptions for frontier in found.frontiers)
+    """Yield the rules and assumptions of the two searches, with the protocol's name unless they share one."""
+    first, second = (
+        [*describe_scope(frontier.check, frontier.findings)[1:], *other_assumptions(frontier.findings)]
+        for frontier in found.frontiers
+    )
     yield from (text for text in first if text in second)
     for name, own, other in zip(found.names, (first, second), (second, first), strict=True):
         yield from (f"{name}: {text}" for text in own if text not in other)

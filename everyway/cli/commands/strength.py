@@ -23,13 +23,13 @@ from everyway.cli.options import (
 )
 from everyway.cli.preparation import ModelCommand, environment_of, fairness_of, memory_of, subject_of
 from everyway.cli.progress import spinner
-from everyway.cli.summary import print_section
+from everyway.cli.summary import Summary, print_body, print_section
 from everyway.cli.terminal import console, print_json, say
 from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
 from everyway.reports.exit_codes import INTERRUPTED
 from everyway.reports.frontier_brief_json import strength_in_brief
 from everyway.reports.frontier_json import strength_as_json
-from everyway.reports.wording import subject
+from everyway.reports.wording import describe_scope
 from everyway.support.naming import counted
 from everyway.support.quantity import parse_duration
 
@@ -94,13 +94,13 @@ def strength(
 
 def _print(found: Strength, options: ReportOptions) -> None:
     out = console(ascii_only=options.ascii)
-    say(out, subject(found.check.system), "bold")
-    say(out, _headline(found))
-    out.print()
+    print_body(Summary(describe_scope(found.check, ())), out)
     for one in found.unnoticed if not options.quiet else ():
         _print_unnoticed(one, out)
     print_section(out, "detected", _by_promise(found))
     print_section(out, "tried", _tried(found))
+    print_section(out, "assumes", found.assumptions, "yellow")
+    say(out, _headline(found), "bold")
 
 
 def _headline(found: Strength) -> str:
