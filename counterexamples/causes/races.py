@@ -196,14 +196,15 @@ def _overtakings(run: Run) -> Iterator[tuple[TraceMessage, TraceMessage]]:
 
 
 def _describe_overtaking(run: Run, older: TraceMessage, newer: TraceMessage) -> RootCause:
-    text = f"{name_of(newer)} overtakes {name_of(older)} on the way to {older.to}"
     if not (older.delivered_by and newer.delivered_by):
+        text = f"{name_of(newer)} overtakes {name_of(older)} on the way to {older.to}"
         return RootCause(newer.delivered_by or 0, text, message=older.number)
+    text = f"{older.to} receives {name_of(older)} after {name_of(newer)} has overtaken it"
     number = older.delivered_by
     rival = _nearest_rival(run, newer.delivered_by, number, excused=run.actions([number]))
     if rival == newer.delivered_by:
         return RootCause(number, text)
-    return RootCause(number, f"{text}, and the latter would be harmless before step {rival}", after=rival)
+    return RootCause(number, f"{text}; it would be harmless before step {rival}", after=rival)
 
 
 # A write that the run ends without.

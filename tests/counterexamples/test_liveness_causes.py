@@ -95,7 +95,7 @@ def is_free(world):
 def test_a_race_is_named_beside_a_fault(promise):
     trace = counterexample(Tcc(), promise, premature=1)
     assert describe_cause(trace) == (
-        "the early timeout of manager in step 2: cancel overtakes try on the way to stock"
+        "the early timeout of manager in step 2: stock receives try after cancel has overtaken it"
     )
     assert (trace.marked, trace.obstacles) == ((2, 4), ())
 

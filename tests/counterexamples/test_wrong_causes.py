@@ -146,8 +146,8 @@ class Mirroring(Protocol):
 
 def test_an_overtaken_message_names_the_step_before_which_it_is_harmless():
     assert causes(counterexample(Mirroring())) == [
-        "step 5: order number=2 overtakes order number=1 on the way to mirror, and the latter would be "
-        "harmless before step 4"
+        "step 5: mirror receives order number=1 after order number=2 has overtaken it; it would be harmless "
+        "before step 4"
     ]
 
 
