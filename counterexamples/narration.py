@@ -10,6 +10,7 @@ from everyway.invariants.property import Broken, Property, PropertyKind
 from everyway.language.action import Action, Kind
 from everyway.language.fairness import describe_fairness
 from everyway.language.faults import FAULTS
+from everyway.language.model import Model
 from everyway.language.system import System
 from everyway.language.time.timing import Timing
 from everyway.language.transition_system import TransitionSystem
@@ -45,6 +46,15 @@ def subject(system: TransitionSystem) -> str:
         return str(system)
     description = str(system)
     return type(system).__name__ if description == object.__repr__(system) else description
+
+
+def describe_variant(model: Any) -> tuple[str, bool]:
+    """Return how a variant differs from its protocol, and whether it is known to be wrong."""
+    if not isinstance(model, Model) or not type(model).variant:
+        return "", False
+    words = " ".join((type(model).__doc__ or "").split("\n\n")[0].replace("``", "").split())
+    wrong = re.match(r"Wrong(?: \([^)]*\))?[:,]? ", words)
+    return capitalized(words[wrong.end() :] if wrong else words), wrong is not None
 
 
 def summary(

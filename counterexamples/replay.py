@@ -37,7 +37,7 @@ from .continuation import continue_run
 from .evidence import Evidence, find_evidence
 from .folding import unrelated_steps
 from .labels import is_built_in, with_edits
-from .narration import headline, lead, promise, sentence, subject, summary
+from .narration import describe_variant, headline, lead, promise, sentence, subject, summary
 from .ordering import readable_orders
 from .parts import distinguishing_parts
 from .recording import Recording, record
@@ -130,6 +130,7 @@ def replayed(
         promise=promise(prop, len(recording.steps), is_violation, remark, loop),
         property=prop.name,
         description=prop.promise,
+        variant=describe_variant(model_of(fresh))[0],
         lifelines=recording.lifelines,
         initial=recording.initial,
         steps=recording.steps,

@@ -1,8 +1,8 @@
-"""The messages that never arrive, but belong to the story of a run."""
+"""The messages that belong to the story of a run because they arrive late, or never."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from attrs import frozen
 
@@ -30,37 +30,72 @@ class Stopped:
     """Whether they can still arrive."""
 
 
+_IN_FLIGHT = "is still in flight"
+_Ending = tuple[TraceMessage, int, str]
+"""A message, the step below which it is drawn, and its fate in words."""
+
+
+def stopped_messages(trace: Trace) -> tuple[Stopped, ...]:
+    """Return the messages that a cause names, and on each link that is cut off the first that a node misses."""
+    return _group(_named_or_cut_off(trace))
+
+
 def dangling_messages(trace: Trace) -> tuple[Stopped, ...]:
     """Return ``stopped_messages``, and those that a crash cut off, a timeout overtook, or were sent in vain."""
-    late = {group.messages: group for group in _overtaken_messages(trace)}
-    stopped = [group for group in stopped_messages(trace) if group.messages not in late]
-    found = [*_unsent_messages(trace), *stopped, *late.values()]
-    drawn = {number for group in found for number in group.messages}
-    return (*found, *(group for group in _futile_messages(trace) if drawn.isdisjoint(group.messages)))
+    endings = [*_overtaken_messages(trace), *_named_or_cut_off(trace), *_futile_messages(trace)]
+    if not endings and all(message.fate is Fate.IN_FLIGHT for message in trace.messages):
+        # Without any arrow, it would seem that the nodes do not communicate.
+        endings = [(message, message.sent_by, _IN_FLIGHT) for message in trace.messages]
+    return (*_unsent_messages(trace), *_group(endings))
 
 
-def _futile_messages(trace: Trace) -> Iterator[Stopped]:
+def delayed_messages(trace: Trace) -> Iterator[TraceMessage]:
+    """Yield the delivered messages that a cause names, or whose delivery is a cause and follows a newer message."""
+    named = {cause.message for cause in trace.root_causes}
+    races = {cause.step for cause in trace.root_causes if not cause.is_fault}
+    for message in trace.messages:
+        if message.delivered_by is None or not message.sent_by:
+            continue
+        is_overtaken = message.delivered_by in races and any(
+            other.to == message.to
+            and message.sent_by < other.sent_by < (other.delivered_by or 0) < message.delivered_by
+            for other in trace.messages
+        )
+        if is_overtaken or message.number in named:
+            yield message
+
+
+def _group(endings: Iterable[_Ending]) -> tuple[Stopped, ...]:
+    """Merge the messages of a broadcast that end alike. Of several endings of one message, the first counts."""
+    groups: dict[tuple[int, str, str, str], list[TraceMessage]] = {}
+    seen: set[int] = set()
+    for message, step, fate in endings:
+        if step and message.number not in seen:
+            seen.add(message.number)
+            label = message.short_label or message.label
+            groups.setdefault((step, message.sender, label, fate), []).append(message)
+    found = []
+    for (step, sender, label, fate), messages in groups.items():
+        receivers = tuple(message.to for message in messages)
+        numbers = tuple(message.number for message in messages)
+        text = f"{label} to {enumerated(receivers)} {fate}"
+        found.append(Stopped(step, messages[0].sent_by, sender, receivers, text, numbers, fate == _IN_FLIGHT))
+    return tuple(found)
+
+
+def _futile_messages(trace: Trace) -> Iterator[_Ending]:
     """If a run is stuck, yield the messages to nodes that are down, and the kinds of messages that nobody handles."""
     if not trace.is_stuck:
         return
     handled = {_name(message) for message in trace.messages if message.fate is Fate.DELIVERED}
     has_stopped = trace.loop == len(trace.steps)
-    groups: dict[tuple[int, str, str, str], list[TraceMessage]] = {}
     for message in trace.messages:
-        if message.fate is not Fate.IN_FLIGHT or not message.sent_by:
+        if message.fate is not Fate.IN_FLIGHT:
             continue
         if not trace.states[-1].is_up(message.to):
-            fate = "never arrives"
+            yield message, message.sent_by, "never arrives"
         elif has_stopped and _name(message) not in handled:
-            fate = "is never handled"
-        else:
-            continue
-        label = message.short_label or message.label
-        groups.setdefault((message.sent_by, message.sender, label, fate), []).append(message)
-    for (step, sender, label, fate), messages in groups.items():
-        receivers = tuple(message.to for message in messages)
-        numbers = tuple(message.number for message in messages)
-        yield Stopped(step, step, sender, receivers, f"{label} to {enumerated(receivers)} {fate}", numbers)
+            yield message, message.sent_by, "is never handled"
 
 
 def _name(message: TraceMessage) -> str:
@@ -79,7 +114,7 @@ def _unsent_messages(trace: Trace) -> Iterator[Stopped]:
             yield Stopped(step.number, step.number, step.node, tuple(nodes), text, ())
 
 
-def _overtaken_messages(trace: Trace) -> Iterator[Stopped]:
+def _overtaken_messages(trace: Trace) -> Iterator[_Ending]:
     """Yield a message for each early timeout: the one that its cause names, else the last to its node or to any."""
     named = {cause.step: cause.message for cause in trace.root_causes}
     for step in trace.steps:
@@ -93,49 +128,20 @@ def _overtaken_messages(trace: Trace) -> Iterator[Stopped]:
         awaited = [message for message in earlier if message.number == named.get(step.number)]
         incoming = [message for message in earlier if message.to == step.node]
         for message in awaited or incoming[-1:] or earlier[-1:]:
-            if message.fate is not Fate.IN_FLIGHT:  # it has an arrow already
-                continue
-            text = f"{message.short_label or message.label} to {message.to} is still in flight"
-            yield Stopped(
-                step.number,
-                message.sent_by,
-                message.sender,
-                (message.to,),
-                text,
-                (message.number,),
-                is_late=True,
-            )
+            if message.fate is Fate.IN_FLIGHT:  # otherwise it has an arrow already
+                yield message, step.number, _IN_FLIGHT
 
 
-def stopped_messages(trace: Trace) -> tuple[Stopped, ...]:
-    """Return the messages that a cause names, and on each link that is cut off the first that a node misses."""
+def _named_or_cut_off(trace: Trace) -> Iterator[_Ending]:
     named = {cause.message for cause in trace.root_causes}
     first: dict[tuple[str, str], TraceMessage] = {}
     for message in _missed_messages(trace):
         first.setdefault((message.sender, message.to), message)
-    groups: dict[tuple[int, str, str, Fate], list[TraceMessage]] = {}
     for message in trace.messages:
-        is_pending = message.fate in (Fate.IN_FLIGHT, Fate.CUT_OFF)
-        if message in first.values() or (message.number in named and is_pending):
-            label = message.short_label or message.label
-            groups.setdefault((_row(trace, message), message.sender, label, message.fate), []).append(message)
-    found = []
-    for (step, sender, label, fate), messages in groups.items():
-        receivers = tuple(message.to for message in messages)
-        text = (
-            f"{label} to {enumerated(receivers)} {'is cut off' if fate is Fate.CUT_OFF else 'never arrives'}"
-        )
-        found.append(
-            Stopped(
-                step,
-                messages[0].sent_by,
-                sender,
-                receivers,
-                text,
-                tuple(message.number for message in messages),
-            )
-        )
-    return tuple(group for group in found if group.step)
+        if message.fate is Fate.CUT_OFF and (message in first.values() or message.number in named):
+            yield message, _cutting_step(trace, message), "is cut off"
+        elif message.fate is Fate.IN_FLIGHT and message.number in named:
+            yield message, message.sent_by, _IN_FLIGHT
 
 
 def _missed_messages(trace: Trace) -> list[TraceMessage]:
@@ -154,8 +160,8 @@ def _is_missed(trace: Trace, message: TraceMessage) -> bool:
     return acts or times_out or trace.is_stuck
 
 
-def _row(trace: Trace, message: TraceMessage) -> int:
+def _cutting_step(trace: Trace, message: TraceMessage) -> int:
     """Return the step that sent a message, or the later one that cut it off."""
     ends = message.sender, message.to
     cuts = [step.number for step in trace.steps if step.sides or (step.is_fault and step.link == ends)]
-    return max([message.sent_by, *(cuts[-1:] if message.fate is Fate.CUT_OFF else [])])
+    return max([message.sent_by, *cuts[-1:]])

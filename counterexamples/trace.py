@@ -310,6 +310,8 @@ class Trace:
     """If ``sentence`` only lists values: the words that make it a sentence, e.g. "Agreement is violated"."""
     description: str = field(default="", kw_only=True)
     """The property's own description, if it has one."""
+    variant: str = field(default="", kw_only=True)
+    """If the model is a variant: how it differs from its protocol, from its docstring."""
     requests: Any = field(default=None, kw_only=True)
     """For a run against real servers: what each step read and wrote there, as a ``RequestLog`` of ``everyway.live``."""
     painter: Callable[[Trace, Any], str] | None = field(default=None, kw_only=True, eq=False, repr=False)

@@ -92,8 +92,8 @@ def draw_pictures(folder: Path) -> None:
 
     for name, command in PICTURES.items():
         options = ("--on", "1") if command.startswith("claims") else ("--theme", "auto")
-        _everyway(command, *options, "--diagram", str(folder / f"{name}.svg"))
-    _everyway(PICTURES["3pc-partition"], "--theme", "auto", "--graph", str(folder / "3pc-states.svg"))
+        _draw(folder / f"{name}.svg", command, *options, "--diagram")
+    _draw(folder / "3pc-states.svg", PICTURES["3pc-partition"], "--theme", "auto", "--graph")
     (folder / "route.svg").write_text(route_svg(), encoding="utf-8")
 
 
@@ -102,9 +102,10 @@ def build_site() -> None:
     subprocess.run([sys.executable, "-m", "zensical", "build", "--strict"], cwd=HERE.parent, check=True)
 
 
-def _everyway(command: str, *more: str) -> None:
-    """Run a command in a temporary folder that holds the Python code of the page that it names.
+def _draw(picture: Path, command: str, *options: str) -> None:
+    """Save the picture that a command writes to the file after its last option; exit if it writes none.
 
+    The command runs in a temporary folder that holds the Python code of the page that it names:
     ``backend.py`` has all code blocks of ``backend.md``, and ``tutorial_2.py`` the first two of ``tutorial.md``.
     """
     with tempfile.TemporaryDirectory() as folder:
@@ -114,8 +115,12 @@ def _everyway(command: str, *more: str) -> None:
             versions = stages(page.read_text(encoding="utf-8"))
             code = versions[int(count) - 1] if count else versions[-1]
             Path(folder, file[0]).write_text(code, encoding="utf-8")
-        words = [sys.executable, "-m", "everyway", *command.split(), *more]
+        drawn = Path(folder, picture.name)
+        words = [sys.executable, "-m", "everyway", *command.split(), *options, str(drawn)]
         subprocess.run(words, check=False, stdout=subprocess.DEVNULL, cwd=folder)
+        if not drawn.exists():
+            sys.exit(f"`everyway {command}` did not draw {picture.name}.")
+        picture.write_bytes(drawn.read_bytes())
 
 
 PAGES = ("api", "options", "claims", "library", "state-counts")

@@ -2,9 +2,10 @@
 
 ``layout.py`` positions the elements of a space-time diagram, and ``svg.py`` draws them; ``digraph.py`` exports it for
 Graphviz. ``run_graph.py`` selects the states of a run that matter, and ``run_graph_svg.py`` draws them in rows. Both
-pictures take their notes from ``annotations.py``, and their heading and footer from ``frame.py``. ``stategraph.py``
-draws any state graph with Graphviz. ``timeline.py`` draws operations as intervals.
+pictures take their texts from ``annotations.py``. ``stategraph.py`` draws any state graph with Graphviz.
+``timeline.py`` draws operations as intervals.
 
-All of them use ``canvas.py`` (SVG elements), ``theme.py`` (colours) and ``metrics.py`` (widths of text).
-``converters.py`` turns DOT into SVG, and SVG into PNG or PDF. ``document.py`` is the skeleton of an HTML page.
+All of them use ``frame.py`` (heading and footer), ``canvas.py`` (SVG elements), ``theme.py`` (colours) and
+``metrics.py`` (widths of text). ``converters.py`` turns DOT into SVG, and SVG into PNG or PDF. ``document.py`` is the
+skeleton of an HTML page.
 """

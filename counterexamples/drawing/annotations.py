@@ -7,16 +7,17 @@ from collections.abc import Iterator
 from everyway.counterexamples.continuation import continued
 from everyway.counterexamples.narration import format_steps
 from everyway.counterexamples.stopped import dangling_messages
-from everyway.counterexamples.trace import RootCause, Trace, TraceStep
-from everyway.language.action import Action
-from everyway.language.faults import FAULTS
+from everyway.counterexamples.story import capitalized
+from everyway.counterexamples.trace import Trace
+
+from .frame import Frame
 
 CONTINUATION_HEADING = "What happens next, for example:"
 
 
 def step_notes(trace: Trace) -> dict[int, str]:
     """Return the note of each step that pictures mark, by step number."""
-    notes = {cause.step: f"Cause: {shorten_cause(trace, cause)}." for cause in trace.root_causes}
+    notes = {cause.step: f"Cause: {cause.text}." for cause in (*trace.obstacles, *trace.root_causes)}
     last = len(trace.steps)
     if trace.is_violation and trace.loop is None and last:
         effect = "Stuck from here on." if trace.is_stuck else "This step breaks the promise."
@@ -24,27 +25,21 @@ def step_notes(trace: Trace) -> dict[int, str]:
     return notes
 
 
-def shorten_cause(trace: Trace, cause: RootCause) -> str:
-    """Return the text of a cause without the descriptions of its steps, which the picture has already."""
-    step = trace.steps[cause.step - 1]
-    text = cause.text
-    if cause.after:
-        text = text.replace(f" ({trace.steps[cause.after - 1].description})", "")
-    for description in (step.story, step.description):
-        if description and text.lower().startswith(description.lower()):
-            rest = text[len(description) :]
-            if rest.startswith("; ") and not step.is_fault:
-                return rest[2:]
-            if not rest or rest.startswith((",", ";", ":", " (")):
-                return f"this {_noun(step)}{rest}"
-    return text
-
-
-def _noun(step: TraceStep) -> str:
-    """Return the name of a step's fault, or "step"."""
-    if not (step.is_fault and isinstance(step.action, Action)):
-        return "step"
-    return next((kind.singular for kind in FAULTS.values() if kind.is_spent_by(step.action)), "step")
+def frame_of(trace: Trace) -> Frame:
+    """Return the texts around a picture of a run. The name of the promise appears once."""
+    name = capitalized(trace.property)
+    headline, promise, ending, notes = trace.title, trace.description, describe_ending(trace), trace.notes
+    if trace.is_violation and trace.lead:  # the sentence only lists values, which belong below the last step
+        headline = trace.lead
+        if trace.loop is None:
+            notes = (trace.sentence, *notes)
+        else:
+            ending = trace.sentence  # it describes the loop too
+    if not headline.lstrip("“").startswith(name):
+        promise = f"{name}: {promise}" if promise else f"Promise: {trace.property}"
+    if trace.variant:
+        notes += (f"This variant — {trace.variant}",)
+    return Frame(headline, promise, ending, notes, f"{trace.subject} · {trace.summary}", trace.is_violation)
 
 
 def describe_ending(trace: Trace) -> str:

@@ -11,7 +11,7 @@ from everyway.support.printable import printable
 from .metrics import pinned_width, text_width
 from .theme import Theme, ThemeName, style_sheet
 
-PAD = 28.0
+PAD = 24.0
 """The margin around a picture, in pixels."""
 
 FONTS = "Helvetica, Arial, 'Liberation Sans', sans-serif"
@@ -123,63 +123,27 @@ class Canvas:
             f'stroke="{colour}" stroke-width="{width}" stroke-linecap="round" stroke-linejoin="round" fill="none"/>'
         )
 
-    def title(self, headline: str, subject: str, summary: tuple[str, ...], *, is_violation: bool) -> None:
-        """Write a headline with its symbol, its subject beside it, and the summary lines below."""
-        colour = self.theme.fault if is_violation else self.theme.success
-        if is_violation:
-            self.cross(PAD + 6, 29, 5, colour, 3)
-        else:
-            self.tick(PAD + 6, 29, 6, colour)
-        self.text(PAD + 22, 35, headline, 18, colour, "start", bold=True)
-        after = PAD + 22 + text_width(headline, 18, bold=True) + 14
-        self.text(after, 35, subject, 14, self.theme.soft, "start")
-        for number, line in enumerate(summary):
-            self.text(PAD, 57 + 16 * number, line, 12.5, self.theme.soft, "start")
+    def arrowhead(self, x: float, y: float, direction: int, colour: str) -> None:
+        """Draw the head of a horizontal arrow with its tip at a point; ``direction`` is 1 for right, -1 for left."""
+        self.add(f'<path d="M{x:.1f} {y:.1f}l{-direction * 9} -4.5v9z" fill="{colour}"/>')
 
-    def box(
-        self,
-        left: float,
-        top: float,
-        right: float,
-        bottom: float,
-        sentence: tuple[str, ...],
-        below: tuple[str, ...],
-        *,
-        is_violation: bool,
-    ) -> None:
-        """Draw a box with a symbol, the bold lines of ``sentence``, and the lines ``below``."""
-        colour, ground = (
-            (self.theme.fault, self.theme.glow)
-            if is_violation
-            else (self.theme.success, self.theme.success_glow)
-        )
+    def arrow(self, left: float, right: float, y: float, colour: str, width: float = 1.6) -> None:
+        """Draw an arrow to the right."""
+        self.line(left, y, right - 8, y, colour, width)
+        self.arrowhead(right, y, 1, colour)
+
+    def fade(self, top: float, bottom: float) -> None:
+        """Make everything between two y coordinates paler."""
         self.add(
-            f'<rect x="{left:.1f}" y="{top:.1f}" width="{right - left:.1f}" height="{bottom - top:.1f}" rx="8" '
-            f'fill="{ground}" stroke="{colour}" stroke-width="1.4"/>'
+            f'<rect y="{top:.1f}" width="100%" height="{bottom - top:.1f}" '
+            f'fill="{self.theme.background}" opacity=".3"/>'
         )
-        middle = (top + bottom) / 2
-        if is_violation:
-            self.cross(PAD + 8, middle, 6, colour, 3)
-        else:
-            self.tick(PAD + 8, middle, 7, colour)
-        y = top + 23
-        for line in sentence:
-            self.text(PAD + 28, y, line, 14, self.theme.ink, "start", bold=True)
-            y += 18
-        for line in below:
-            self.text(PAD + 28, y, line, 12, self.theme.soft, "start")
-            y += 16
 
     def page(
         self, title: str, sentence: str, summary: str, width: float, height: float, theme: ThemeName
     ) -> str:
         """Return the SVG document. ``title``, ``sentence`` and ``summary`` are for screen readers."""
         sheet = f"<style>{style_sheet()}</style>" if theme == "auto" else ""
-        heads = "".join(
-            f'<marker id="{name}" viewBox="0 0 10 10" refX="9" refY="5" markerWidth="7" markerHeight="7" '
-            f'orient="auto-start-reverse"><path d="M0 .8L10 5L0 9.2z" fill="{colour}"/></marker>'
-            for name, colour in (("head", self.theme.arrow), ("soft-head", self.theme.soft))
-        )
         return "\n".join(
             [
                 f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width:.0f} {height:.0f}" '
@@ -188,7 +152,6 @@ class Canvas:
                 f"<title>{escaped(title)}</title>",
                 f"<desc>{escaped(f'{sentence} {summary}')}</desc>",
                 sheet,
-                f"<defs>{heads}</defs>",
                 f'<rect width="{width:.0f}" height="{height:.0f}" fill="{self.theme.background}"/>',
                 *self.elements,
                 "</svg>\n",

@@ -31,7 +31,7 @@ def to_graphviz(trace: Trace, theme: ThemeName = "light") -> graphviz.Digraph:
 
     def node(name: str, words: str, x: float, row: float, tone: str, edge: str = "") -> None:
         shade = next(shade for known, shade in colours.tones.items() if known == tone)
-        place = f"{x:.0f},{layout.height - layout.y(row):.0f}!"
+        place = f"{x:.0f},{layout.end - layout.y(row):.0f}!"
         colour = {"fillcolor": shade.fill, "fontcolor": shade.ink, "color": edge or shade.edge}
         graph.node(name, escaped(words), pos=place, **colour)
 

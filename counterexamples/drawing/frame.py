@@ -2,85 +2,65 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable
 
 from attrs import frozen
 
-from everyway.counterexamples.trace import Trace
+from .canvas import PAD, Canvas
+from .metrics import clipped
+from .theme import ThemeName
 
-from .canvas import Canvas
-from .metrics import clipped, wrapped
-
-PAD = 24.0
-"""The margin around a picture, in pixels."""
+MIN_WIDTH = 560.0
+"""The minimum width of a picture in pixels, which leaves room for its headline."""
+_MAX_TEXT_WIDTH = 1100
 _HEADLINE_SIZE, _TEXT_SIZE, _SCOPE_SIZE = 19, 12.5, 10.5
-_HEADLINE_SPACING, _TEXT_SPACING, _SCOPE_SPACING = 24, 17, 14
-_GAP = 10
+_LEADING, _GAP, _SYMBOL_WIDTH = 4.5, 10, 28
 _MAX_LINES = 8
 
 
 @frozen
 class Frame:
-    """The texts, in lines."""
+    """The texts, from top to bottom. Empty ones take no room."""
 
-    headline: Sequence[str] = ()
-    promise: Sequence[str] = ()
-    ending: Sequence[str] = ()
-    evidence: Sequence[str] = ()
-    scope: Sequence[str] = ()
-    is_violation: bool = True
+    headline: str
+    promise: str = ""
+    ending: str = ""
+    """The red sentence below the picture."""
+    notes: tuple[str, ...] = ()
+    scope: str = ""
+    is_violation: bool | None = True
+    """Selects the symbol beside the headline: a cross, a tick, or for None no symbol."""
 
-    @classmethod
-    def of(cls, trace: Trace, width: float, ending: str) -> Frame:
-        """Return the frame for a picture of a trace that is ``width`` pixels wide."""
-        room = width - 2 * PAD
-        # A sentence that only lists values belongs below the step that wrote them.
-        lists_values = trace.is_violation and bool(trace.lead)
-        evidence = (trace.sentence, *trace.notes) if lists_values else trace.notes
-        if lists_values and trace.loop is not None:  # the sentence includes the ending
-            ending, evidence = trace.sentence, trace.notes
-        return cls(
-            wrapped(trace.lead if lists_values else trace.title, _HEADLINE_SIZE, room - 30, bold=True),
-            wrapped(trace.promise, _TEXT_SIZE, room),
-            wrapped(ending, _TEXT_SIZE, room, bold=True) if ending else (),
-            [line for note in evidence for line in clipped(note, _TEXT_SIZE, room, _MAX_LINES)],
-            wrapped(f"{trace.subject} · {trace.summary}", _SCOPE_SIZE, room),
-            trace.is_violation,
-        )
+    def around(self, picture: Canvas, width: float, height: float, theme: ThemeName) -> str:
+        """Return the SVG document of a picture of this size in its frame."""
+        colours = picture.theme
+        canvas, width = Canvas(colours), max(width, MIN_WIDTH)
+        y = PAD - 8
 
-    @property
-    def top(self) -> float:
-        """The y coordinate at which the picture begins."""
-        return PAD + _HEADLINE_SPACING * len(self.headline) + _TEXT_SPACING * len(self.promise) + _GAP
+        def write(
+            texts: Iterable[str], size: float, colour: str, *, bold: bool = False, x: float = PAD
+        ) -> None:
+            nonlocal y
+            room = min(width - PAD - x, _MAX_TEXT_WIDTH)
+            for text in filter(None, texts):
+                for line in clipped(text, size, room, _MAX_LINES, bold=bold):
+                    y += size + _LEADING
+                    canvas.text(x, y, line, size, colour, "start", bold=bold)
 
-    @property
-    def footer_height(self) -> float:
-        """The height of everything below the picture."""
-        conclusion = _TEXT_SPACING * (len(self.ending) + len(self.evidence))
-        return 2 * _GAP + conclusion + _SCOPE_SPACING * len(self.scope) + PAD
-
-    def paint(self, canvas: Canvas, bottom: float) -> None:
-        """Paint the texts around a picture that ends at the y coordinate ``bottom``."""
-        theme = canvas.theme
         if self.is_violation:
-            canvas.cross(PAD + 8, PAD + 9, 6, theme.fault, 3.4)
-        else:
-            canvas.tick(PAD + 8, PAD + 9, 7, theme.success, 3.4)
-        y = PAD + 16
-        for line in self.headline:
-            canvas.text(PAD + 28, y, line, _HEADLINE_SIZE, theme.ink, "start", bold=True)
-            y += _HEADLINE_SPACING
-        for line in self.promise:
-            canvas.text(PAD, y - 3, line, _TEXT_SIZE, theme.soft, "start")
-            y += _TEXT_SPACING
-
-        y = bottom + _GAP
-        for line in self.ending:
-            y += _TEXT_SPACING
-            canvas.text(PAD, y, line, _TEXT_SIZE, theme.fault, "start", bold=True)
-        for line in self.evidence:
-            y += _TEXT_SPACING
-            canvas.text(PAD, y, line, _TEXT_SIZE, theme.ink, "start")
-        for line in self.scope:
-            y += _SCOPE_SPACING
-            canvas.text(PAD, y + _GAP, line, _SCOPE_SIZE, theme.soft, "start")
+            canvas.cross(PAD + 8, PAD + 9, 6, colours.fault, 3.4)
+        elif self.is_violation is not None:
+            canvas.tick(PAD + 8, PAD + 9, 7, colours.success, 3.4)
+        indent = 0 if self.is_violation is None else _SYMBOL_WIDTH
+        write([self.headline], _HEADLINE_SIZE, colours.ink, bold=True, x=PAD + indent)
+        y += _LEADING
+        write([self.promise], _TEXT_SIZE, colours.soft)
+        y = round(y + _LEADING + _GAP)
+        canvas.add("\n".join([f'<g transform="translate(0 {y})">', *picture.elements, "</g>"]))
+        y += height + _GAP
+        write([self.ending], _TEXT_SIZE, colours.fault, bold=True)
+        write(self.notes, _TEXT_SIZE, colours.ink)
+        y += _GAP
+        write([self.scope], _SCOPE_SIZE, colours.soft)
+        sentence = " ".join(filter(None, (self.headline, self.ending, *self.notes)))
+        return canvas.page(self.headline, sentence, self.scope, width, y + PAD, theme)

@@ -27,9 +27,9 @@ from everyway.counterexamples.trace import Fate, Tone, Trace, TraceMessage, Trac
 from everyway.support.duration import fitting_unit, format_time
 from everyway.support.naming import enumerated
 
-from .annotations import describe_ending, step_notes
-from .frame import PAD as PAD
-from .frame import Frame
+from .annotations import step_notes
+from .canvas import PAD as PAD
+from .frame import MIN_WIDTH
 from .metrics import clipped, common_prefix, shorten, text_width, without_fields, wrapped
 
 ROW_HEIGHT = 44.0
@@ -51,10 +51,8 @@ MAX_CHIP_WIDTH, MAX_LABEL_WIDTH = 170.0, 250.0
 MAX_WRITES_WIDTH = 300.0
 WRITES_HEADING, EDITS_HEADING = "shared variables", "what changed"
 MIN_COLUMN_GAP = 104.0
-MIN_WIDTH = 560.0
-"""The minimum width of a picture, which leaves room for its headings."""
-STOPPED_HEIGHT, STOPPED_LENGTH = 24.0, 34.0
-"""The height of the line for messages that never arrive, and the length of their arrow."""
+STOPPED_HEIGHT = 26.0
+"""The height of the line for messages that never arrive."""
 DIVIDER_HEIGHT = 28.0
 """The height of the line between a run and its continuation."""
 LINE_HEIGHT = 14.0
@@ -165,7 +163,6 @@ class Layout:
     """The fields that each step changed and the shared variables that it wrote, in lines."""
     stopped: tuple[Stopped, ...] = ()
     """The messages that are drawn although they never arrive; each group has a line below its step's row."""
-    frame: Frame = field(factory=Frame)
     notes: Mapping[int, Sequence[str]] = field(factory=dict)
     """The note below each marked step, in lines."""
     continued_after: int | None = None
@@ -226,8 +223,7 @@ class Layout:
     @property
     def top(self) -> float:
         """The y coordinate of the top of the first row, below the column headings."""
-        names = 48.0 if self.columns or self.trace.shadow else 0.0
-        return self.frame.top + names
+        return 48.0 if self.columns or self.trace.shadow else 0.0
 
     @property
     def has_start(self) -> bool:
@@ -255,11 +251,6 @@ class Layout:
         return self.bottom(len(self.trace.steps))
 
     @property
-    def height(self) -> float:
-        """The height of the picture."""
-        return self.end + self.frame.footer_height
-
-    @property
     def lanes(self) -> tuple[float, float]:
         """The left and right edge of the area with the nodes' columns."""
         right = self.width - PAD - (SPECIFICATION_WIDTH + PAD if self.trace.shadow else 0)
@@ -274,21 +265,24 @@ class Layout:
         return self.columns[node] + route.side * (inner + TRACK_SPACING * route.track)
 
 
-def lay_out(trace: Trace, *, is_folded: bool = True) -> Layout:
-    """Return the layout of a trace. If ``is_folded``, a long run is folded."""
+def lay_out(trace: Trace, *, is_folded: bool = True, dangling: Sequence[Stopped] = ()) -> Layout:
+    """Return the layout of a trace. If ``is_folded``, a long run is folded.
+
+    The ``dangling`` messages replace the ``stopped_messages``, and their labels get room between the lifelines.
+    """
     folded = folds(trace) if is_folded else ()
     hidden = {number for fold in folded for number in fold}
     nodes = [lifeline.node for lifeline in trace.lifelines]
     found = tuple(route for route in routes(trace.messages, nodes) if route.end not in hidden)
     marks = _marks(trace)
-    columns, right = _columns(trace, nodes, marks, found)
+    columns, right = _columns(trace, nodes, marks, found, dangling)
     width = right + (0 if nodes else CHANGES_WIDTH) + (SPECIFICATION_WIDTH + PAD if trace.shadow else 0) + PAD
     writes = tuple(
         tuple(line for one in (*step.edits, *step.writes) if nodes for line in write_lines(one))
         for step in trace.steps
     )
     width = max(width + _writes_width(writes), MIN_WIDTH)
-    stopped = tuple(group for group in stopped_messages(trace) if group.step not in hidden)
+    stopped = tuple(group for group in dangling or stopped_messages(trace) if group.step not in hidden)
     left = _undelivered(trace, {number for group in stopped for number in group.messages})
     return Layout(
         trace,
@@ -299,7 +293,7 @@ def lay_out(trace: Trace, *, is_folded: bool = True) -> Layout:
         tuple(_segments(trace, marks)),
         tuple(_partition_sides(trace, nodes)),
         tuple(_lines(step.description, STORY_WIDTH - 46) for step in trace.steps),
-        tuple(_times(trace)),
+        tuple(format_times(trace)),
         () if nodes else tuple(_changes(trace)),
         tuple(wrapped(left, SMALL_SIZE, width - 2 * PAD)) if left else (),
         folded,
@@ -313,36 +307,24 @@ def lay_out(trace: Trace, *, is_folded: bool = True) -> Layout:
 
 
 def lay_out_picture(trace: Trace) -> Layout:
-    """Return the layout of a trace with all that a picture adds: its continuation, notes, heading and footer."""
+    """Return the layout of a trace with all that a picture adds: its continuation, notes and dangling messages."""
     notes = step_notes(trace)
     whole = evolve(continued(trace), marked=tuple(sorted(notes)))
-    layout = lay_out(whole)
-    hidden = {number for fold in layout.folds for number in fold}
-    stopped = tuple(group for group in dangling_messages(whole) if group.step not in hidden)
+    layout = lay_out(whole, dangling=dangling_messages(whole))
     note_width = STORY_WIDTH - 56 if trace.lifelines else STORY_WIDTH + CHANGES_WIDTH - 56
     marks = (evolve(mark, is_blamed=mark.row in notes) for mark in layout.marks)
-    width = max([layout.width, *(_dangling_end(layout, group) + PAD for group in stopped)])
     return evolve(
         layout,
-        width=width,
         marks=tuple(marks),
-        stopped=stopped,
-        frame=Frame.of(trace, width, describe_ending(trace)),
         notes={number: wrapped(note, LABEL_SIZE, note_width) for number, note in notes.items()},
         continued_after=len(trace.steps) if len(whole.steps) > len(trace.steps) else None,
     )
 
 
 def dangling_label(group: Stopped) -> str:
-    """Return the text beside messages that never arrive. A long one loses fields of the message, not its fate."""
+    """Return the text above messages that never arrive. A long one loses fields of the message, not its fate."""
     label, to, fate = group.text.rpartition(" to ")
     return shorten(label, LABEL_SIZE, MAX_LABEL_WIDTH) + to + fate
-
-
-def _dangling_end(layout: Layout, group: Stopped) -> float:
-    """Return the x coordinate at which that text ends if it stands to the right of its sender."""
-    arrow = STOPPED_LENGTH if layout.side_of(group) > 0 else 0
-    return layout.columns[group.sender] + arrow + PAD + text_width(dangling_label(group), LABEL_SIZE)
 
 
 def write_lines(text: str) -> list[str]:
@@ -460,7 +442,11 @@ def _mark(
 
 
 def _columns(
-    trace: Trace, nodes: Sequence[str], marks: Sequence[Mark], found: Sequence[Route]
+    trace: Trace,
+    nodes: Sequence[str],
+    marks: Sequence[Mark],
+    found: Sequence[Route],
+    dangling: Sequence[Stopped],
 ) -> tuple[dict[str, float], float]:
     """Return each node's x coordinate and the right edge of the last column, so that every label fits between two
     lifelines.
@@ -507,6 +493,14 @@ def _columns(
         else:
             near = nodes[to + 1] if from_right else nodes[to - 1]
             gaps[gap] = max(gaps[gap], words + tracks[near, -1 if from_right else 1])
+    for group in dangling:
+        side = 1 if place[group.receivers[0]] >= place[group.sender] else -1
+        words = tracks[group.sender, side] + text_width(dangling_label(group), LABEL_SIZE) + 2 * PAD
+        gap = place[group.sender] if side > 0 else place[group.sender] - 1
+        if gap == len(gaps):
+            right = max(right, words)
+        else:
+            gaps[gap] = max(gaps[gap], words)
     columns = dict(
         zip(nodes, itertools.accumulate(gaps, initial=PAD + STORY_WIDTH + half_width[nodes[0]]), strict=True)
     )
@@ -539,7 +533,8 @@ def _partition_sides(trace: Trace, nodes: Sequence[str]) -> Iterator[PartitionSi
             opened = step if step is not None and step.sides else None
 
 
-def _times(trace: Trace) -> Iterator[str]:
+def format_times(trace: Trace) -> Iterator[str]:
+    """Yield the time of each step; empty if it is unknown or equal to that of the previous step."""
     unit = fitting_unit(step.time for step in trace.steps if step.time is not None)
     before = None
     for step in trace.steps:

@@ -7,13 +7,14 @@ from collections.abc import Iterator
 
 from attrs import frozen
 
+from everyway.counterexamples.continuation import continued
 from everyway.counterexamples.expressions import format_value
 from everyway.counterexamples.labels import node_label
 from everyway.counterexamples.parts import Location, values_of
 from everyway.counterexamples.story import calm
 from everyway.counterexamples.trace import Trace, TraceStep
 
-from .annotations import step_notes
+from .annotations import frame_of, step_notes
 from .stategraph import GraphEdge, GraphState, StateGraph, Status
 
 MAX_COLUMNS = 9
@@ -29,6 +30,16 @@ class Column:
     values: tuple[str, ...]
 
     @property
+    def location(self) -> Location:
+        """Its owner and its name."""
+        return self.owner, self.name
+
+    @property
+    def varies(self) -> bool:
+        """Whether a step changes it."""
+        return len(set(self.values)) > 1
+
+    @property
     def title(self) -> str:
         """E.g. "P1.phase"."""
         return ".".join(filter(None, (self.owner, self.name))) or "state"
@@ -36,46 +47,56 @@ class Column:
 
 def select_columns(trace: Trace) -> list[Column]:
     """Return the fields that the promise reads or a cause writes. If there are too many, the blamed ones stay."""
-    states = [values_of(state) for state in trace.states]
-    locations = list(dict.fromkeys(location for state in states for location in state))
+    trace = continued(trace)
     blamed = {(cause.node, cause.field) for cause in trace.blame}
     racing: set[Location] = set()
-    for cause in trace.root_causes:
+    for cause in (*trace.root_causes, *trace.obstacles):
         owners = ("", trace.steps[cause.step - 1].node or "")
         blamed.update(itertools.product(owners, cause.fields))
         if cause.after and not cause.fields:  # a race is about what its two steps write
             changes = trace.steps[cause.after - 1].changes + trace.steps[cause.step - 1].changes
             racing.update((change.where, change.field) for change in changes)
 
-    def column(location: Location) -> Column:
-        return Column(*location, tuple(format_value(state.get(location)) for state in states))
-
-    def varies(column: Column) -> bool:
-        return len(set(column.values)) > 1
-
-    columns = [
-        column(location) for location in locations if location[1] in trace.read or location in blamed | racing
-    ]
-    if not any(
-        map(varies, columns)
-    ):  # the promise reads an observer, or waits for something that never happens
-        others = list(filter(varies, _label_columns(trace)))
-        columns += others or filter(varies, map(column, locations))
-    columns = columns or [column(location) for location in locations]
+    fields = _field_columns(trace)
+    columns = [column for column in fields if column.name in trace.read or column.location in blamed | racing]
+    columns += _context_columns(trace, columns, [column for column in fields if column not in columns])
     ranked = sorted(
         columns,
-        key=lambda column: (
-            (column.owner, column.name) not in blamed,
-            not varies(column),
-            column.name not in trace.read,
-        ),
+        key=lambda column: (column.location not in blamed, not column.varies, column.name not in trace.read),
     )
     kept = [column for column in columns if column in ranked[:MAX_COLUMNS]]
+    kept += [column for column in _crash_columns(trace) if column.varies]
     owners_in_order = [*trace.initial, ""]
-    return sorted(
-        [*kept, *filter(varies, _crash_columns(trace))],
-        key=lambda column: owners_in_order.index(column.owner),
-    )
+    return sorted(kept, key=lambda column: owners_in_order.index(column.owner))
+
+
+def _context_columns(trace: Trace, chosen: list[Column], others: list[Column]) -> list[Column]:
+    """Return the labels and ``others`` that a reader needs besides the ``chosen`` columns."""
+    # A node gets its label as a column if neither a column nor its steps would show how it changes.
+    described = {column.owner for column in chosen if column.varies}
+    described.update(step.node for step in trace.steps if step.node and step.edits)
+    found = [
+        column
+        for column in _label_columns(trace)
+        if column.owner not in described and (column.varies or (not trace.read and column.values[0]))
+    ]
+    if trace.is_stuck and any(step.edits for step in trace.steps):
+        # Any lasting change may be what blocks the goal, so show them all if there is room.
+        lasting = [column for column in others if column.values[0] != column.values[-1]]
+        if len(chosen + found + lasting) <= MAX_COLUMNS:
+            found += lasting
+    if not any(column.varies for column in chosen + found):
+        found += [column for column in others if column.varies]
+    return found if chosen or found else others
+
+
+def _field_columns(trace: Trace) -> list[Column]:
+    states = [values_of(state) for state in trace.states]
+    locations = dict.fromkeys(location for state in states for location in state)
+    return [
+        Column(*location, tuple(format_value(state.get(location)) for state in states))
+        for location in locations
+    ]
 
 
 def _label_columns(trace: Trace) -> Iterator[Column]:
@@ -90,9 +111,11 @@ def _crash_columns(trace: Trace) -> Iterator[Column]:
 
 def essential_states(trace: Trace) -> set[int]:
     """Return the states that are never folded, each as the number of the step that leads to it."""
-    found = {0, len(trace.steps), *step_notes(trace), *(cause.after for cause in trace.root_causes)}
-    if trace.loop is not None:
-        found.add(trace.loop)
+    whole = continued(trace)
+    found = {0, len(trace.steps), len(whole.steps), *step_notes(trace)}
+    found.update(cause.after for cause in trace.root_causes)
+    if whole.loop is not None:
+        found.add(whole.loop)
     if trace.way_out is not None:
         found.add(trace.way_out[0] - 1)
     return found
@@ -102,7 +125,7 @@ def eventful_states(trace: Trace, columns: list[Column]) -> list[int]:
     """Return the states after a fault or a change in a column: first those after faults and blame, then the latest."""
     steps = [
         step
-        for step in reversed(trace.steps)
+        for step in reversed(continued(trace).steps)
         if step.is_fault
         or any(column.values[step.number] != column.values[step.number - 1] for column in columns)
     ]
@@ -120,7 +143,7 @@ def other_changes(step: TraceStep, columns: list[Column]) -> str:
 
 def as_state_graph(trace: Trace) -> StateGraph:
     """Return the graph of a run for Graphviz."""
-    columns, notes = select_columns(trace), step_notes(trace)
+    whole, columns, notes = continued(trace), select_columns(trace), step_notes(trace)
     numbers = sorted({*essential_states(trace), *eventful_states(trace, columns)})
     states = []
     for number in numbers:
@@ -128,21 +151,21 @@ def as_state_graph(trace: Trace) -> StateGraph:
         states.append(GraphState(lines, Status.BAD if is_bad(trace, number) else Status.ORDINARY))
     edges = []
     for index, (before, after) in enumerate(itertools.pairwise(numbers)):
-        lines = tuple(f"{step.number}. {step.description}" for step in trace.steps[before:after])
+        lines = tuple(f"{step.number}. {step.description}" for step in whole.steps[before:after])
         edges.append(GraphEdge(index, index + 1, lines, is_on_run=True, note=notes.get(after, "")))
-    if trace.repeated:
+    if whole.repeated:
         edges.append(
             GraphEdge(
-                len(numbers) - 1, numbers.index(trace.repeated[0] - 1), ("the same state",), is_on_run=True
+                len(numbers) - 1, numbers.index(whole.repeated[0] - 1), ("the same state",), is_on_run=True
             )
         )
     if trace.way_out is not None:
         number, way = trace.way_out
         edges.append(GraphEdge(numbers.index(number - 1), len(states), (f"instead: {way}",)))
         states.append(GraphState((SAFE_TEXT,), Status.SAFE))
-    return StateGraph(trace.title, (trace.promise, trace.summary), tuple(states), tuple(edges))
+    return StateGraph(frame_of(trace), tuple(states), tuple(edges))
 
 
 def is_bad(trace: Trace, number: int) -> bool:
-    """Return whether the state after a step is the one in which a counterexample ends."""
-    return trace.is_violation and number == len(trace.steps) and not trace.repeated
+    """Return whether the state after a step ends a counterexample, or is in its loop or its trap."""
+    return trace.is_violation and number >= (len(trace.steps) if trace.loop is None else trace.loop)

@@ -11,12 +11,12 @@ from pathlib import Path
 
 from everyway.counterexamples.continuation import continued
 from everyway.counterexamples.render import save_picture
-from everyway.counterexamples.stopped import dangling_messages
+from everyway.counterexamples.stopped import dangling_messages, delayed_messages
 from everyway.counterexamples.trace import Trace, TraceStep
 
-from .annotations import CONTINUATION_HEADING, describe_ending, step_notes
-from .canvas import Canvas
-from .frame import PAD, Frame
+from .annotations import CONTINUATION_HEADING, frame_of, step_notes
+from .canvas import PAD, Canvas
+from .layout import format_times
 from .metrics import clipped, text_width, wrapped
 from .run_graph import (
     SAFE_TEXT,
@@ -28,7 +28,7 @@ from .run_graph import (
     other_changes,
     select_columns,
 )
-from .stategraph import MAX_PIXELS, to_graphviz
+from .stategraph import MAX_PIXELS, size_of, to_dot
 from .theme import THEMES, ThemeName
 
 _SIZE, _SPACING = 12.5, 16
@@ -38,7 +38,7 @@ _ARROW_X, _TEXT_X = _LEFT + 18, _LEFT + 34
 _CELL_PADDING, _MAX_CELL_WIDTH, _MAX_CELL_LINES = 12, 210, 4
 _MIN_STATE_WIDTH, _BRANCH_WIDTH, _BRANCH_GAP = 640, 220, 36
 _MAX_STATES = 40
-_MAX_LISTED_STEPS = 12
+_MAX_LISTED_STEPS = 18
 """Of more steps between two states, those in the middle are only counted."""
 
 
@@ -48,7 +48,7 @@ def save_run_graph(trace: Trace, path: Path, theme: ThemeName = "light") -> Path
         path,
         theme,
         lambda theme: run_graph_svg(trace, theme),
-        lambda theme: to_graphviz(as_state_graph(trace), theme).source,
+        lambda theme: to_dot(as_state_graph(trace), theme),
     )
 
 
@@ -58,10 +58,10 @@ def run_graph_svg(trace: Trace, theme: ThemeName = "light") -> str:
     optional, listed = eventful_states(trace, columns)[:_MAX_STATES], _MAX_LISTED_STEPS
     while True:
         painter = _Painter(trace, columns, theme, listed)
-        height = painter.paint(sorted({*essential_states(trace), *optional}))
-        if height <= MAX_PIXELS or not optional:
-            title = f"{trace.headline}: {trace.subject}"
-            return painter.canvas.page(title, trace.sentence, trace.summary, painter.width, height, theme)
+        painter.paint(sorted({*essential_states(trace), *optional}))
+        svg = frame_of(trace).around(painter.canvas, painter.width, painter.y, theme)
+        if max(size_of(svg)) <= MAX_PIXELS or not optional:
+            return svg
         optional = optional[: len(optional) * 3 // 4]
         listed = max(listed // 2, 3)
 
@@ -78,7 +78,9 @@ class _Painter:
         self.theme = THEMES[theme]
         self.canvas = Canvas(self.theme)
         self.notes = step_notes(trace)
-        self.dangling = dangling_messages(continued(trace))
+        self.whole = continued(trace)
+        self.dangling, self.delayed = dangling_messages(self.whole), list(delayed_messages(trace))
+        self.times = list(format_times(self.whole))
         self.cells = {
             text: _cell_lines(text)
             for column in columns
@@ -91,43 +93,51 @@ class _Painter:
         )
         self.right = _LEFT + sum(widths) + spare
         self.width = self.right + (_BRANCH_GAP + _BRANCH_WIDTH if trace.way_out else 0) + PAD
-        self.frame = Frame.of(trace, self.width, describe_ending(trace))
-        self.y = self.frame.top
+        self.y = 0.0
 
     def _column_width(self, column: Column) -> float:
         lines = (line for text in {column.owner, column.name, *column.values} for line in self.cells[text])
         return max(text_width(line, _SIZE, bold=True) for line in lines) + 2 * _CELL_PADDING
 
-    def paint(self, numbers: Sequence[int]) -> float:
-        """Paint the states after the steps with these numbers, and return the height of the picture."""
-        trace = self.trace
+    def paint(self, numbers: Sequence[int]) -> None:
+        """Paint the states after the steps with these numbers."""
+        trace, whole = self.trace, self.whole
         self._headings()
         middles = {0: self._state(0, 0)}
+        end_of_run = self.y
         for before, after in itertools.pairwise(numbers):
-            self._arrow(trace.steps[before:after])
+            self._arrow(whole.steps[before:after])
             middles[after] = self._state(after, before)
-        if trace.repeated:
-            self._loop(middles[trace.repeated[0] - 1], middles[trace.repeated[-1]])
-        if trace.continuation is not None and trace.continuation.steps:
-            self.y += 6
-            self._write(CONTINUATION_HEADING, self.theme.ink)
-            for step in trace.continuation.steps:
-                self._step(step, self.theme.soft, [])
+            if after == len(trace.steps):
+                end_of_run = self.y
+        if self.y > end_of_run:
+            self.canvas.fade(end_of_run + 1, self.y + 1)
+        if whole.repeated:
+            self._loop(middles[whole.repeated[0] - 1], middles[whole.repeated[-1]])
         if trace.way_out is not None:
             self._branch(middles[trace.way_out[0] - 1], *trace.way_out)
-        self.frame.paint(self.canvas, self.y)
-        return self.y + self.frame.footer_height
 
     def _headings(self) -> None:
-        self.y += _SPACING * (2 if any(column.owner for column in self.columns) else 1)
+        """Paint the name of each field, and above the fields of a node its name and role."""
+        canvas, theme = self.canvas, self.theme
+        if any(column.owner for column in self.columns):
+            self.y += _SPACING
+        for lifeline in self.trace.lifelines:
+            owned = [index for index, column in enumerate(self.columns) if column.owner == lifeline.node]
+            if not owned:
+                continue
+            left, right = self.edges[owned[0]] + _CELL_PADDING, self.edges[owned[-1] + 1] - _CELL_PADDING
+            name = self.cells[lifeline.node][0]
+            text = f"{name} ({lifeline.role})"
+            if lifeline.role == name or text_width(text, _SIZE, bold=True) > right - left:
+                text = name
+            canvas.text(left, self.y - 3, text, _SIZE, anchor="start", lead=name)
+            canvas.line(left, self.y + 2, right, self.y + 2, theme.line, 1)
+        if any(column.name for column in self.columns):
+            self.y += _SPACING
         for column, left in zip(self.columns, self.edges, strict=False):
-            x = left + _CELL_PADDING
-            self.canvas.text(
-                x, self.y - _SPACING, self.cells[column.owner][0], _SIZE, anchor="start", bold=True
-            )
-            self.canvas.text(
-                x, self.y, self.cells[column.name][0], _SIZE, anchor="start", bold=not column.owner
-            )
+            name = self.cells[column.name][0]
+            canvas.text(left + _CELL_PADDING, self.y, name, _SIZE, anchor="start", bold=not column.owner)
         self.y += 8
 
     def _state(self, number: int, previous: int) -> float:
@@ -156,6 +166,8 @@ class _Painter:
         """Paint the steps between two states. All but the last are uneventful, and so are pale."""
         theme, top = self.theme, self.y
         self.y += 4
+        if steps[0].number == len(self.trace.steps) + 1:
+            self._write(CONTINUATION_HEADING, theme.ink)
         if len(steps) > self.max_listed:
             kept = self.max_listed // 3
             for step in steps[:kept]:
@@ -179,11 +191,17 @@ class _Painter:
         self.canvas.add(f'<path d="M{_ARROW_X} {self.y - 1:.1f}l-5 -9h10z" fill="{colour}"/>')
 
     def _step(self, step: TraceStep, colour: str, visible: list[Column]) -> None:
-        changes = other_changes(step, visible)
-        self._write(f"{step.number}. {step.description}" + (f" · {changes}" if changes else ""), colour)
+        parts = (self.times[step.number - 1], step.description, other_changes(step, visible))
+        self._write(f"{step.number}. {' · '.join(filter(None, parts))}", colour)
+        amber = self.theme.tones["near"].ink
         for group in self.dangling:
             if group.step == step.number and group.messages:
-                self._write(group.text, self.theme.fault, indent=_SPACING)
+                self._write(group.text, amber if group.is_late else self.theme.fault, indent=_SPACING)
+        for message in self.delayed:
+            if message.sent_by == step.number:
+                label = message.short_label or message.label
+                text = f"sends {label} to {message.to}, which is delayed until step {message.delivered_by}"
+                self._write(text, amber, indent=_SPACING)
 
     def _write(self, text: str, colour: str, indent: float = 0) -> None:
         for row, line in enumerate(clipped(text, _SIZE, self.right - _TEXT_X - _SPACING, _MAX_CELL_LINES)):
@@ -194,8 +212,9 @@ class _Painter:
         colour = self.theme.fault
         self.canvas.add(
             f'<path d="M{_LEFT} {bottom:.1f}h-12q-8 0 -8 -8V{top + 8:.1f}q0 -8 8 -8h4" fill="none" '
-            f'stroke="{colour}" stroke-width="2"/><path d="M{_LEFT} {top:.1f}l-9 -5v10z" fill="{colour}"/>'
+            f'stroke="{colour}" stroke-width="2"/>'
         )
+        self.canvas.arrowhead(_LEFT, top, 1, colour)
 
     def _branch(self, y: float, number: int, way: str) -> None:
         """Paint the last safe alternative, to the right of the state from which it starts."""
@@ -205,8 +224,7 @@ class _Painter:
             SAFE_TEXT,
         ]
         half_width, half_height = _BRANCH_WIDTH / 2, _SPACING * len(lines) / 2 + 6
-        canvas.line(self.right, y, left - 8, y, theme.success)
-        canvas.add(f'<path d="M{left:.1f} {y:.1f}l-9 -5v10z" fill="{theme.success}"/>')
+        canvas.arrow(self.right, left, y, theme.success)
         middle = y - 14 + half_height
         canvas.rounded_box(
             left + half_width, middle, half_width, half_height, 8, theme.success_glow, theme.success, 1.3

@@ -7,19 +7,20 @@ text, so labels are plain text, and nodes get their widths from ``metrics.py``.
 
 from __future__ import annotations
 
-import math
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from enum import Enum
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from everyway.counterexamples.render import save_picture
 
+from .canvas import Canvas
 from .converters import graphviz_svg
 from .digraph import escaped
+from .frame import Frame
 from .metrics import clipped, text_width
 from .theme import THEMES, Theme, ThemeName
 
@@ -27,9 +28,9 @@ if TYPE_CHECKING:
     import graphviz
 
 MAX_PIXELS = 4000
-"""The maximum width and height of the state graph of a counterexample."""
-_FONT_POINTS, _TITLE_POINTS = 10, 15
-_STATE_POINTS, _STEP_POINTS, _NOTE_POINTS, _CAPTION_POINTS = 170, 100, 210, 560
+"""The width and height within which a state graph is readable."""
+_FONT_POINTS = 10
+_STATE_POINTS, _STEP_POINTS, _NOTE_POINTS = 170, 100, 210
 """The maximum widths of texts."""
 _MAX_LINES = 6
 """The maximum number of lines into which one text is wrapped."""
@@ -75,10 +76,11 @@ class GraphEdge:
 class StateGraph:
     """States and steps, ready to be drawn. An edge to an earlier state points upwards."""
 
-    title: str
-    caption: tuple[str, ...]
+    frame: Frame
     states: tuple[GraphState, ...]
     edges: tuple[GraphEdge, ...]
+    is_sideways: bool = False
+    """Whether steps lead from left to right, which suits a broad and shallow graph."""
 
 
 def to_graphviz(graph: StateGraph, theme: ThemeName = "light") -> graphviz.Digraph:
@@ -88,45 +90,48 @@ def to_graphviz(graph: StateGraph, theme: ThemeName = "light") -> graphviz.Digra
     colours = THEMES["light" if theme == "auto" else theme]
     drawing = graphviz.Digraph(name="states")
     drawing.attr(bgcolor=colours.background, nodesep="0.25", ranksep="0.36", pad="0.25")
-    drawing.attr(label=_caption(graph.caption, _FONT_POINTS), labelloc="b", labeljust="l")
-    drawing.attr(fontname="Helvetica", fontsize=str(_FONT_POINTS), fontcolor=colours.soft)
+    if graph.is_sideways:
+        drawing.attr(rankdir="LR")
     drawing.attr("node", fontname="Helvetica", fontsize=str(_FONT_POINTS), shape="box", height="0")
     drawing.attr("edge", arrowsize="0.7")
-    # A graph has only one label, so the title is that of an invisible cluster.
-    body = graphviz.Digraph(name="cluster_states")
-    body.attr(label=_caption([graph.title], _TITLE_POINTS), labelloc="t", peripheries="0")
-    body.attr(fontname="Helvetica-Bold", fontsize=str(_TITLE_POINTS), fontcolor=colours.ink)
+    # Graphviz packs the nodes of a cluster more tightly.
+    body = graphviz.Digraph(name="cluster_states", graph_attr={"peripheries": "0"})
     on_run = {end for edge in graph.edges if edge.is_on_run for end in (edge.source, edge.target)}
     for index, state in enumerate(graph.states):
         style = _state_style(state.status, colours, is_on_run=index in on_run)
         body.node(f"s{index}", **_text(state.lines, _STATE_POINTS, "\\l"), **style)
     for index, edge in enumerate(graph.edges):
-        _add_step(body, f"a{index}", edge, colours)
+        _add_step(body, f"a{index}", edge, colours, is_sideways=graph.is_sideways)
     drawing.subgraph(body)
     return drawing
 
 
-def _add_step(drawing: graphviz.Digraph, name: str, edge: GraphEdge, colours: Theme) -> None:
+def _add_step(
+    drawing: graphviz.Digraph, name: str, edge: GraphEdge, colours: Theme, *, is_sideways: bool
+) -> None:
     """Add a step as a text between two edges. All edges lead forwards, so that Graphviz makes room for them."""
     line = {"color": colours.tones["idle"].edge}
+    before, after = f"s{edge.source}", f"s{edge.target}"
     box = {"fontcolor": colours.soft, "fillcolor": colours.background, "color": colours.background}
     if edge.is_on_run:
         line = {"color": colours.tones["wait"].edge, "penwidth": "2.6", "weight": "20"}
         box["fontcolor"] = colours.ink
     if edge.note:
         box["fillcolor"] = colours.glow
-    text = _text([*edge.lines, edge.note], _NOTE_POINTS if edge.is_on_run else _STEP_POINTS, "\\n")
+    text = _text(
+        [*edge.lines, edge.note], _NOTE_POINTS if edge.is_on_run and not is_sideways else _STEP_POINTS, "\\n"
+    )
     drawing.node(name, style="filled", margin="0.03,0.05", **text, **box)
-    before, after = f"s{edge.source}", f"s{edge.target}"
+    inlet, outlet = ("w", "e") if is_sideways else ("n", "s")
     if edge.source == edge.target:
         drawing.edge(before, name, dir="none", **line)
         drawing.edge(after, name, dir="back", **line)
     elif edge.target < edge.source:
-        drawing.edge(after, name, dir="back", headport="n", **line)
-        drawing.edge(name, before, dir="none", tailport="s", **line)
+        drawing.edge(after, name, dir="back", headport=inlet, **line)
+        drawing.edge(name, before, dir="none", tailport=outlet, **line)
     else:
-        drawing.edge(before, name, dir="none", headport="n", **line)
-        drawing.edge(name, after, tailport="s", **line)
+        drawing.edge(before, name, dir="none", headport=inlet, **line)
+        drawing.edge(name, after, tailport=outlet, **line)
 
 
 def _state_style(status: Status, colours: Theme, *, is_on_run: bool) -> dict[str, str]:
@@ -150,33 +155,51 @@ def _text(texts: Sequence[str], max_points: float, line_end: str) -> dict[str, s
     """Return the label and the width of a node."""
     lines = [line for text in texts if text for line in clipped(text, _FONT_POINTS, max_points, _MAX_LINES)]
     points = max((text_width(line, _FONT_POINTS) for line in lines), default=0) + 16
-    return {"label": _label(lines, line_end), "width": f"{points / _POINTS_PER_INCH:.2f}"}
-
-
-def _caption(texts: Sequence[str], size: float) -> str:
-    # The WebAssembly build underestimates the width of bold type by up to a fifth, so pad with spaces.
-    lines = [line for text in texts for line in clipped(text, size, _CAPTION_POINTS, _MAX_LINES)]
-    return _label([*(line + " " * (len(line) // 2) for line in lines), " "], "\\l")
-
-
-def _label(lines: Iterable[str], line_end: str) -> str:
     # An empty line crashes the WebAssembly build.
-    return "".join(escaped(line) + line_end for line in lines if line) or " "
+    label = "".join(escaped(line) + line_end for line in lines if line) or " "
+    return {"label": label, "width": f"{points / _POINTS_PER_INCH:.2f}"}
+
+
+def to_dot(graph: StateGraph, theme: ThemeName) -> str:
+    """Return a state graph in the DOT language, with its headline."""
+    drawing = to_graphviz(graph, theme)
+    drawing.attr(labelloc="t", fontname="Helvetica-Bold", fontcolor=THEMES[theme].ink)
+    drawing.attr(label=escaped(graph.frame.headline))
+    return str(drawing.source)
+
+
+def size_of(svg: str) -> tuple[float, float]:
+    """Return the width and the height of an SVG document, in its own units."""
+    *_, width, height = re.findall(r'viewBox="([^"]+)"', svg)[0].split()
+    return float(width), float(height)
+
+
+def _graph_svg(graph: StateGraph, theme: ThemeName) -> str:
+    theme = "light" if theme == "auto" else theme  # Graphviz needs literal colours
+    svg = graphviz_svg(to_graphviz(graph, theme).source)
+    content = svg[svg.index("<g ") : svg.rindex("</svg>")]
+    canvas = Canvas(THEMES[theme])
+    canvas.add(f'<g transform="scale({_PIXELS_PER_POINT:.4f})">{content}</g>')
+    width, height = (points * _PIXELS_PER_POINT for points in size_of(svg))
+    return graph.frame.around(canvas, width, height, theme)
 
 
 def save_graph(
-    graph: StateGraph, path: Path, theme: ThemeName = "light", *, max_pixels: float = math.inf
+    graph: StateGraph, path: Path, theme: ThemeName = "light", *, max_pixels: float = MAX_PIXELS
 ) -> Path:
-    """Save a state graph as ``render.save`` saves a trace. Raises ``NotDrawable`` if it exceeds ``max_pixels``."""
+    """Save a state graph as ``render.save`` saves a trace.
 
-    def as_dot(theme: ThemeName) -> str:
-        return str(to_graphviz(graph, theme).source)
+    If it exceeds ``max_pixels`` and has a counterexample, this raises ``NotDrawable``, because the graph of the run is
+    clearer. Any other graph is then turned sideways if that makes it smaller.
+    """
 
     def as_svg(theme: ThemeName) -> str:
-        svg = graphviz_svg(as_dot(theme))
-        points = max(map(float, re.findall(r' (?:width|height)="([\d.]+)pt"', svg)))
-        if points * _PIXELS_PER_POINT > max_pixels:
+        upright = _graph_svg(graph, theme)
+        if max(size_of(upright)) <= max_pixels:
+            return upright
+        if graph.frame.is_violation:
             raise NotDrawable(f"the whole space exceeds {max_pixels:,} pixels")
-        return svg
+        sideways = _graph_svg(evolve(graph, is_sideways=True), theme)
+        return min(upright, sideways, key=lambda svg: max(size_of(svg)))
 
-    return save_picture(path, theme, as_svg, as_dot)
+    return save_picture(path, theme, as_svg, lambda theme: to_dot(graph, theme))

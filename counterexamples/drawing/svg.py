@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 import itertools
+import math
+
+from attrs import frozen
 
 from everyway.counterexamples.folding import describe_fold
-from everyway.counterexamples.trace import Trace
+from everyway.counterexamples.stopped import delayed_messages
+from everyway.counterexamples.trace import Fate, Trace
 
-from .annotations import CONTINUATION_HEADING
+from .annotations import CONTINUATION_HEADING, frame_of
 from .canvas import Anchor, Canvas, escaped
 from .layout import (
     CHIP_HEIGHT,
@@ -21,7 +25,6 @@ from .layout import (
     SMALL_SIZE,
     SPECIFICATION_WIDTH,
     STOPPED_HEIGHT,
-    STOPPED_LENGTH,
     STORY_SIZE,
     STORY_WIDTH,
     TRACK_SPACING,
@@ -53,7 +56,30 @@ def to_svg(trace: Trace, theme: ThemeName = "light") -> str:
     """
     if trace.painter is not None:
         return trace.painter(trace, theme)
-    return _Painter(lay_out_picture(trace), theme).paint()
+    layout = lay_out_picture(trace)
+    return frame_of(trace).around(_Painter(layout, theme).paint(), layout.width, layout.end, theme)
+
+
+@frozen
+class _Pen:
+    """The look of a message: the colours of its arrow and its label, its line, and its end."""
+
+    colour: str
+    ink: str
+    width: float = 1.6
+    is_dashed: bool = False
+    has_cross: bool = False
+
+    def draw(self, canvas: Canvas, path: str, x: float, y: float, direction: int) -> None:
+        """Draw an SVG path, and a cross or an arrowhead at the point where it ends."""
+        dashes = ' stroke-dasharray="5 4"' if self.is_dashed else ""
+        canvas.add(
+            f'<path d="{path}" fill="none" stroke="{self.colour}" stroke-width="{self.width}"{dashes}/>'
+        )
+        if self.has_cross:
+            canvas.cross(x, y, 5, self.colour)
+        else:
+            canvas.arrowhead(x, y, direction, self.colour)
 
 
 class _Painter:
@@ -62,14 +88,15 @@ class _Painter:
     def __init__(self, layout: Layout, theme: ThemeName) -> None:
         self.layout = layout
         self.trace = layout.trace
-        self.theme_name: ThemeName = theme
+        self.delayed = set(delayed_messages(layout.trace))
         self.theme = THEMES[theme]
         self.canvas = Canvas(self.theme)
+        self.overlay = Canvas(self.theme)
+        """The labels, which no line may cover."""
         self.half_width = {mark.row: mark.half_width for mark in layout.marks if mark.row}
 
-    def paint(self) -> str:
-        """Return the SVG document. Later elements cover earlier ones."""
-        self.layout.frame.paint(self.canvas, self.layout.end)
+    def paint(self) -> Canvas:
+        """Return the diagram. Later elements cover earlier ones."""
         self._column_headings()
         self._partition_sides()
         self._loop()
@@ -80,21 +107,12 @@ class _Painter:
         self._stopped()
         for mark in self.layout.marks:
             self._mark(mark)
-        for route in self.layout.routes:
-            self._label(route)
+        self.canvas.elements += self.overlay.elements
         self._story()
         self._variables()
         self._specification()
         self._continuation()
-        trace = self.trace
-        return self.canvas.page(
-            f"{trace.headline}: {trace.subject}",
-            trace.sentence,
-            trace.summary,
-            self.layout.width,
-            self.layout.height,
-            self.theme_name,
-        )
+        return self.canvas
 
     # Text around the diagram.
 
@@ -114,10 +132,7 @@ class _Painter:
         if layout.continued_after is None:
             return
         y = layout.bottom(layout.continued_after) - DIVIDER_HEIGHT + 4
-        canvas.add(
-            f'<rect y="{y:.1f}" width="{layout.width:.1f}" height="{layout.end - y:.1f}" '
-            f'fill="{theme.background}" opacity=".35"/>'
-        )
+        canvas.fade(y, layout.end)
         canvas.line(PAD, y, layout.width - PAD, y, theme.soft, 1, ' stroke-dasharray="2 4"')
         canvas.text(PAD, y + 17, CONTINUATION_HEADING, STORY_SIZE, theme.soft, "start", italic=True)
 
@@ -141,12 +156,18 @@ class _Painter:
                 f"{outline}/>"
             )
             canvas.text(PAD + 12, y + 3.8 - lift, str(step.number), SMALL_SIZE, colour, bold=True)
-            if is_ringed:
-                canvas.note(PAD + 34, layout.below(step.number), layout.notes[step.number], LABEL_SIZE)
             if time:
                 canvas.text(PAD + 12, y + 15, time, 9.5, theme.soft)
             source = layout.sources[step.number - 1]
             self._lines(PAD + 34, y - LINE_HEIGHT * len(source) / 2, lines, theme.ink, who=step.node or "")
+            if is_ringed:
+                # Without nodes, a note is wide enough to pass below the step's changes.
+                top = (
+                    y + LINE_HEIGHT * len(lines + source) / 2 + 5
+                    if layout.columns
+                    else layout.below(step.number)
+                )
+                canvas.note(PAD + 34, top, layout.notes[step.number], LABEL_SIZE)
             for number, line in enumerate(source):
                 below = y + 4.3 + LINE_HEIGHT * (number + (len(lines) - len(source) + 1) / 2)
                 canvas.text(PAD + 34, below, line, SMALL_SIZE, theme.tones["wait"].ink, "start")
@@ -250,7 +271,8 @@ class _Painter:
                 f'fill="{theme.other_band if area.side else theme.band}"/>'
             )
             words = " ".join(area.members)
-            self.canvas.text(x0 + 9, y0 + 17, words, SMALL_SIZE, theme.wall, "start", bold=True)
+            plate = theme.other_band if area.side else theme.band
+            self.overlay.text(x0 + 9, y0 + 17, words, SMALL_SIZE, theme.wall, "start", bold=True, plate=plate)
 
     def _loop(self) -> None:
         """Paint a dashed box around the loop of a lasso, with an arrow back to its first step."""
@@ -266,8 +288,8 @@ class _Painter:
             f'fill="{theme.band}" stroke="{theme.wall}" stroke-dasharray="4 4"/>'
             f'<path d="M{right:.1f} {bottom - 16:.1f}h6q7 0 7 -7V{top + 23:.1f}q0 -7 -7 -7h-2" fill="none" '
             f'stroke="{theme.wall}" stroke-width="2"/>'
-            f'<path d="M{right:.1f} {top + 16:.1f}l8 -5v10z" fill="{theme.wall}"/>'
         )
+        self.canvas.arrowhead(right, top + 16, -1, theme.wall)
 
     def _lifelines(self) -> None:
         layout, theme = self.layout, self.theme
@@ -291,75 +313,73 @@ class _Painter:
             (start, end), y = (layout.columns[name] for name in step.link), layout.y(step.number)
             turn, colour = 1 if end > start else -1, self.theme.fault if step.is_fault else self.theme.wall
             canvas.line(start + turn * 6, y, end - turn * 12, y, colour, 1.6, ' stroke-dasharray="2 4"')
-            canvas.add(f'<path d="M{end - turn * 6:.1f} {y:.1f}l{-turn * 9} -4.5v9z" fill="{colour}"/>')
+            canvas.arrowhead(end - turn * 6, y, turn, colour)
             words = "link cut" if step.is_fault else "link healed"
             anchor: Anchor = "end" if turn > 0 else "start"
             canvas.text(end - turn * 18, y - 9, words, LABEL_SIZE, colour, anchor, bold=True)
             if step.is_fault:
                 canvas.cross(end - turn * 40, y, 5, colour)
 
+    def _arrow_path(self, sender: str, sent: int, track: float, stop: float, y: float) -> str:
+        """Return the SVG path from step ``sent``, down the track at x = ``track``, and across to a point."""
+        layout = self.layout
+        origin, half_width = layout.columns[sender], self.half_width.get(sent, 0)
+        if half_width and abs(track - origin) > half_width + _MAX_GAP:  # the track does not touch the mark
+            start = layout.y(sent)
+            path = f"M{origin + math.copysign(half_width, track - origin):.1f} {start:.1f}H{track:.1f}"
+        else:
+            below = CHIP_HEIGHT / 2 if half_width > 10 else DOT_RADIUS
+            start = layout.y(sent) + below if sent else layout.top
+            path = f"M{track:.1f} {start:.1f}"
+        bend, turn = min(_BEND_RADIUS, max(y - start, 0)), 1 if stop > track else -1
+        return f"{path}V{y - bend:.1f}q0 {bend:.1f} {turn * bend:.1f} {bend:.1f}H{stop - turn * 5:.1f}"
+
+    def _pen(self, *, is_late: bool, is_lost: bool, is_copy: bool = False) -> _Pen:
+        if is_late:
+            amber = self.theme.tones["near"]
+            return _Pen(amber.edge, amber.ink, width=2.6)
+        if is_lost:
+            return _Pen(self.theme.fault, self.theme.fault, is_dashed=True, has_cross=True)
+        return _Pen(self.theme.arrow, self.theme.ink, is_dashed=is_copy)
+
     def _route(self, route: Route) -> None:
-        layout, theme, message = self.layout, self.theme, route.message
+        layout, message = self.layout, route.message
         x, y = layout.track_x(route), layout.y(route.end)
         stop, heading = self._stop(route)
-        below = CHIP_HEIGHT / 2 if self.half_width.get(route.sent, 0) > 10 else DOT_RADIUS
-        start = layout.y(route.sent) + below if route.sent else layout.top
-        path = f"M{x:.1f} {start:.1f}"
-        sender, half_width = layout.columns[message.sender], self.half_width.get(route.sent)
-        if (
-            half_width and abs(x - sender) > half_width + _MAX_GAP
-        ):  # the track does not touch the sender's mark
-            start = layout.y(route.sent)
-            path = f"M{sender + route.side * half_width:.1f} {start:.1f}H{x:.1f}"
-        bend, turn = min(_BEND_RADIUS, max(y - start, 0)), 1 if stop > x else -1
-        path += f"V{y - bend:.1f}q0 {bend:.1f} {turn * bend:.1f} {bend:.1f}H{stop - turn * 5:.1f}"
-        colour = theme.fault if route.is_lost else theme.arrow
-        dashes = ' stroke-dasharray="5 4"' if route.is_lost or message.copy_of is not None else ""
+        is_late = message in self.delayed or message.fate is Fate.TOO_LATE
+        pen = self._pen(is_late=is_late, is_lost=route.is_lost, is_copy=message.copy_of is not None)
         words = (
             f"{message.label} from {message.sender} to {message.to}, {message.fate.value} in step {route.end}"
         )
         self.canvas.add(f"<g><title>{escaped(words)}</title>")
-        beyond = x + turn * 16
-        if (stop - beyond) * turn > 12:  # lifelines and tracks that it crosses are interrupted
-            self.canvas.line(beyond, y, stop - turn * 9, y, self._background(route), 6)
-        self.canvas.add(f'<path d="{path}" fill="none" stroke="{colour}" stroke-width="1.6"{dashes}/>')
-        if route.is_lost:
-            self.canvas.cross(stop, y, 5, theme.fault)
-        else:
-            self.canvas.add(f'<path d="M{stop:.1f} {y:.1f}l{-heading * 9:.0f} -4.5v9z" fill="{colour}"/>')
+        beyond = x + heading * 16
+        if (stop - beyond) * heading > 12:  # lifelines and tracks that it crosses are interrupted
+            self.canvas.line(beyond, y, stop - heading * 9, y, self._background(route), 6)
+        pen.draw(self.canvas, self._arrow_path(message.sender, route.sent, x, stop, y), stop, y, heading)
         self.canvas.add("</g>")
+        self._label(route, pen)
 
     def _stopped(self) -> None:
-        """Paint each group of messages that never arrive as a short dashed arrow that ends in mid-air."""
-        canvas, layout, colour = self.canvas, self.layout, self.theme.fault
+        """Paint each group of messages that never arrive as an arrow that ends in mid-air."""
+        layout = self.layout
         for group in layout.stopped:
             below = layout.stopped_after(group.step)
-            y = layout.below(group.step) + STOPPED_HEIGHT * (below.index(group) + 0.4)
-            side, sent = layout.side_of(group), group.sent
+            y = layout.below(group.step) + STOPPED_HEIGHT * (below.index(group) + 0.5)
+            side, label = layout.side_of(group), dangling_label(group)
             busy = [
                 route.track
                 for route in layout.routes
                 if (route.message.sender, route.side) == (group.sender, side)
                 and route.sent <= group.step
-                and route.end > sent
+                and route.end > group.sent
             ]
             x = layout.columns[group.sender] + side * (7 + TRACK_SPACING * (max(busy, default=-1) + 1))
-            top = layout.y(sent) + (CHIP_HEIGHT / 2 if self.half_width.get(sent, 0) > 10 else DOT_RADIUS)
-            stop = x + side * STOPPED_LENGTH
-            canvas.add(
-                f'<path d="M{x:.1f} {top if sent else layout.top:.1f}V{y - _BEND_RADIUS:.1f}q0 {_BEND_RADIUS:.1f} '
-                f'{side * _BEND_RADIUS:.1f} {_BEND_RADIUS:.1f}H{stop - side * 5:.1f}" fill="none" '
-                f'stroke="{colour}" stroke-width="1.6" stroke-dasharray="5 4"/>'
-            )
-            if group.is_late:
-                canvas.add(f'<path d="M{stop + side * 4:.1f} {y:.1f}l{-side * 9} -4.5v9z" fill="{colour}"/>')
-            else:
-                canvas.cross(stop, y, 5, colour)
-            label = dangling_label(group)
-            left = stop + 10 if side > 0 else stop - 10 - text_width(label, LABEL_SIZE)
-            if left < layout.lanes[0]:  # it would cover the step's note
-                left = layout.columns[group.sender] + 12
-            canvas.text(left, y + 4, label, LABEL_SIZE, colour, "start", plate=self.theme.background)
+            half_width = text_width(label, LABEL_SIZE) / 2 + 8
+            # A late message stops half way, or it would seem to arrive.
+            stop = x + side * (half_width if group.is_late else 2 * half_width + 4)
+            pen = self._pen(is_late=group.is_late, is_lost=True)
+            pen.draw(self.canvas, self._arrow_path(group.sender, group.sent, x, stop, y), stop, y, side)
+            self.overlay.text(x + side * half_width, y - 7, label, LABEL_SIZE, pen.ink)
 
     def _stop(self, route: Route) -> tuple[float, int]:
         """Return the x coordinate at which an arrow ends, and its direction: 1 is rightwards, -1 leftwards."""
@@ -389,7 +409,7 @@ class _Painter:
                 return self.theme.other_band if area.side else self.theme.band
         return self.theme.background
 
-    def _label(self, route: Route) -> None:
+    def _label(self, route: Route, pen: _Pen) -> None:
         """Write a message's label above its arrow, next to the receiver."""
         layout, message = self.layout, route.message
         to = layout.columns[message.to]
@@ -398,16 +418,14 @@ class _Painter:
         near = to + side * (self.half_width.get(route.end, DOT_RADIUS) + 12)
         if message.sender == message.to:
             near = layout.track_x(route) + 6
-        colour = self.theme.fault if route.is_lost else self.theme.ink
-        self.canvas.text(
-            near,
-            y - (10 if route.is_lost else 6),  # above the cross
-            words,
-            LABEL_SIZE,
-            colour,
-            "end" if side < 0 else "start",
-            plate=self._background(route),
+        anchor: Anchor = "end" if side < 0 else "start"
+        plate = self._background(route)
+        self.overlay.text(
+            near, y - (10 if pen.has_cross else 6), words, LABEL_SIZE, pen.ink, anchor, plate=plate
         )
+        if message in self.delayed:
+            sent = f"sent in step {message.sent_by}"
+            self.overlay.text(near, y + 14, sent, SMALL_SIZE, pen.ink, anchor, italic=True, plate=plate)
 
     # States.
 

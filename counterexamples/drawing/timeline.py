@@ -10,7 +10,8 @@ from rich.cells import cell_len, set_cell_size
 from everyway.support.printable import printable
 
 from .canvas import PAD, Canvas
-from .metrics import shorten, text_width, wrapped
+from .frame import Frame
+from .metrics import shorten, text_width
 from .theme import THEMES, ThemeName
 
 _ROW_HEIGHT, _TICK_WIDTH, _FONT_SIZE, _MAX_LABEL_WIDTH = 28, 26, 12.5, 340
@@ -76,17 +77,13 @@ def timeline_svg(
     canvas, ticks = Canvas(THEMES[theme]), _ticks(intervals)
     colours = canvas.theme
     labels = [shorten(one.label, _FONT_SIZE, _MAX_LABEL_WIDTH, bold=True) for one in intervals]
-    process_x, label_x, top = PAD + 56, PAD + 126, 76
+    process_x, label_x, top = PAD + 56, PAD + 126, 20
     axis_x = label_x + max(60, *(text_width(label, _FONT_SIZE, bold=True) for label in labels)) + 24
     width = max(axis_x + _TICK_WIDTH * ticks[None] + PAD, 640)
     step = (width - PAD - axis_x) / ticks[None]
-    room = width - 2 * PAD - 40 - text_width(headline, 18, bold=True)
-    canvas.title(headline, shorten(subject, 14, room), (), is_violation=True)
     for x, heading in ((PAD, "line"), (process_x, "process"), (label_x, "operation"), (axis_x, "time")):
         canvas.text(x, top - 8, heading, 11.5, colours.soft, "start")
-    canvas.line(
-        axis_x + 30, top - 12, axis_x + 70, top - 12, colours.soft, 1, ' marker-end="url(#soft-head)"'
-    )
+    canvas.arrow(axis_x + 30, axis_x + 70, top - 12, colours.soft, 1)
     for row, (one, label) in enumerate(zip(intervals, labels, strict=True)):
         y = top + row * _ROW_HEIGHT
         ink = colours.fault if one.is_unexplained else colours.ink
@@ -104,8 +101,4 @@ def timeline_svg(
             f'<rect x="{axis_x + ticks[one.start] * step:.1f}" y="{y + 6}" height="16" rx="4" fill="{fill}" '
             f'width="{(ticks[one.end] - ticks[one.start]) * step:.1f}" stroke="{edge}"{dashes}/>'
         )
-    lines = tuple(wrapped(sentence, 14, width - 2 * PAD - 40, bold=True))
-    box_top = top + len(intervals) * _ROW_HEIGHT + 14
-    bottom = box_top + 18 * len(lines) + 18
-    canvas.box(PAD - 10, box_top, width - PAD + 10, bottom, lines, (), is_violation=True)
-    return canvas.page(headline, sentence, subject, width, bottom + 20, theme)
+    return Frame(headline, subject, sentence).around(canvas, width, top + len(intervals) * _ROW_HEIGHT, theme)

@@ -99,6 +99,12 @@ async function take(edge) {
   go(taken.length)
 }
 
+/** Select a row. Steps of the continuation up to it become part of the reader's run. */
+function select(number) {
+  taken = [...taken, ...continuation().slice(0, Math.max(0, number - taken.length)).map(([edge]) => edge)]
+  go(number)
+}
+
 /** Return to the run that was found. */
 function back(to = commonSteps()) {
   taken = [...promise().taken]

@@ -36,25 +36,27 @@ function drawStory(visited, steps) {
     const hasStopped = stoppedAfter(step.number).length > 0
     const classes = ['row', isNow && 'now', step.number > position && 'later', step.source && 'code', isRepeated && 'repeats', note && 'marked', !names.length && isFound && promise().rings.some(([row]) => row === step.number) && 'blamed'].filter(Boolean)
     return el('li', { class: classes.join(' '), style: hasStopped && `padding-bottom:${STOPPED_HEIGHT * stoppedAfter(step.number).length}px` },
-      el('button', { class: 'pick', 'aria-current': isNow && 'step', onclick: () => go(step.number) },
+      at === taken.length && el('p', { class: 'divider' }, data.continuationHeading),
+      el('button', { class: 'pick', 'aria-current': isNow && 'step', onclick: () => select(step.number) },
         el('span', { class: 'number' }, String(step.number), isFound && times[at] && el('small', {}, times[at])),
         el('span', { class: 'text' }, el('span', { class: 'say' }, storyOf(step)), note && el('span', { class: 'say reason' }, note), step.source !== '' && el('code', { class: 'source' }, step.source)),
         writes.length > 0 && el('span', { class: 'writes' }, writes.map((write) => el('span', { class: blamed.includes(write) && (note ? 'blamed' : 'written') }, write))),
         !names.length && el('span', { class: 'changes' }, changes.map(([, field, then, now]) => el('span', {}, field, ' ', el('s', {}, then), ' ', el('b', {}, now)))),
         isRepeated && at === loop && el('span', { class: 'again' }, 'repeats for ever')),
+      note && names.length > 0 && el('p', { class: 'reason below', 'aria-hidden': 'true' }, note),
       ways > 0 && el('button', {
         class: exit && exit[0] === step.number && isFound ? 'ways last' : 'ways', onclick: () => go(at, true),
         'aria-label': `${counted(ways, 'safe alternative')} to step ${step.number}`,
       }, el('span', {}, String(ways))),
       isFound && specification[step.number] && el('span', { class: 'specification' }, specification[step.number]))
   }))
-  $('end').replaceChildren(verdictOn(visited.at(-1)), ...(isFound ? conclusion() : []))
+  $('end').replaceChildren(verdictOn(visited[taken.length]), ...(isFound ? conclusion() : []))
 }
 
-/** Return the values that break the promise, and what happens after the run if it ends in a trap. */
+/** Return the values that break the promise, and how the run goes on if it ends in a trap. */
 function conclusion() {
-  const { notes, continuation = [] } = promise()
-  return [...notes.map((note) => el('p', { class: 'note' }, note)), ...continuation.map((line) => el('p', { class: 'small' }, line))]
+  const { notes, ending } = promise()
+  return [ending, ...notes].filter(Boolean).map((note) => el('p', { class: 'note' }, note))
 }
 
 /** Return the row of a fold, which opens on a click. */
@@ -164,7 +166,7 @@ function drawDetail(visited, steps) {
     if (sent.length) {
       parts.push(el('h3', {}, 'What it sent'), el('table', {}, sent.map((item) => {
         const [, to, words] = data.messages[item.message]
-        const end = item.end ? el('button', { class: 'more', onclick: () => go(item.end) }, `${item.isLate ? 'too late since' : item.isLost ? 'lost in' : 'arrives in'} step ${item.end}`) : isRepeated ? 'arrives in the next iteration' : 'does not arrive'
+        const end = item.end ? el('button', { class: 'more', onclick: () => select(item.end) }, `${item.isLate ? 'too late since' : item.isLost ? 'lost in' : 'arrives in'} step ${item.end}`) : isRepeated ? 'arrives in the next iteration' : 'does not arrive'
         return el('tr', {}, el('td', {}, words), el('td', { class: 'field' }, `to ${to}`), el('td', {}, end))
       })))
     }

@@ -79,7 +79,10 @@ function measureRows(steps) {
   const rows = rowsOf(steps), items = [...$('story').children]
   const bottoms = [0, ...items.map((item) => item.offsetTop + item.offsetHeight)]
   // On phones a source line stands below the mark.
-  const middles = [0, ...items.map((item) => item.offsetTop + (isNarrow() ? 33 : item.firstChild.offsetHeight / 2))]
+  const middles = [0, ...items.map((item) => {
+    const button = item.querySelector('.pick')
+    return item.offsetTop + button.offsetTop + (isNarrow() ? 33 : button.offsetHeight / 2)
+  })]
   return { bottom: bottoms.at(-1), y: (number) => middles[rows[number]], below: (number) => bottoms[rows[number]] }
 }
 
@@ -98,7 +101,7 @@ function drawPicture(visited, steps, grid) {
     ...partitionSidesOf(steps, grid), ...loopOf(steps, grid), ...lifelinesOf(visited, steps, grid),
     ...linksOf(steps, grid), ...messagesOf(steps, grid, reach), ...stoppedOf(shown, grid), ...marks, ...notesOf(shown, grid),
     ...(position < steps.length
-      ? [el('rect', { class: 'veil', x: grid.text - 5, y: grid.below(position), width: grid.width - grid.text - grid.right + 9, height: grid.bottom - grid.below(position) + 2 })]
+      ? [el('rect', { class: position < taken.length ? 'veil' : 'veil thin', x: grid.text - 5, y: grid.below(position), width: grid.width - grid.text - grid.right + 9, height: grid.bottom - grid.below(position) + 2 })]
       : []))
 }
 
@@ -228,13 +231,14 @@ function messagesOf(steps, grid, reach) {
     const isOnTheWay = item.isLost && steps[item.end - 1].effects.verb !== ''
     const stop = isOnTheWay ? near - turn * grid.column * 0.3 : near
     const start = isOwn && item.sent ? `M${grid.x(sender) + (reach[item.sent] ?? 6)} ${grid.y(item.sent)}H${x}` : `M${x} ${top}`
-    const kind = item.isLost ? 'track lost' : item.isCopy ? 'track copy' : 'track'
+    const isLate = item.isLate || (!isOffTrace() && promise().delayed?.includes(item.end))
+    const kind = isLate ? 'track late' : item.isLost ? 'track lost' : item.isCopy ? 'track copy' : 'track'
     lines.push(
       el('path', { class: 'halo', d: `M${x + turn * 16} ${y}H${stop - turn * 10}` }),
       el('path', { class: kind, 'data-track': `${item.sent} ${item.end} ${item.side} ${item.track}`, d: `${start}V${y - bend}q0 ${bend} ${turn * bend} ${bend}H${stop - (item.isLost ? 0 : turn * 6)}` }),
-      item.isLost
+      item.isLost && !isLate
         ? el('path', { class: 'stop', d: `M${stop - 5} ${y - 5}l10 10m0-10l-10 10` })
-        : el('path', { class: 'tip', d: `M${stop} ${y}l${-turn * 9} -4.5v9z` }))
+        : el('path', { class: isLate ? 'tip late' : 'tip', d: `M${stop} ${y}l${-turn * 9} -4.5v9z` }))
     const fate = item.isLate ? ' too late' : item.isLost ? ' lost' : ''
     const label = grid.narrow ? words : withoutFields(words, Math.abs(near - x) - 16 - widthOf(fate, 12, 600), 12)
     labels.push(labelOf(label + fate, item, near - turn * 12, turn, grid))
@@ -247,7 +251,7 @@ const STOPPED_HEIGHT = 24
 /** Return the messages that never arrive and are drawn below a step of the run that was found. */
 const stoppedAfter = (number) => (isOffTrace() ? [] : (promise().stopped ?? []).filter(([step]) => step === number))
 
-/** Return a short dashed arrow that ends in a cross for each group of messages that never arrive. */
+/** Return a short arrow that ends in mid-air for each group of messages that never arrive. */
 function stoppedOf(steps, grid) {
   return steps.flatMap(({ number }) => stoppedAfter(number).flatMap(([, sent, from, to, text, isLate], at, all) => {
     const side = place[to] >= place[from] ? 1 : -1, x = grid.x(place[from]) + side * 7, stop = x + side * 34
@@ -255,10 +259,11 @@ function stoppedOf(steps, grid) {
     const words = shorten(text, grid.width - grid.right - grid.text, 12, 600), width = widthOf(words, 12, 600)
     const hasRoom = side > 0 || stop - 10 - width >= grid.text
     const middle = hasRoom ? stop + side * (10 + width / 2) : x + 16 + width / 2
+    const fate = isLate ? 'late' : 'lost'
     return [
-      el('path', { class: 'track lost', d: `M${x} ${sent ? grid.y(sent) + 12 : 0}V${y - 7}q0 7 ${side * 7} 7H${stop}` }),
-      el('path', { class: 'stop', d: isLate ? `M${stop - side * 5} ${y - 5}l${side * 6} 5l${-side * 6} 5` : `M${stop - 5} ${y - 5}l10 10m0-10l-10 10` }),
-      el('text', { class: 'label lost', x: within(grid, middle, width), y: y + 4, 'text-anchor': 'middle' }, words),
+      el('path', { class: `track ${fate}`, d: `M${x} ${sent ? grid.y(sent) + 12 : 0}V${y - 7}q0 7 ${side * 7} 7H${stop}` }),
+      el('path', { class: `stop ${fate}`, d: isLate ? `M${stop - side * 5} ${y - 5}l${side * 6} 5l${-side * 6} 5` : `M${stop - 5} ${y - 5}l10 10m0-10l-10 10` }),
+      el('text', { class: `label ${fate}`, x: within(grid, middle, width), y: y + 4, 'text-anchor': 'middle' }, words),
     ]
   }))
 }
@@ -268,7 +273,7 @@ function labelOf(whole, item, near, turn, grid) {
   const size = grid.narrow ? 11 : 12, weight = item.isLost ? 600 : 400
   const words = shorten(whole, grid.width - grid.right - grid.text, size, weight)
   const width = widthOf(words, size, weight), y = grid.y(item.end)
-  const kind = item.isLost ? 'label lost' : 'label'
+  const kind = item.isLate ? 'label late' : item.isLost ? 'label lost' : 'label'
   const room = grid.column - Math.abs(grid.x(place[data.messages[item.message][1]]) - near) - 8
   if (width < room) return el('text', { class: kind, x: near, y: y - (item.isLost ? 10 : 6), 'text-anchor': turn > 0 ? 'end' : 'start' }, words)
   const middle = near - turn * Math.min(width / 2, grid.column / 2)

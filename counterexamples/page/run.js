@@ -41,15 +41,18 @@ function localOf(state, at) {
   return { word, tone, values }
 }
 
-/** Return the states that the reader's run visits, and its steps. */
+/** Return what happens after the run that was found, if it ends in a trap: each step's index and description. */
+const continuation = () => (isOffTrace() ? [] : promise().continuation ?? [])
+
+/** Return the states that the reader's run visits, and its steps, followed by those of its continuation. */
 function currentRun() {
   let here = stateOf(promise().start)
   const visited = [here], steps = []
-  for (const edge of taken) {
+  for (const [edge, story] of [...taken.map((edge) => [edge]), ...continuation()]) {
     const [action, target, breaks] = here.next[edge]
     const after = stateOf(target)
     if (breaks?.includes(tab)) after.distance = 0
-    steps.push({ ...actionOf(action), number: steps.length + 1, before: here, after })
+    steps.push({ ...actionOf(action), ...(story && { story }), number: steps.length + 1, before: here, after })
     visited.push(after)
     here = after
   }
@@ -98,7 +101,7 @@ const consumesFault = ({ effects, isFault }) => isFault || (effects.consumes && 
 function waysOut(visited, at) {
   if (promise().ways.length) return isOffTrace() ? [] : promise().ways[at]
   const here = visited[at]
-  if (here.distance === NEVER || !here.next) return []
+  if (at >= taken.length || here.distance === NEVER || !here.next) return []
   return here.next.filter((step, edge) => edge !== taken[at] && step[1] !== here.number && isWayOut(step))
 }
 

@@ -8,7 +8,6 @@ under the user's time limit, or if a model hangs. The causes need only the run, 
 from __future__ import annotations
 
 import math
-import re
 import time
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
@@ -18,7 +17,8 @@ import attrs
 from attrs import evolve
 
 from everyway.counterexamples.explanation import Explanation, Need
-from everyway.counterexamples.story import capitalized, told
+from everyway.counterexamples.narration import describe_variant
+from everyway.counterexamples.story import told
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check, Limits, Outcome, Statistics, Verdict
 from everyway.explorer.control.deadline import try_until
@@ -76,7 +76,7 @@ def explain(
         distances: each state's distance to a violation; see ``everyway.explorer.distance``.
         limits: see ``further_limits``. The further checks share its time.
     """
-    mistake, is_wrong = _describe_variant(model_of(check.system))
+    mistake, is_wrong = describe_variant(model_of(check.system))
     if not trace.is_violation:
         return Explanation(mistake, is_wrong)
     needs = tuple(_needs(check, verdict, trace, limits))
@@ -107,16 +107,7 @@ def _decide(check: Check, limits: Limits, deadline: float) -> tuple[tuple[Verdic
 
 def explain_variant(check: Check) -> Explanation:
     """Return the part of an explanation that needs no further checks: how the variant differs from its protocol."""
-    return Explanation(*_describe_variant(model_of(check.system)))
-
-
-def _describe_variant(model: Any) -> tuple[str, bool]:
-    """Return how a variant differs from its protocol, and whether it is known to be wrong."""
-    if not isinstance(model, Model) or not type(model).variant:
-        return "", False
-    words = " ".join((type(model).__doc__ or "").split("\n\n")[0].replace("``", "").split())
-    wrong = re.match(r"Wrong(?: \([^)]*\))?[:,]? ", words)
-    return capitalized(words[wrong.end() :] if wrong else words), wrong is not None
+    return Explanation(*describe_variant(model_of(check.system)))
 
 
 def _ways_out(

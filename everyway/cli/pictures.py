@@ -128,13 +128,12 @@ def save_trace_pictures(check: Check, trace: Trace | None, options: PictureOptio
 def _save_graph(check: Check, trace: Trace | None, path: Path, theme: ThemeName) -> list[str]:
     """Save the whole state space if it is small, and otherwise the states of the run."""
     from everyway.counterexamples.drawing.run_graph_svg import save_run_graph
-    from everyway.counterexamples.drawing.stategraph import MAX_PIXELS, NotDrawable, save_graph
+    from everyway.counterexamples.drawing.stategraph import NotDrawable, save_graph
     from everyway.reports.state_space import whole_space
 
     try:
         graph = whole_space(check, trace)
-        has_counterexample = trace is not None and trace.is_violation
-        save_graph(graph, path, theme, max_pixels=MAX_PIXELS if has_counterexample else math.inf)
+        save_graph(graph, path, theme)
     except NotDrawable as reason:
         if trace is None:
             typer.echo(printable(f"nothing to draw: there is no counterexample, and {reason}."), err=True)

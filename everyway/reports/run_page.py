@@ -15,7 +15,8 @@ from attrs import frozen
 from everyway.api.explanation import fault_margins
 from everyway.api.report import Report
 from everyway.counterexamples.abbreviations import abbreviate
-from everyway.counterexamples.drawing.annotations import describe_continuation, step_notes
+from everyway.counterexamples.continuation import continued
+from everyway.counterexamples.drawing.annotations import CONTINUATION_HEADING, describe_ending, step_notes
 from everyway.counterexamples.drawing.layout import writes_heading
 from everyway.counterexamples.explanation import (
     Explanation,
@@ -26,7 +27,7 @@ from everyway.counterexamples.explanation import (
 from everyway.counterexamples.folding import describe_fold, folds
 from everyway.counterexamples.page import Space, as_html
 from everyway.counterexamples.recording import messages_of
-from everyway.counterexamples.stopped import dangling_messages
+from everyway.counterexamples.stopped import dangling_messages, delayed_messages
 from everyway.counterexamples.story import capitalized, told
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Outcome, Verdict
@@ -77,7 +78,7 @@ def page_data(report: Report, *, command: str = "") -> tuple[dict[str, Any], Spa
     start = space.add(next(iter(report.system.initial())))
     for run in runs:
         if run.trace is not None:
-            for state in run.trace.states:
+            for state in continued(run.trace).states:
                 space.add(state)
     if report.check.timing is None:
         seconds = 0.25 * report.patience
@@ -105,6 +106,7 @@ def page_data(report: Report, *, command: str = "") -> tuple[dict[str, Any], Spa
         if isinstance(report.system, System)
         else [],
         "writesHeading": writes_heading(run.trace for run in runs if run.trace is not None),
+        "continuationHeading": CONTINUATION_HEADING,
         "tabs": tabs,
         "chosen": 0 if shown is None else report.verdicts.index(shown),
         **tables,
@@ -126,7 +128,7 @@ def _space(report: Report, runs: Sequence[_Run]) -> Space:
         tones.update(report.system.protocol.tones)
     shown = report.shown()
     for run in sorted(runs, key=lambda run: run.verdict is not shown):  # match the colours of the diagram
-        for word, tone in run.trace.tones.items() if run.trace is not None else ():
+        for word, tone in continued(run.trace).tones.items() if run.trace is not None else ():
             tones.setdefault(word, tone)
     names = tuple(initial_nodes(report.system))
 
@@ -226,21 +228,26 @@ class _Run:
         }
         if trace is None:
             return values
-        notes = step_notes(trace)
+        notes, whole = step_notes(trace), continued(trace)
         values |= {
             "start": space.add(trace.states[0]),
             "taken": [_edge(space, trace, number) for number in range(len(trace.steps))],
             "loop": trace.loop,
             "notes": trace.notes,
             "stepNotes": notes,
-            "continuation": list(describe_continuation(trace)),
+            "continuation": [
+                [_edge(space, whole, step.number - 1), step.description]
+                for step in whole.steps[len(trace.steps) :]
+            ],
+            "ending": describe_ending(trace) if trace.continuation else "",
+            "delayed": [message.delivered_by for message in delayed_messages(trace)],
             "rings": [[number, trace.steps[number - 1].node or ""] for number in sorted(notes)],
             "blamedWrites": [
                 trace.blamed_edits(step.number) + trace.blamed_writes(step.number) for step in trace.steps
             ],
             "stopped": [
                 [group.step, group.sent, group.sender, group.receivers[0], group.text, group.is_late]
-                for group in dangling_messages(trace)
+                for group in dangling_messages(whole)
             ],
             "roles": trace.initial_roles,
             "read": sorted(trace.read),

@@ -7,7 +7,10 @@ from collections.abc import Collection, Iterator, Sequence
 from enum import Enum
 from typing import Any
 
-from everyway.counterexamples.drawing.annotations import describe_ending, step_notes
+from attrs import evolve
+
+from everyway.counterexamples.drawing.annotations import frame_of, step_notes
+from everyway.counterexamples.drawing.frame import Frame
 from everyway.counterexamples.drawing.stategraph import GraphEdge, GraphState, NotDrawable, StateGraph, Status
 from everyway.counterexamples.expressions import format_value
 from everyway.counterexamples.labels import message_label
@@ -18,7 +21,9 @@ from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check
 from everyway.explorer.shrinking.violations import ViolationTest, is_broken_by
 from everyway.explorer.verdict import Visit
+from everyway.invariants.progression import Progression
 from everyway.invariants.property import Property, PropertyKind
+from everyway.invariants.temporal import has_goal
 from everyway.language.action import is_fault
 from everyway.language.system import System
 from everyway.language.transition_system import SearchedSystem
@@ -47,7 +52,11 @@ def whole_space(check: Check, trace: Trace | None) -> StateGraph:
         promises = tuple(promise for promise in promises if promise.name == trace.property)
     try:
         space = _enumerate(SearchedSystem(check.system))
-        statuses = _statuses(check, space, promises)
+        if trace is not None and trace.loop is not None:
+            statuses = dict.fromkeys(_hopeless_states(check, space, promises[0]), Status.DOOMED)
+            statuses.update(dict.fromkeys(trace.states[trace.loop :], Status.BAD))
+        else:
+            statuses = _statuses(check, space, promises)
     except NotDrawable:
         raise
     except Exception as error:  # the model's code runs here, also in states that the search has not visited
@@ -63,9 +72,10 @@ def whole_space(check: Check, trace: Trace | None) -> StateGraph:
     conditions = check.system.conditions if isinstance(check.system, System) else ""
     legend = " ".join(_legend(trace, set(statuses.values())))
     if trace is None or not trace.is_violation:
-        return StateGraph(scope, (legend, conditions), states, edges)
-    footer = " · ".join(filter(None, (scope, conditions)))
-    return StateGraph(trace.title, (trace.promise, *trace.notes, legend, footer), states, edges)
+        return StateGraph(Frame(scope, notes=(legend,), scope=conditions, is_violation=None), states, edges)
+    frame = frame_of(trace)
+    frame = evolve(frame, notes=(*frame.notes, legend), scope=f"{scope} · {trace.summary}")
+    return StateGraph(frame, states, edges)
 
 
 def _enumerate(system: SearchedSystem) -> _Space:
@@ -118,6 +128,34 @@ def _statuses(check: Check, space: _Space, promises: Sequence[Property]) -> dict
     while doomed := [state for state in space if state not in found and is_doomed(state)]:
         found.update(dict.fromkeys(doomed, Status.DOOMED))
     return found
+
+
+def _hopeless_states(check: Check, space: _Space, promise: Property) -> set[Any]:
+    """Return the states through which no run keeps a temporal promise; none unless it has a single goal.
+
+    What a run still owes depends on its past, so this searches pairs of a state and the remaining formula. A run that
+    keeps such a promise passes, again and again, a pair in which it could stay for ever. A state is hopeless if none of
+    its pairs leads to one.
+    """
+    if not has_goal(promise):
+        return set()
+    system, progression = SearchedSystem(check.system), Progression(promise.formula)
+    successors: dict[tuple[Any, int], list[tuple[Any, int]]] = {}
+    hopeful = set()
+    queue = [(state, 0) for state in system.initial()]
+    for pair in queue:  # the list grows
+        if pair in successors:
+            continue
+        state, remaining = pair
+        true_atoms = frozenset(atom for atom in promise.formula.atoms() if atom.judge(state) is None)
+        remaining, can_stay = progression.step(remaining, true_atoms)
+        if can_stay or system.is_pruned(state):
+            hopeful.add(pair)
+        successors[pair] = [(after, remaining) for _, after in space[state]]
+        queue += successors[pair]
+    while found := {pair for pair, later in successors.items() if hopeful.intersection(later)} - hopeful:
+        hopeful |= found
+    return set(space) - {state for state, _ in hopeful}
 
 
 def _edges(check: Check, space: _Space, trace: Trace | None) -> Iterator[GraphEdge]:
@@ -191,13 +229,12 @@ def _describe_state(state: Any, shown: Collection[Location]) -> Iterator[str]:
 def _legend(trace: Trace | None, statuses: Collection[Status]) -> Iterator[str]:
     if trace is not None and trace.steps:
         yield "Thick: the counterexample." if trace.is_violation else f"Thick: a run for “{trace.property}”."
-        if trace.loop is not None:
-            yield describe_ending(trace)
     if Status.BAD in statuses:
-        yield (
-            "Red states are stuck."
-            if trace is not None and trace.is_stuck
-            else "Red states violate a promise."
-        )
+        if trace is not None and trace.loop is not None:
+            yield "Red: where it stays for ever."
+        elif trace is not None and trace.is_stuck:
+            yield "Red states are stuck."
+        else:
+            yield "Red states violate a promise."
     if Status.DOOMED in statuses:
         yield "Amber states are doomed: every run from them leads to a violation."

@@ -12,6 +12,7 @@ from attrs import frozen
 
 from everyway.counterexamples.drawing.canvas import PAD, Canvas
 from everyway.counterexamples.drawing.converters import svg_to_png
+from everyway.counterexamples.drawing.frame import Frame
 from everyway.counterexamples.drawing.metrics import text_width, wrapped
 from everyway.counterexamples.drawing.theme import THEMES, ThemeName
 from everyway.counterexamples.render import UnknownFormat
@@ -108,7 +109,6 @@ class _Painter:
         self.columns = [_columns(pair) for pair in zip(self.state_tables.before, after, strict=True)]
 
     def paint(self) -> str:
-        canvas, theme = self.canvas, self.theme
         is_step = self.counterexample.action is not None
         inner = max((columns.total for columns in self.columns), default=0.0)
         step_width = self._step_width() if is_step else 0.0
@@ -117,14 +117,7 @@ class _Painter:
         if width < _MIN_WIDTH:
             panel += (_MIN_WIDTH - width) / (2 if is_step else 1)
             width = _MIN_WIDTH
-        room = width - 2 * PAD
-        summary = (
-            *wrapped(self.theory.about(), 12.5, room),
-            *wrapped("; ".join(self.state_tables.elements), 12.5, room),
-        )
-        headline = "not inductive" if self.obligation.part is Part.CONSECUTION else "not proved"
-        canvas.title(headline, title(self.theory), summary, is_violation=True)
-        top = 57 + 16 * len(summary) + 4
+        top = 4
         bottom = top + _HEAD + self._height() + 10
         broken = describe_violation(self.counterexample, ascii_only=True)  # fonts lack the logical symbols
         kind = "goal" if self.counterexample.conjunct in self.proof.specification.goals else "lemma"
@@ -138,21 +131,14 @@ class _Painter:
         else:
             words = f"{first}, and {last}"
             self._panel(PAD, top, panel, bottom, "a state", words, self.state_tables.before, is_broken=True)
-        y = bottom + 20
+        scope = "; ".join(self.state_tables.elements)
         if self.state_tables.empty:
             where = "both states" if is_step else "this state"
-            for line in wrapped(f"Empty in {where}: {', '.join(self.state_tables.empty)}.", 12, room):
-                canvas.text(PAD, y, line, 12, theme.soft, "start", italic=True)
-                y += 16
-        sentence = tuple(wrapped(broken.sentence, 14, room - 34, bold=True))
-        below = (
-            *wrapped(broken.formula, 12, room - 34),
-            *wrapped(reachability_note(self.obligation), 12, room - 34),
-        )
-        end = y + 20 + 18 * len(sentence) + 16 * len(below)
-        canvas.box(14, y, width - 14, end, sentence, below, is_violation=True)
-        description = f"{title(self.theory)}: {self.obligation.name}"
-        return canvas.page(description, broken.sentence, broken.formula, width, end + 14, self.theme_name)
+            scope += f" · empty in {where}: {', '.join(self.state_tables.empty)}"
+        outcome = "not inductive" if self.obligation.part is Part.CONSECUTION else "not proved"
+        notes = (broken.formula, reachability_note(self.obligation))
+        frame = Frame(f"{title(self.theory)}: {outcome}", self.theory.about(), broken.sentence, notes, scope)
+        return frame.around(self.canvas, width, bottom, self.theme_name)
 
     def _height(self) -> float:
         """Return the height of all tables together."""
@@ -250,7 +236,7 @@ class _Painter:
         """Paint the arrow between the states, with the action above it and its parameters below."""
         canvas, theme = self.canvas, self.theme
         middle = (left + right) / 2
-        canvas.line(left + 10, y, right - 10, y, theme.arrow, 2.2, ' marker-end="url(#head)"')
+        canvas.arrow(left + 10, right - 10, y, theme.arrow, 2.2)
         name = self.counterexample.action.name if self.counterexample.action else ""
         canvas.text(middle, y - 12, name, 14, theme.ink, bold=True)
         for number, words in enumerate(self._step_words()):

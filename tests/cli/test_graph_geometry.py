@@ -1,4 +1,4 @@
-"""In the state graph as Graphviz lays it out, each text belongs to one arrow, and no other comes near it."""
+"""In a state graph each text belongs to one state or arrow, and no other comes near it."""
 
 import itertools
 import math
@@ -6,16 +6,15 @@ import re
 from xml.etree import ElementTree
 
 import pytest
+from svg_boxes import SVG, rounded_boxes, words_of
 
 from everyway import System
 from everyway.counterexamples.drawing.converters import graphviz_svg
-from everyway.counterexamples.drawing.metrics import text_width
-from everyway.counterexamples.drawing.stategraph import to_graphviz
+from everyway.counterexamples.drawing.stategraph import MAX_PIXELS, size_of, to_graphviz
 from everyway.explorer import Check
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.reports.state_space import whole_space
 
-SVG = "{http://www.w3.org/2000/svg}"
 TOUCHING, CLEAR = 3.0, 5.0
 """Distances in points. The outline of an arrowhead ends before its target, by the width of the pen."""
 
@@ -61,14 +60,13 @@ def find_flaws(svg):
                     flaws.append(f"{text.text!r} overflows {name}")
         elif group.get("class") == "edge":
             heads = [point for shape in shapes[1:] for point in points_of(shape)]
-            lines.append((re.findall(r"[as]\d+", name), [*along(points_of(shapes[0])), *heads]))
-        elif group.get("class") == "cluster":
-            right = max(x for x, _ in points_of(shapes[0]))
-            for text in group.findall(f"{SVG}text"):
-                if float(text.get("x")) + text_width(text.text.strip(), 15, bold=True) > right:
-                    flaws.append(f"the title {text.text!r} is cut off")
+            points = [*along(points_of(shapes[0])), *heads]
+            reach = max(math.dist(points[0], point) for point in points)
+            lines.append((re.findall(r"[as]\d+", name), points, reach))
     assert boxes
-    for (ends, points), (name, box) in itertools.product(lines, boxes.items()):
+    for (ends, points, reach), (name, box) in itertools.product(lines, boxes.items()):
+        if name not in ends and distance(points[0], box) > reach + CLEAR:
+            continue
         gap = min(distance(point, box) for point in points)
         if name.startswith("a") and name in ends and gap > TOUCHING:
             flaws.append(f"{ends} does not reach {name}")
@@ -82,17 +80,49 @@ def find_flaws(svg):
     return flaws
 
 
+def find_flaws_in_rows(svg):
+    """Return the texts in the graph of a run that overlap, or cross the border of a state."""
+    picture = ElementTree.fromstring(svg)
+    texts = [(text, box) for text, box in words_of(picture) if text]
+    states = rounded_boxes(picture, radius=8)
+    assert len(states) > 1
+    flaws = [
+        f"{a!r} overlaps {b!r}"
+        for (a, here), (b, there) in itertools.combinations(texts, 2)
+        if here.meets(there)
+    ]
+    for (text, box), state in itertools.product(texts, states):
+        is_inside = (
+            state.left < box.left < box.right < state.right
+            and state.top < box.top < box.bottom < state.bottom
+        )
+        if box.meets(state) and not is_inside:
+            flaws.append(f"{text!r} crosses the border of a state")
+    return flaws
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "arguments",
+    ("arguments", "find"),
     [
-        "2pc --crashes 1:C --participants 1",
-        "3pc --crashes 0 --participants 1",
+        ("2pc --crashes 1", find_flaws_in_rows),
+        ("3pc --partitions 1 --property agreement", find_flaws_in_rows),
+        ("job-table --variant read-then-write", find_flaws_in_rows),
+        ("election --crashes 0", find_flaws_in_rows),
+        ("leader-workers --crashes 1", find_flaws_in_rows),
+        ("duel --crashes 0", find_flaws),
+        ("2pc --crashes 0", find_flaws),
+        ("2pc --crashes 1:C --participants 1", find_flaws),
+        ("3pc --crashes 0 --participants 1", find_flaws),
     ],
 )
-def test_the_graph_of_a_library_model(arguments, everyway, tmp_path):
+def test_the_graph_of_a_library_model(arguments, find, everyway, tmp_path):
     everyway("check", *arguments.split(), "--graph", tmp_path / "graph.svg")
-    assert find_flaws((tmp_path / "graph.svg").read_text(encoding="utf-8")) == []
+    svg = (tmp_path / "graph.svg").read_text(encoding="utf-8")
+    assert find(svg) == []
+    width, height = size_of(svg)
+    assert max(width, height) <= MAX_PIXELS
+    assert [text for text, box in words_of(ElementTree.fromstring(svg)) if box.right > width] == []
 
 
 class Ring:

@@ -6,7 +6,6 @@ import itertools
 from xml.etree import ElementTree
 
 import pytest
-from attrs import frozen
 from sample_traces import (
     SAMPLES,
     broken_at_the_start,
@@ -16,9 +15,9 @@ from sample_traces import (
     three_phase_commit,
 )
 from script import Script
+from svg_boxes import Box, rounded_boxes, words_of
 
 from everyway.counterexamples.drawing.layout import (
-    CHIP_HEIGHT,
     LINE_HEIGHT,
     ROW_HEIGHT,
     STOPPED_HEIGHT,
@@ -26,43 +25,12 @@ from everyway.counterexamples.drawing.layout import (
     lay_out,
     routes,
 )
-from everyway.counterexamples.drawing.metrics import text_width
 from everyway.counterexamples.drawing.svg import to_svg
 from everyway.counterexamples.trace import Trace
 
-SVG = "{http://www.w3.org/2000/svg}"
-
-
-@frozen
-class Box:
-    left: float
-    top: float
-    right: float
-    bottom: float
-
-    def meets(self, other: Box) -> bool:
-        across = self.left < other.right and other.left < self.right
-        return across and self.top < other.bottom and other.top < self.bottom
-
-
-def words_of(picture: ElementTree.Element) -> list[tuple[str, Box]]:
-    found = []
-    for text in picture.iter(f"{SVG}text"):
-        words, size = "".join(text.itertext()), float(text.get("font-size", 0))
-        width = text_width(words, size, bold=text.get("font-weight") == "bold")
-        share = {"start": 0.0, "middle": 0.5, "end": 1.0}[text.get("text-anchor", "start")]
-        left, base = float(text.get("x", 0)) - width * share, float(text.get("y", 0))
-        found.append((words, Box(left, base - size * 0.7, left + width, base)))
-    return found
-
 
 def chips_of(picture: ElementTree.Element) -> list[Box]:
-    found = []
-    for chip in picture.iter(f"{SVG}rect"):
-        x, y, width, height = (float(chip.get(name, 0)) for name in ("x", "y", "width", "height"))
-        if height == CHIP_HEIGHT:
-            found.append(Box(x, y, x + width, y + height))
-    return found
+    return rounded_boxes(picture, radius=7)
 
 
 @pytest.mark.parametrize("name", SAMPLES)

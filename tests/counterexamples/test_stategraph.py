@@ -7,8 +7,9 @@ import shutil
 import pytest
 from attrs import evolve, frozen
 
-from everyway import UsageError, always, check, recoverable
+from everyway import UsageError, always, always_eventually, check, eventually, leads_to, recoverable
 from everyway.counterexamples.drawing.converters import graphviz_svg
+from everyway.counterexamples.drawing.frame import Frame
 from everyway.counterexamples.drawing.run_graph import as_state_graph, select_columns
 from everyway.counterexamples.drawing.run_graph_svg import run_graph_svg, save_run_graph
 from everyway.counterexamples.drawing.stategraph import (
@@ -67,6 +68,47 @@ def test_all_states_are_drawn_and_the_bad_and_doomed_ones_coloured(promise, colo
     assert statuses == dict.fromkeys(DOOR, Status.ORDINARY) | coloured
 
 
+class Fork:
+    """One of two roads passes the goal."""
+
+    def initial(self):
+        yield "start"
+
+    def steps(self, place):
+        roads = {"start": ["goal", "astray"], "goal": ["beyond"], "beyond": ["home"], "astray": ["lost"]}
+        return [(f"go {to}", to) for to in roads.get(place, [])]
+
+
+def at_goal(place):
+    return place == "goal"
+
+
+@pytest.mark.parametrize(
+    ("promise", "doomed"),
+    [
+        (eventually(at_goal), {"astray"}),
+        (always_eventually(at_goal), {"astray", "beyond", "home"}),
+        (leads_to(lambda place: place == "astray", at_goal, name="returns"), {"astray"}),
+    ],
+)
+def test_a_state_is_doomed_only_if_the_unreachable_goal_is_still_owed(promise, doomed):
+    report = check(Fork(), promise)
+    graph = whole_space(report.check, report.trace(report.shown()))
+    coloured = {
+        state.lines[-1]: state.status for state in graph.states if state.status is not Status.ORDINARY
+    }
+    assert coloured == dict.fromkeys(doomed, Status.DOOMED) | {"lost": Status.BAD}
+
+
+def test_the_graph_of_a_run_goes_on_into_its_trap():
+    report = check(Door(), recoverable(lambda door: door == "open", name="opens"))
+    assert as_state_graph(report.trace(report.shown())).states[-3:] == (
+        GraphState(("state = locked",)),
+        GraphState(("state = keyless",), Status.BAD),
+        GraphState(("state = rusty",), Status.BAD),
+    )
+
+
 def test_the_counterexample_is_highlighted_among_all_steps():
     assert [(edge.source, edge.target, *edge.lines, edge.is_on_run) for edge in door_graph().edges] == [
         (0, 1, "1. Close", True),
@@ -112,14 +154,14 @@ ODD = ["<b>bold</b>", "<only angles>", 'say "hi"', "back\\slash", "a & b", "&lt;
 def test_special_characters_are_drawn_literally(each_graphviz, tmp_path):
     states = tuple(GraphState((word,)) for word in ODD)
     edges = tuple(GraphEdge(index, index + 1, (word,)) for index, word in enumerate(ODD[1:]))
-    saved = save_graph(StateGraph("A <title> & more", (), states, edges), tmp_path / "odd.svg")
+    saved = save_graph(StateGraph(Frame("A <title> & more"), states, edges), tmp_path / "odd.svg")
     drawn = texts_of(saved.read_text(encoding="utf-8"))
     assert sorted(filter(None, drawn)) == sorted(["A <title> & more", *ODD, *ODD[1:]])
 
 
 @pytest.mark.parametrize("text", ["", "x" * 20_000, "word " * 4_000], ids=["empty", "word", "words"])
 def test_empty_and_very_long_texts_are_drawn(each_graphviz, tmp_path, text):
-    graph = StateGraph(text, (text,), (GraphState((text,)),), (GraphEdge(0, 0, (text,)),))
+    graph = StateGraph(Frame(text, text), (GraphState((text,)),), (GraphEdge(0, 0, (text,)),))
     saved = save_graph(graph, tmp_path / "long.svg", max_pixels=1500)
     assert saved.read_text(encoding="utf-8").count("…") == (4 if text else 0)
 
@@ -166,7 +208,7 @@ def test_a_run_shows_the_fields_that_the_promise_reads_and_folds_other_steps():
         "hours = 1",
         "hours = 2",
     ]
-    assert texts_of(run_graph_svg(trace)).count("… 12 more steps") == 2
+    assert texts_of(run_graph_svg(trace)).count("… 8 more steps") == 2
 
 
 def test_a_long_eventful_run_stays_within_4000_pixels():

@@ -3,11 +3,14 @@
 import itertools
 
 import pytest
+from attrs import frozen
 
-from everyway import check, recoverable
+from everyway import Message, Node, Protocol, check, choice, durable, never, on, recoverable
 from everyway.counterexamples.continuation import MAX_STEPS, continued
-from everyway.counterexamples.drawing.annotations import describe_ending
+from everyway.counterexamples.drawing.annotations import describe_ending, frame_of
 from everyway.counterexamples.drawing.layout import lay_out_picture
+from everyway.counterexamples.drawing.run_graph_svg import run_graph_svg
+from everyway.counterexamples.drawing.svg import to_svg
 from everyway.models.paxos import Paxos
 from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.models.two_phase_commit import TwoPhaseCommit
@@ -51,6 +54,55 @@ def test_the_message_that_a_timeout_overtook_is_drawn():
     _, trace = run_of(ThreePhaseCommit.variants()["as-noted"](), "agreement", premature=1)
     (late,) = lay_out_picture(trace).stopped
     assert (late.step, late.sender, late.receivers, late.is_late) == (8, "P2", ("C",), True)
+    assert 'stroke-dasharray="5 4"' not in to_svg(trace)  # the line of a lost message
+    assert frame_of(trace).notes[-1].startswith("This variant — As commonly taught: a yes vote")
+
+
+def test_a_witness_names_its_goal_once():
+    _, trace = run_of(TwoPhaseCommit(), "commit is possible")
+    frame = frame_of(trace)
+    assert (frame.headline, frame.promise) == ("Commit is possible", trace.description)
+
+
+class Write(Message):
+    value: int
+
+
+@frozen
+class Writer(Node):
+    sent: int = durable(0)
+
+    @choice
+    def write(self):
+        if self.sent < 2:
+            return self.become(sent=self.sent + 1).send("store", Write(self.sent + 1))
+
+
+@frozen
+class Store(Node):
+    log: tuple[int, ...] = durable(())
+
+    @on(Write)
+    def append(self, write):
+        return self.become(log=(*self.log, write.value))
+
+
+class Writes(Protocol):
+    def nodes(self):
+        return {"writer": Writer(), "store": Store()}
+
+
+def test_both_pictures_say_when_an_overtaken_message_was_sent():
+    _, trace = run_of(Writes(), never(lambda world: world["store"].log == (2, 1), name="reordered"))
+    assert to_svg(trace).count(">sent in step") == to_svg(trace).count(">sent in step 1<") == 1
+    assert "sends write value=1 to store, which is delayed until step 4" in run_graph_svg(trace)
+
+
+def test_a_run_without_a_delivery_shows_the_messages_in_flight():
+    _, trace = run_of(Writes(), never(lambda world: world["writer"].sent == 1, name="sent"))
+    assert [group.text for group in lay_out_picture(trace).stopped] == [
+        "write value=1 to store is still in flight"
+    ]
 
 
 class Chain:

@@ -6,6 +6,7 @@ import re
 from xml.etree import ElementTree
 
 import pytest
+from attrs import evolve
 from sample_traces import (
     SAMPLES,
     broken_at_the_start,
@@ -59,10 +60,11 @@ def test_losses_copies_and_undelivered_messages_are_shown() -> None:
     assert "heartbeat t1 to C is cut off" in told
 
 
-def test_the_sentence_comes_first_then_the_promise_and_the_bounds() -> None:
-    trace = three_phase_commit()
+def test_the_sentence_and_the_promise_come_first_and_the_bounds_last() -> None:
+    trace = evolve(three_phase_commit(), property="agreement", description="All decide alike.")
     told = " ".join(words(to_svg(trace)))
-    assert told.startswith(f"{trace.sentence} {trace.promise} {trace.subject} · {trace.summary}")
+    assert told.startswith(f"{trace.sentence} Agreement: All decide alike. C coordinator")
+    assert told.endswith(f"{trace.subject} · {trace.summary}")
 
 
 def test_a_violation_is_red_and_a_witness_green() -> None:

@@ -28,7 +28,7 @@ def texts(svg: str) -> list[str]:
 @pytest.mark.slow
 def test_both_states_and_the_step_are_there():
     words = texts(drawn("paxos", "adopt-any"))
-    assert words[:2] == ["not inductive", "Paxos (adopt-any)"]
+    assert words[0] == "Paxos (adopt-any): not inductive"
     assert words.count("acceptor") == words.count("ballot") == 2
     assert words.count("b1 v1") == words.count("b2 v2") / 2 == 2
     assert [word for word in words if " = b" in word or " = q1" in word or " = v" in word] == [

@@ -177,6 +177,21 @@ def test_code_variables_and_the_start_are_shown_without_overlaps(tmp_path: Path)
 
 @needs_browser
 @pytest.mark.slow
+def test_the_continuation_of_a_trap_is_drawn_and_can_be_entered(tmp_path: Path) -> None:
+    path = check(model("2pc")(), "non-blocking", crashes=1).draw(tmp_path / "trap.html")
+    with Browser() as opened:
+        opened.open(path)
+        assert opened.text("#dock .count button") == "Step 2 of 2"
+        assert opened.text(".divider + .pick .say") == "P1 times out, sends inquire to C, and keeps waiting"
+        assert "inquire to C never arrives" in opened("document.getElementById('picture').textContent")
+        assert opened(OVERLAPS) == []
+        opened("document.querySelector('.divider + .pick').click()")
+        assert opened.text("#dock .count button") == "Step 3 of 3"
+        assert opened.errors == []
+
+
+@needs_browser
+@pytest.mark.slow
 def test_each_row_shows_the_changed_shared_variables(tmp_path: Path) -> None:
     path = tmp_path / "jobs.html"
     path.write_text(run_page(check(model("job-table").variants()["read-then-write"]())), encoding="utf-8")
@@ -188,7 +203,7 @@ def test_each_row_shows_the_changed_shared_variables(tmp_path: Path) -> None:
             "2",
             "doing[W2]",
             "1",
-            "none",
+            "None",
         ]
         assert opened.errors == []
 
