@@ -308,8 +308,8 @@ class Trace:
     """The names of the fields and variables that the property read."""
     lead: str = field(default="", kw_only=True)
     """If ``sentence`` only lists values: the words that make it a sentence, e.g. "Agreement is violated"."""
-    description: str = field(default="", kw_only=True)
-    """The property's own description, if it has one."""
+    description: str | None = field(default=None, kw_only=True)
+    """The property's own description, which may be empty; None if the run was not made from a property."""
     variant: str = field(default="", kw_only=True)
     """If the model is a variant: how it differs from its protocol, from its docstring."""
     requests: Any = field(default=None, kw_only=True)

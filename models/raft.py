@@ -414,7 +414,7 @@ class CredulousServer(Server):
 
 @by_default(terms=1, entries=0)
 class AsNoted(Raft):
-    """As commonly taught: every reply counts as a vote, so one server can elect two candidates in one term."""
+    """As commonly taught: every reply is a vote, so a server can vote for two candidates in one term."""
 
     variant = "as-noted"
     server_class = CredulousServer

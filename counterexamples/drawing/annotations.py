@@ -9,6 +9,7 @@ from everyway.counterexamples.narration import format_steps
 from everyway.counterexamples.stopped import dangling_messages
 from everyway.counterexamples.story import capitalized
 from everyway.counterexamples.trace import Trace
+from everyway.support.naming import enumerated
 
 from .frame import Frame
 
@@ -19,7 +20,7 @@ def step_notes(trace: Trace) -> dict[int, str]:
     """Return the note of each step that pictures mark, by step number."""
     notes = {cause.step: f"Cause: {cause.text}." for cause in (*trace.obstacles, *trace.root_causes)}
     last = len(trace.steps)
-    if trace.is_violation and trace.loop is None and last:
+    if trace.is_violation and trace.loop is None and last and (trace.blamed or trace.is_stuck):
         effect = "Stuck from here on." if trace.is_stuck else "This step breaks the promise."
         notes[last] = f"{notes[last]} {effect}" if last in notes else effect
     return notes
@@ -28,6 +29,12 @@ def step_notes(trace: Trace) -> dict[int, str]:
 def frame_of(trace: Trace) -> Frame:
     """Return the texts around a picture of a run. The name of the promise appears once."""
     name = capitalized(trace.property)
+    # The summary begins with the number of steps, which does not count a continuation.
+    scope = f"{trace.subject} · {'stuck after ' if trace.continuation else ''}{trace.summary}"
+    if trace.description is None:  # such as a run that explains logs
+        return Frame(
+            trace.title, trace.promise, describe_ending(trace), trace.notes, scope, trace.is_violation
+        )
     headline, promise, ending, notes = trace.title, trace.description, describe_ending(trace), trace.notes
     if trace.is_violation and trace.lead:  # the sentence only lists values, which belong below the last step
         headline = trace.lead
@@ -39,7 +46,9 @@ def frame_of(trace: Trace) -> Frame:
         promise = f"{name}: {promise}" if promise else f"Promise: {trace.property}"
     if trace.variant:
         notes += (f"This variant — {trace.variant}",)
-    return Frame(headline, promise, ending, notes, f"{trace.subject} · {trace.summary}", trace.is_violation)
+    if not trace.is_violation:
+        headline += ": an example"
+    return Frame(headline, promise, ending, notes, scope, trace.is_violation)
 
 
 def describe_ending(trace: Trace) -> str:
@@ -50,7 +59,10 @@ def describe_ending(trace: Trace) -> str:
         steps = format_steps(whole.repeated[0], whole.repeated[-1]).capitalize()
         return f"{steps} for ever." + (" No other order of steps reaches the goal." if is_trap else "")
     if whole.loop is not None:
-        return "Nothing more happens: the wait never ends." if is_trap else "The run can stay here for ever."
+        if is_trap:
+            return "Nothing more happens: the wait never ends."
+        down = [node for node in trace.initial if not trace.states[-1].is_up(node)]
+        return "The run can stay here for ever" + (f", with {enumerated(down)} down." if down else ".")
     return "The run goes on, but no order of steps reaches the goal." if is_trap else ""
 
 

@@ -18,6 +18,7 @@ from .annotations import frame_of, step_notes
 from .stategraph import GraphEdge, GraphState, StateGraph, Status
 
 MAX_COLUMNS = 9
+_MAX_LASTING_CHANGES = 2
 SAFE_TEXT = "No violation is reachable."
 
 
@@ -81,10 +82,10 @@ def _context_columns(trace: Trace, chosen: list[Column], others: list[Column]) -
         if column.owner not in described and (column.varies or (not trace.read and column.values[0]))
     ]
     if trace.is_stuck and any(step.edits for step in trace.steps):
-        # Any lasting change may be what blocks the goal, so show them all if there is room.
+        # Any lasting change may be what blocks the goal. Show the latest.
         lasting = [column for column in others if column.values[0] != column.values[-1]]
-        if len(chosen + found + lasting) <= MAX_COLUMNS:
-            found += lasting
+        lasting.sort(key=lambda column: column.values.index(column.values[-1]))
+        found += lasting[-_MAX_LASTING_CHANGES:]
     if not any(column.varies for column in chosen + found):
         found += [column for column in others if column.varies]
     return found if chosen or found else others
@@ -106,7 +107,7 @@ def _label_columns(trace: Trace) -> Iterator[Column]:
 
 def _crash_columns(trace: Trace) -> Iterator[Column]:
     for node in trace.initial:
-        yield Column(node, "", tuple("up" if world.is_up(node) else "down" for world in trace.states))
+        yield Column(node, "up/down", tuple("up" if world.is_up(node) else "down" for world in trace.states))
 
 
 def essential_states(trace: Trace) -> set[int]:

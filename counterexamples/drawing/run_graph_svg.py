@@ -13,6 +13,7 @@ from everyway.counterexamples.continuation import continued
 from everyway.counterexamples.render import save_picture
 from everyway.counterexamples.stopped import dangling_messages, delayed_messages
 from everyway.counterexamples.trace import Trace, TraceStep
+from everyway.support.naming import enumerated
 
 from .annotations import CONTINUATION_HEADING, frame_of, step_notes
 from .canvas import PAD, Canvas
@@ -93,6 +94,7 @@ class _Painter:
         )
         self.right = _LEFT + sum(widths) + spare
         self.width = self.right + (_BRANCH_GAP + _BRANCH_WIDTH if trace.way_out else 0) + PAD
+        self.text_room = self.right - _TEXT_X - _SPACING
         self.y = 0.0
 
     def _column_width(self, column: Column) -> float:
@@ -163,23 +165,23 @@ class _Painter:
         return middle
 
     def _arrow(self, steps: Sequence[TraceStep]) -> None:
-        """Paint the steps between two states. All but the last are uneventful, and so are pale."""
+        """Paint the steps between two states."""
         theme, top = self.theme, self.y
         self.y += 4
         if steps[0].number == len(self.trace.steps) + 1:
-            self._write(CONTINUATION_HEADING, theme.ink)
+            self._write(CONTINUATION_HEADING, theme.ink, bold=True)
         if len(steps) > self.max_listed:
             kept = self.max_listed // 3
             for step in steps[:kept]:
-                self._step(step, theme.soft, [])
+                self._step(step, [])
             self._write(f"… {len(steps) - 2 * kept} more steps", theme.soft)
             steps = steps[-kept:]
         *uneventful, last = steps
         for step in uneventful:
-            self._step(step, theme.soft, [])
+            self._step(step, [])
         # A change is repeated beside the step if its cell is too long to show it at a glance.
         short = [column for column in self.columns if len(self.cells[column.values[last.number]]) < 3]
-        self._step(last, theme.ink, short)
+        self._step(last, short)
         is_marked = last.number in self.notes
         if is_marked:
             lines = wrapped(self.notes[last.number], _SIZE, self.right - _TEXT_X - 14)
@@ -190,9 +192,25 @@ class _Painter:
         self.canvas.line(_ARROW_X, top, _ARROW_X, self.y - 8, colour, 2.6 if is_marked else 1.6)
         self.canvas.add(f'<path d="M{_ARROW_X} {self.y - 1:.1f}l-5 -9h10z" fill="{colour}"/>')
 
-    def _step(self, step: TraceStep, colour: str, visible: list[Column]) -> None:
-        parts = (self.times[step.number - 1], step.description, other_changes(step, visible))
-        self._write(f"{step.number}. {' · '.join(filter(None, parts))}", colour)
+    def _step(self, step: TraceStep, visible: list[Column]) -> None:
+        """Paint a step with the changes that are not ``visible``, or with its reply if that is its only effect."""
+        effect = other_changes(step, visible)
+        if (
+            step.message is not None
+            and step.sent
+            and all(change.where == "network" for change in step.changes)
+        ):
+            replies = (self.whole.messages[number] for number in step.sent)
+            labels = dict.fromkeys(f"“{reply.short_label or reply.label}”" for reply in replies)
+            effect = f"sends {enumerated(list(labels))}"
+        time = self.times[step.number - 1]
+        text = f"{step.number}. {step.description}" + (f" (at {time})" if time else "")
+        is_marked = step.number in self.notes
+        if effect and text_width(f"{text} · {effect}", _SIZE, bold=is_marked) <= self.text_room:
+            text, effect = f"{text} · {effect}", ""
+        self._write(text, self.theme.ink, bold=is_marked)
+        if effect:
+            self._write(effect, self.theme.ink, indent=_SPACING)
         amber = self.theme.tones["near"].ink
         for group in self.dangling:
             if group.step == step.number and group.messages:
@@ -200,13 +218,15 @@ class _Painter:
         for message in self.delayed:
             if message.sent_by == step.number:
                 label = message.short_label or message.label
-                text = f"sends {label} to {message.to}, which is delayed until step {message.delivered_by}"
+                text = f"sends “{label}” to {message.to}, which is delayed until step {message.delivered_by}"
                 self._write(text, amber, indent=_SPACING)
 
-    def _write(self, text: str, colour: str, indent: float = 0) -> None:
-        for row, line in enumerate(clipped(text, _SIZE, self.right - _TEXT_X - _SPACING, _MAX_CELL_LINES)):
+    def _write(self, text: str, colour: str, indent: float = 0, *, bold: bool = False) -> None:
+        for row, line in enumerate(clipped(text, _SIZE, self.text_room, _MAX_CELL_LINES, bold=bold)):
             self.y += _SPACING
-            self.canvas.text(_TEXT_X + (_SPACING if row else indent), self.y, line, _SIZE, colour, "start")
+            self.canvas.text(
+                _TEXT_X + (_SPACING if row else indent), self.y, line, _SIZE, colour, "start", bold=bold
+            )
 
     def _loop(self, top: float, bottom: float) -> None:
         colour = self.theme.fault

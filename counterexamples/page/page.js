@@ -34,11 +34,10 @@ function drawCaveats() {
 
 /** Show the explanation cards: the blamed steps, the variant, the faults needed, and the last way out. */
 function drawWhy() {
-  const { causes, obstacles = [], origins = [], lastWrites = [], observed = [], mistake, needs, spare, exit, exitIsUnknown, loop } = promise(), cards = []
+  const { causes, origins = [], lastWrites = [], observed = [], mistake, needs, spare, exit, exitIsUnknown, loop } = promise(), cards = []
   const card = (heading, ...content) => cards.push(el('div', { class: 'card' }, el('h2', {}, heading), content))
   const link = ([step, words]) => el('button', { class: 'cause', onclick: () => back(step) }, el('span', { class: 'number' }, step ? String(step) : 'start'), words)
   if (causes.length) card('Caused by', causes.map(link))
-  if (obstacles.length) card('Stuck since', obstacles.map(link))
   if (origins.length) card('Value from', origins.map(link))
   if (lastWrites.length) card('Last written by', lastWrites.map(link))
   if (observed.length) card('Observer saw', observed.map(link))

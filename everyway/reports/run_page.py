@@ -270,8 +270,7 @@ class _Run:
         heading = "The bug in this variant" if explanation.is_wrong else "This variant"
         causes, writes = causes_and_writes(trace)
         return {
-            "causes": [list(one) for one in causes],
-            "obstacles": [[fact.step, fact.text] for fact in trace.obstacles],
+            "causes": sorted([*causes, *((fact.step, fact.text) for fact in trace.obstacles)]),
             "origins": [[origin.step, origin.text] for origin in trace.origins],
             "lastWrites": [list(one) for one in writes],
             "observed": [list(step) for step in observed_steps(trace)],

@@ -48,6 +48,7 @@ def test_only_the_cause_and_the_breaking_step_are_marked():
     layout = lay_out_picture(trace)
     assert layout.notes == {6: ["Cause: the partition C | P1 P2."], 10: ["This step breaks the promise."]}
     assert [mark.row for mark in layout.marks if mark.is_blamed] == [10]
+    assert frame_of(trace).promise == "Agreement: No two nodes decide differently."
 
 
 def test_the_message_that_a_timeout_overtook_is_drawn():
@@ -61,7 +62,7 @@ def test_the_message_that_a_timeout_overtook_is_drawn():
 def test_a_witness_names_its_goal_once():
     _, trace = run_of(TwoPhaseCommit(), "commit is possible")
     frame = frame_of(trace)
-    assert (frame.headline, frame.promise) == ("Commit is possible", trace.description)
+    assert (frame.headline, frame.promise) == ("Commit is possible: an example", trace.description)
 
 
 class Write(Message):
@@ -95,7 +96,7 @@ class Writes(Protocol):
 def test_both_pictures_say_when_an_overtaken_message_was_sent():
     _, trace = run_of(Writes(), never(lambda world: world["store"].log == (2, 1), name="reordered"))
     assert to_svg(trace).count(">sent in step") == to_svg(trace).count(">sent in step 1<") == 1
-    assert "sends write value=1 to store, which is delayed until step 4" in run_graph_svg(trace)
+    assert "sends “write value=1” to store, which is delayed until step 4" in run_graph_svg(trace)
 
 
 def test_a_run_without_a_delivery_shows_the_messages_in_flight():

@@ -6,7 +6,6 @@ import re
 from xml.etree import ElementTree
 
 import pytest
-from attrs import evolve
 from sample_traces import (
     SAMPLES,
     broken_at_the_start,
@@ -61,9 +60,9 @@ def test_losses_copies_and_undelivered_messages_are_shown() -> None:
 
 
 def test_the_sentence_and_the_promise_come_first_and_the_bounds_last() -> None:
-    trace = evolve(three_phase_commit(), property="agreement", description="All decide alike.")
+    trace = three_phase_commit()
     told = " ".join(words(to_svg(trace)))
-    assert told.startswith(f"{trace.sentence} Agreement: All decide alike. C coordinator")
+    assert told.startswith(f"{trace.sentence} {trace.promise} C coordinator")
     assert told.endswith(f"{trace.subject} · {trace.summary}")
 
 

@@ -235,6 +235,16 @@ def test_the_classic_counterexamples_have_the_commands_of_their_pictures() -> No
 
 
 @pytest.mark.slow
+def test_a_command_that_draws_nothing_fails_the_generator(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(generator(), "PICTURES", {"stale": "check 2pc --crashes 0 -p agreement"})
+    (tmp_path / "stale.svg").touch()
+    with pytest.raises(SystemExit, match=r"did not draw stale\.svg"):
+        generator().draw_pictures(tmp_path)
+
+
+@pytest.mark.slow
 def test_the_committed_pictures_are_up_to_date(tmp_path: Path) -> None:
     generator().draw_pictures(tmp_path)
     committed = {path.name: path.read_text() for path in (ROOT / "docs" / "pictures").iterdir()}

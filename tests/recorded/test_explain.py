@@ -46,7 +46,10 @@ def test_an_unmatched_line_is_reported_and_drawn(everyway, logs, tmp_path):
     packed = max(re.findall(r"[A-Za-z0-9+/=]{200,}", page), key=len)
     data = json.loads(zlib.decompress(base64.b64decode(packed)))
     assert data["command"].startswith("everyway explain 2pc C.jsonl P1.jsonl P2.jsonl")
-    assert "Nothing explains" in (tmp_path / "run.svg").read_text()
+    picture = (tmp_path / "run.svg").read_text()
+    assert "Nothing explains" in picture
+    assert "Before it" in picture
+    assert "breaks the promise" not in picture
 
 
 def test_an_unmatched_line_is_reported_as_json(everyway, logs, tmp_path):
