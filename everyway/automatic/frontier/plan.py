@@ -30,7 +30,7 @@ VERDICT_WORK, CELL_WORK = 20.0, 4.0
 MIN_SLICE_WORK, MAX_SLICE_WORK = 0.5, 2.0
 """All other checks get one *slice*: the work that the first stage has taken, within these bounds."""
 EXPECTED_GROWTH = 4
-"""The next level of an axis is tried only if this multiple of the work of the last one fits into a slice."""
+"""The factor by which more faults are expected to increase the work of a check."""
 PROBES, PROBE_WORK = 2, 0.7
 DEEP_ATTEMPTS, DEEP_WORK = 11, 4.5
 """The number of novelty searches before and after the complete checks, and the most work of each."""
@@ -163,11 +163,11 @@ class Plan:
             yield from self._novelty_attempts(PROBES, PROBE_WORK)
 
     def _reduce_all_faults(self) -> Batches:
-        default = self._space.default
-        yield [
-            *self._reduced([default], self._reduced_work(VERDICT_WORK)),
-            *self._reduced(self._with_all_faults(default), self._reduced_work(CELL_WORK)),
-        ]
+        default, used_before = self._space.default, self._budget.used
+        yield self._reduced([default], self._reduced_work(VERDICT_WORK))
+        expected = EXPECTED_GROWTH * (self._budget.used - used_before) / self._scale
+        limit = expected if CELL_WORK < expected <= VERDICT_WORK else CELL_WORK
+        yield self._reduced(self._with_all_faults(default), self._reduced_work(limit))
 
     def _sample_pairs(self) -> Batches:
         pairs = [
@@ -221,8 +221,12 @@ class Plan:
         while axes := [axis for axis in axes if axis.usual + by <= axis.highest]:
             for axis in axes:
                 config = self._raised(axis, by)
-                yield self._reduced(self._with_all_faults(config), self._slice)
-                yield [*self._reduced([config], self._slice), *self._explicit([config], self._slice)]
+                limit = self._reduced_work(CELL_WORK)
+                yield self._reduced([config], limit)
+                yield [
+                    *self._reduced(self._with_all_faults(config), self._slice),
+                    *self._explicit([config], self._slice),
+                ]
             for axis in axes:
                 singles = [tuple(map(max, self._raised(axis, by), single)) for single in self._singles]
                 yield self._reduced(singles, self._slice / 2)

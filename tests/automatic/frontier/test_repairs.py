@@ -121,10 +121,10 @@ def test_a_job_that_a_crash_really_loses_is_a_bug(protocol, faults):
     "budgets", [{"crashes": 1, "restarts": 0}, {"faults": Faults(crashes=2, restarts=1)}]
 )
 def test_a_given_number_of_restarts_is_kept_although_they_are_fair(budgets):
-    found = climb(FairJob(), ew.eventually(done), stop_at_bug=True, **budgets)
+    found = ew.climb(FairJob(), ew.eventually(done), max_work=0.01, workers=1, **budgets)
     assert found.check.system.faults == (budgets.get("faults") or Faults(**budgets))
     assert found.outcome is Outcome.VIOLATED
-    assert "fair-repairs" not in codes(found)
+    assert not found["done"].relies_on_restarts
 
 
 def test_an_assertion_obeys_fair_restarts_if_its_budget_has_enough():

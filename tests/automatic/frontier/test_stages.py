@@ -129,4 +129,4 @@ def test_all_faults_are_tried_at_once_although_fewer_have_infinitely_many_states
 @pytest.mark.usefixtures("small_limits", "without_reduced_search")
 def test_an_undecided_cell_names_the_link_that_keeps_growing(monkeypatch):
     monkeypatch.setattr(undecided, "GROWTH_SECONDS", math.inf)
-    assert undecided_faults(search(Rounds(), 1)) == ["partitions: kept growing"]
+    assert undecided_faults(search(Rounds(), 1)) == ["partitions: messages to B kept growing"]
