@@ -21,7 +21,7 @@ from .configurations import Configuration, is_unlimited
 from .evidence import Evidence
 from .inference import free_faults
 from .novelty_bounds import Bounds, choose_bounds
-from .novelty_schedule import Schedule
+from .novelty_schedule import FIRST_WORK, Schedule
 from .requests import History, Request
 from .work import DEFAULT_WORK, WorkBudget, work_of
 
@@ -32,7 +32,7 @@ MIN_SLICE_WORK, MAX_SLICE_WORK = 0.5, 2.0
 EXPECTED_GROWTH = 4
 """The factor by which more faults are expected to increase the work of a check."""
 PROBES, PROBE_WORK = 2, 0.7
-DEEP_ATTEMPTS, DEEP_WORK = 11, 4.5
+DEEP_ATTEMPTS, DEEP_WORK = 11, FIRST_WORK
 """The number of novelty searches before and after the complete checks, and the most work of each."""
 LARGE_MODEL_WORK = 7.0
 """A model whose table has taken this much gets the whole deep search. A cheaper one gets fewer, shorter attempts."""
