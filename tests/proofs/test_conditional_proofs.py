@@ -84,7 +84,7 @@ def test_a_conditional_proof_has_its_own_mark_and_lists_all_lines(everyway, mode
     result = everyway("prove", model())
     assert result.exit_code == 0
     assert (
-        "~ positive proved for entries ≥ 1, without lemmas, unless line 13, 14, 15, 16, 17 or 18 raises (log.py)"
+        "~ positive proved for entries ≥ 1, without lemmas, unless line 14, 15, 16, 17, 18 or 19 raises (log.py)"
         in " ".join(result.output.split())
     )
 

@@ -155,10 +155,7 @@ class Validating(Host):
 
 
 def test_a_validator_that_may_reject_a_value_is_refused():
-    assert (
-        "Validating.total, a field with a converter, a validator"
-        in attempt(party(host_class=Validating)).reason
-    )
+    assert "Validating.total, a field with a validator" in attempt(party(host_class=Validating)).reason
 
 
 @frozen

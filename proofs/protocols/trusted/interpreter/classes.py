@@ -31,7 +31,6 @@ _HARMLESS = (*_ORDER, *CHECKS, *_FORMATTING, *_COPYING, *_OF_THE_CLASS)
 """Prefixes of the special methods whose results the interpreter does not assume: it calls them, or allows any."""
 _TOTAL_ON_UNKNOWNS = ("__eq__", "__ne__", "__bool__", "__len__")
 """The special methods behind the operations that are taken never to raise for an unknown value."""
-_ODD_FIELD = "a field with a converter, a validator, an alias, a property, init=False, or its own equality"
 _TYPE_CHECK: Any = type(attrs.validators.instance_of(object))
 
 
@@ -139,17 +138,27 @@ def field_values(record: object) -> dict[str, Any]:
     return {name: getattr(record, name) for name in fields}
 
 
-def _is_plain(cls: type, field: Any) -> bool:
-    """Return whether a field stores its argument as it is, and takes part in equality."""
+def _special_feature(cls: type, field: Any) -> str | None:
+    """Return why a field may not store its argument as it is, or not take part in equality."""
+    features = {
+        "a property": isinstance(inspect.getattr_static(cls, field.name, None), property),
+        "init=False": not field.init,
+    }
     if isinstance(field, dataclasses.Field):
-        return field.compare and field.init
-    validator = field.validator
-    if validator is not None and type(validator) is not _TYPE_CHECK:
-        checks_a_range = issubclass(cls, Model) and validator.__module__.startswith("everyway.")
-        if not checks_a_range:  # the theorem covers only that range
-            return False
-    is_changed = field.converter or field.eq_key or field.alias != field.name
-    return bool(field.eq and field.init and not is_changed)
+        features["compare=False"] = not field.compare
+    else:
+        features["a converter"] = field.converter is not None
+        features["a validator"] = not _is_known_validator(cls, field.validator)
+        features["an alias"] = field.alias != field.name
+        features["its own equality"] = not field.eq or field.eq_key is not None
+    return next((name for name, is_present in features.items() if is_present), None)
+
+
+def _is_known_validator(cls: type, validator: Any) -> bool:
+    if validator is None or type(validator) is _TYPE_CHECK:
+        return True
+    # This one checks the range of a parameter, and the theorem covers only that range.
+    return issubclass(cls, Model) and validator.__module__.startswith("everyway.")
 
 
 @per_class
@@ -160,8 +169,8 @@ def fields_of(cls: Any) -> tuple[str, ...]:
         return tuple(cls._fields)
     fields: Any = attrs.fields if attrs.has(cls) else dataclasses.fields
     for field in fields(cls):
-        if not _is_plain(cls, field) or isinstance(inspect.getattr_static(cls, field.name, None), property):
-            raise refusal_at(cls, f"{cls.__name__}.{field.name}, {_ODD_FIELD}")
+        if feature := _special_feature(cls, field):
+            raise refusal_at(cls, f"{cls.__name__}.{field.name}, a field with {feature}")
     if not issubclass(cls, Model):  # a protocol is never built or compared by the model's code
         for name in ("__eq__", "__init__"):
             owner = next(base for base in cls.__mro__ if name in vars(base))

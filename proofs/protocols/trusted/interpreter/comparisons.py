@@ -197,7 +197,7 @@ class Comparisons:
     def enumerated(self, bag: Bag) -> Bag:
         """Return the pairs of a position and a member."""
         if bag.length is None:
-            why = "a position in a collection without order"
+            why = "a position in a filtered or unordered collection"
             return bag.each(lambda member: (self.paths.unknown(why, of_type=int), member))
         pairs = (source.of((values.scalar(source.position), source.value)) for source in bag.generators)
         return Bag(list, tuple(pairs), bag.length)

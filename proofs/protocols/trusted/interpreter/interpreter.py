@@ -104,7 +104,8 @@ class Interpreter:
             result = jump.value
         finally:
             self._stack.pop()
-        self.paths.line = line_of_call
+        if self._stack:  # otherwise the result is stored next, and messages about it name the `return`
+            self.paths.line = line_of_call
         if not is_generator(definition):
             return result
         if result is not None:  # that is an error in a handler
