@@ -310,7 +310,7 @@ def test_a_request_under_a_lock_of_multiprocessing_is_refused_and_leaves_it_free
         with lock:
             increment()
 
-    with pytest.raises(UnsupportedError, match="a sends a request while it holds a lock or semaphore"):
+    with pytest.raises(UnsupportedError, match=r"a sends a request \(\S+\.py:\d+\) while it holds a lock"):
         live.explore(both(locked), on=1)
     assert lock.acquire(False)
 

@@ -367,7 +367,7 @@ def test_a_remedy_fits_the_rows_the_serial_orders_and_the_code(tmp_path_factory)
         "the check."
     )
     condition = (
-        "Before any other effect, use an atomic update with the old {} in its WHERE, and go on only if it changed a "
+        "Before any other effect, use an atomic update with the old `{}` in its WHERE, and go on only if it changed a "
         "row (otherwise read it again)"
     )
     assert {finding["table"]: finding["remedy"] for finding in run.report["findings"]} == {

@@ -203,9 +203,11 @@ class Child:
         if self._background:
             self._background.note_request()
         if self._semaphores.release_blocking():
+            frames = source_lines.user_frames()
+            place = f" ({source_lines.user_line(frames[0])})" if frames else ""
             reason = (
-                f"{self._launch.name} sends a request while it holds a lock or semaphore of multiprocessing. Waits for "
-                f"these cannot be scheduled. Use a lock in PostgreSQL or Redis, or fcntl.flock()."
+                f"{self._launch.name} sends a request{place} while it holds a lock or semaphore of multiprocessing. "
+                f"Waits for these cannot be scheduled. Use a lock in PostgreSQL or Redis, or fcntl.flock()."
             )
             self._end(Ending(Exit.UNSUPPORTED, reason))
         if misuse := self._shared_memory_misuse():

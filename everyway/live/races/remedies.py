@@ -142,7 +142,7 @@ class Remedies:
             ).lstrip()
         else:
             remedy = (
-                f"Before any other effect, use an atomic update with the old {column} in its WHERE, and go on only if "
+                f"Before any other effect, use an atomic update with the old `{column}` in its WHERE, and go on only if "
                 "it changed a row (otherwise read it again)"
             )
         if read.locks:
