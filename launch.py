@@ -38,25 +38,20 @@ STATE = "everyway-launcher.json"
 BUILD_INPUTS = ("pyproject.toml", "setup.py", "explorer/*/*.[ch]", "everyway/live/shim.c")
 """Patterns of the files that the installation depends on."""
 MAX_TEST_PROCESSES = 8
-OTHER_SUITES = (
-    # The parts outside the core. The tests in examples/ show most of them at work.
-    "tests/claims",
-    "tests/code",
-    "tests/live",
-    "tests/models",
-    "tests/proofs",
-    "tests/recorded",
-    # Comparisons with single checks, oracles, published figures, earlier releases and the manual.
-    "tests/automatic/frontier",
-    "tests/compat",
-    "tests/manual",
-    "tests/oracle",
-    "tests/published",
-    "tests/test_benchmarks.py",
-    "tests/test_frontiers.py",
-    "tests/test_state_counts.py",
+CORE_TESTS = (
+    "tests/test_classics.py",
+    "tests/language",
+    "tests/invariants",
+    "tests/explorer/test_reference.py",
+    "tests/explorer/test_engine.py",
+    "tests/explorer/test_recoverability.py",
+    "tests/counterexamples",
+    "tests/cli/test_summary.py",
+    "tests/inspection",
+    "tests/pytest_plugin",
+    "examples",
 )
-"""The tests that run only when named, and in CI."""
+"""What `test` runs unless files are named: each step from a model to its report. CI runs all other tests too."""
 
 
 class SetupError(Exception):
@@ -268,11 +263,10 @@ def execute(command: list[str]) -> int:
 
 
 def core_test_options() -> list[str]:
-    """Return pytest's options for the core tests: those that are not marked slow, outside the other suites."""
+    """Return pytest's options for the core tests that are not marked slow."""
     # `-n auto` would count physical cores, including those that this process may not use.
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
-    ignored = [f"--ignore={path}" for path in OTHER_SUITES]
-    return ["-n", str(min(cores, MAX_TEST_PROCESSES)), "-m", "not slow", *ignored]
+    return ["-n", str(min(cores, MAX_TEST_PROCESSES)), "-m", "not slow", *CORE_TESTS]
 
 
 def main(arguments: list[str]) -> int:
