@@ -142,8 +142,8 @@ class Remedies:
             ).lstrip()
         else:
             remedy = (
-                f"Before any other effect, use an atomic update with the old `{column}` in its WHERE, and go on only if "
-                "it changed a row (otherwise read it again)"
+                f"Before any other effect, use an atomic update with the old `{column}` in its WHERE, and go on only "
+                "if it changed a row (otherwise read it again)"
             )
         if read.locks:
             return f"{remedy}. {self._for_stale_read(conflict, read)}".rstrip()
