@@ -119,6 +119,7 @@ typedef struct {
   int32_t run, then, put, puts, awaits;
   _Bool is_fault, is_repair, is_cut, writes, may_sleep;
   _Bool is_skipped[2]; /* Whether its list is only counted: [0] if the source is awake, [1] if it sleeps. */
+  _Bool is_optional, only_continues;
 } Move;
 
 /* The table entries that a loop found missing, possibly with duplicates. */
@@ -221,7 +222,7 @@ INLINE void follow(const Tables *restrict tables, Steps *restrict steps, Origin 
     if (move->then) {
       int32_t next = list_of(tables, tables->lookups + move->then, row, from.at, words);
       if (!next) continue;
-      /* As in `take`. On a set network, most deliveries end here. */
+      /* As in `take_list`. */
       const _Bool *is_skipped = tables->moves[next].is_skipped, is_same = is_equal(row, from.row, words);
       if (steps->skipped && is_skipped[from.sleeps] && (is_same | from.sleeps)) {
         steps->skipped[next] += from.counts;
@@ -255,19 +256,34 @@ typedef struct {
   int32_t source, list;
 } Offer;
 
+/* Take a list of moves out of a state, or only count it; return whether it was counted and changes the state. */
+INLINE _Bool take_list(const Tables *restrict tables, Steps *restrict steps, Origin from, int32_t list,
+                       int64_t *after, int64_t words) {
+  const _Bool *is_skipped = tables->moves[list].is_skipped;
+  if (is_skipped[from.sleeps] && steps->skipped) {
+    steps->skipped[list] += from.counts;
+    return !is_skipped[0];
+  }
+  follow(tables, steps, from, from.row, list, after, words);
+  return 0;
+}
+
 /* Take the lists of moves that the sources offer in a state. If `asleep` is given, most are only counted. */
 INLINE void take(const Tables *restrict tables, Steps *restrict steps, Origin from, const Offer *offers,
                  int64_t count, const _Bool *asleep, int64_t *after, int64_t words) {
   _Bool is_busy = 0;
   for (const Offer *offer = offers; offer < offers + count; offer++) {
-    int32_t list = offer->list;
+    const Move *move = tables->moves + offer->list;
     from.source = offer->source;
     from.sleeps = asleep && asleep[from.source];
-    if (asleep && tables->moves[list].is_skipped[from.sleeps]) {
-      steps->skipped[list] += from.counts;
-      is_busy |= !tables->moves[list].is_skipped[0];
-    } else {
-      follow(tables, steps, from, from.row, list, after, words);
+    if (!move->only_continues) {
+      is_busy |= take_list(tables, steps, from, offer->list, after, words);
+      continue;
+    }
+    /* These moves, such as the deliveries of a set network, change nothing, so no row is built for them. */
+    for (const Move *end = move + move->run; move < end; move++) {
+      int32_t list = list_of(tables, tables->lookups + move->then, from.row, from.at, words);
+      if (list) is_busy |= take_list(tables, steps, from, list, after, words);
     }
   }
   if (is_busy) steps->busy[from.at] = 1;

@@ -59,11 +59,12 @@ MOVE = np.dtype(
         ("is_idle", np.bool_),  # whether it is a complete step, alone in its list, that changes nothing
         ("sleeps_alone", np.bool_),  # the same for a step that may sleep; the kernel only counts both
         ("is_optional", np.bool_),  # the kernel does not read it
+        ("only_continues", np.bool_),  # whether each move of its list changes nothing and has a ``then``
     ],
     align=True,
 )
 """The kernel's record of a ``TableMove``."""
-_pack_move = struct.Struct("=5i8?").pack
+_pack_move = struct.Struct("=5i9?3x").pack
 """Returns the bytes of a ``MOVE``; much faster than NumPy's conversion of tuples."""
 
 Query = tuple[int, int]
@@ -144,6 +145,7 @@ class TransitionTables:
         self.actions: list[Any] = [None]
         """The action of each move."""
         self._runs = [0]
+        self._only_continues = [False]
         self._evaluators: list[Callable[[int], int]] = [lambda value: 0]
         self._part_of, self._firsts = [0], [0]
         self._journaled: list[Callable[[int], object]] = []
@@ -237,12 +239,14 @@ class TransitionTables:
         if not moves:
             return 0
         first, count = len(self.move_list), len(moves)
-        if count == 1 and moves[0].then and not moves[0].changes and not moves[0].puts:
+        only_continues = all(move.then and not move.changes and not move.puts for move in moves)
+        if count == 1 and only_continues:
             return continue_with(moves[0].then)
         self.move_list += moves
         for move in moves:
             self.actions.append(move.action)
             self._runs.append(count)
+            self._only_continues.append(only_continues)
         return first
 
     # Queries.
@@ -403,7 +407,11 @@ class TransitionTables:
                 may_sleep = not is_cut and not (is_same and puts)
                 is_simple = may_sleep and run == 1 and not writes
                 flags = *fault_flags, is_cut, writes, may_sleep, is_simple and is_same, is_simple
-            records.append(_pack_move(run, then, put, len(puts), awaits, *flags, is_optional))
+            records.append(
+                _pack_move(
+                    run, then, put, len(puts), awaits, *flags, is_optional, self._only_continues[number]
+                )
+            )
             all_puts += puts
         self.moves.add(np.frombuffer(b"".join(records), MOVE))
         self.puts.add(all_puts)
