@@ -1,209 +1,151 @@
-"""Compares this version with another commit, on library models and on two models of the kinds that users write.
+"""Compares the CPU time and peak memory of whole commands with those of another checkout.
 
-    python benchmarks/suite.py --against 0c5600c
+    python benchmarks/suite.py CHECKOUT [ROW ...]
 
-Both versions are installed side by side and run in alternation. The suite measures the CPU time and peak memory of
-whole processes, including start-up, the model's own code and the search.
+The other checkout needs its own ``.venv``, which ``python3 launch.py install`` creates. The two sides of a row run in
+alternation. A ratio below 1 is in favour of this checkout. The ``reduce`` rows instead compare ``--reduce`` with no
+option, and ``spin`` prints the table of ``run.py`` for Paxos.
 """
 
 from __future__ import annotations
 
 import argparse
-import json
 import os
-import resource
+import re
 import shlex
-import signal
 import subprocess
 import sys
 import tempfile
-from collections.abc import Mapping, Sequence
-from math import exp, log
+from collections.abc import Sequence
 from pathlib import Path
 from statistics import median
+from typing import NamedTuple
 
-from attrs import evolve, frozen
-from rich.console import Console
-from rich.table import Table
-
-ROOT = Path(__file__).resolve().parent.parent
-USER_MODELS = shlex.quote(str(ROOT / "benchmarks" / "user_models.py"))
-SUITE: Mapping[str, str] = {
-    "2pc": "2pc --participants 3 --crashes 2 --losses 1",
-    "3pc": "3pc --participants 3 --crashes 1",
-    "paxos": "paxos --crashes 0",
-    "paxos, 3 proposers": "paxos --proposers 3 --learners 0",
-    "multi-paxos": "multi-paxos --crashes 0",
-    "raft": "raft --crashes 0",
-    "raft, crash and restart": "raft --crashes 1 --restarts 1",
-    "abd": "abd --crashes 0",
-    "chain-replication": "chain-replication --crashes 1:server",
-    "bully": "bully --crashes 1",
-    "paxos-commit": "paxos-commit --crashes 0",
-    "lamport-mutex": "lamport-mutex --crashes 0",
-    "pn-counter": "pn-counter --crashes 0",
-    "or-set": "or-set --crashes 0",
-    "base-store": "base-store --crashes 0",
-    "outbox": "outbox --crashes 1 --restarts 1",
-    "gray-lamport": "gray-lamport --managers 8 --no-symmetry",
-    "user's protocol": f"{USER_MODELS}:Polling --crashes 1",
-    "user's shared variables": f"{USER_MODELS}:ViewChange",
+HERE = Path(__file__).resolve().parent
+FOLDER = shlex.quote(str(HERE))
+CHECK = "-m everyway check"
+COMMANDS = {
+    "plain-2pc": f"{CHECK} 2pc --on 1",
+    "plain-3pc": f"{CHECK} 3pc --on 1",
+    "start-up": f"{CHECK} 2pc --crashes 1",
+    "raft": f"{CHECK} raft --crashes 1 --restarts 1",
+    "assertions": f"{FOLDER}/assertions.py",
+    "paxos": f"{CHECK} {FOLDER}/paxos.py:Paxos --crashes 0 --property agreement --no-symmetry",
+    "user-protocol": f"{CHECK} {FOLDER}/user_models.py:Polling --crashes 1",
+    "user-variables": f"{CHECK} {FOLDER}/user_models.py:ViewChange --max-states 20000000",
 }
-"""The arguments of ``everyway check`` for each check. Each sets a bound, to avoid the automatic search."""
-WITHOUT_SKIPS = (
-    "import os; os.environ['OPENBLAS_NUM_THREADS'] = '1'; from everyway.explorer.tables import worker; "
-    "worker.SKIPS = False; from everyway.cli import main; main()"
-)
-SWITCHED = {
-    "reference": {"options": ("--engine", "reference")},
-    "no-symmetry": {"options": ("--no-symmetry",)},
-    "no-skips": {"program": ("-c", WITHOUT_SKIPS)},
+"""The arguments of Python in the rows that run one command in both checkouts."""
+REDUCIBLE = {
+    "reduce-3pc-4": f"{CHECK} 3pc --participants 4 --crashes 2",
+    "reduce-3pc-5": f"{CHECK} 3pc --participants 5 --crashes 2",
+    "reduce-workers": f"{CHECK} leader-workers --tasks 3 --workers 3 --crashes 1:worker",
+    "reduce-raft": f"{CHECK} raft --terms 3 --crashes 0",
 }
-"""Variants of this version with one optimisation switched off."""
+ROWS = (*COMMANDS, *REDUCIBLE, "spin", "library")
+VERDICT_EXIT_CODES = (0, 1, 3)
+MAXRSS_PER_MEBIBYTE = 1 << 20 if sys.platform == "darwin" else 1 << 10
+HEADER = """\
+| this side / other side | CPU seconds | ratio | peak MiB | ratio | states | undecided |
+|---|--:|--:|--:|--:|--:|--:|"""
 
 
-@frozen
-class Run:
-    """The measurements of one check, run in its own process."""
+class Run(NamedTuple):
+    """The measurements of a process and its children."""
 
-    cpu: float
-    """CPU seconds of all threads and child processes."""
-    peak: int
-    """Peak memory in bytes."""
-    states: int
-    outcome: str
+    cpu_seconds: float
+    peak_mebibytes: float
+    output: str
 
+    @property
+    def states(self) -> str:
+        """The last number of states in the report, if there is one."""
+        counts = re.findall(r"([\d,]+) states", self.output)
+        return counts[-1] if counts else "-"
 
-@frozen
-class Version:
-    """A version of everyway, installed in a folder."""
-
-    name: str
-    folder: Path
-    options: tuple[str, ...] = ()
-    """The options that make ``check`` run in one thread."""
-    program: tuple[str, ...] = ("-m", "everyway")
-
-    @classmethod
-    def installed(cls, commit: str, place: Path) -> Version:
-        """Install a commit, or the working tree if none is named, without its dependencies."""
-        source, folder = place / f"source-{commit or 'now'}", place / (commit or "now")
-        source.mkdir()
-        files = ["git", "archive", commit] if commit else ["tar", "-c", "--exclude=./.*", "."]
-        packed = subprocess.run(files, cwd=ROOT, capture_output=True, check=True).stdout
-        subprocess.run(["tar", "-x"], cwd=source, input=packed, check=True)
-        install = [sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--target", str(folder)]
-        subprocess.run([*install, str(source)], check=True)
-        command = [sys.executable, "-P", "-m", "everyway", "check", "--help"]
-        environment = {**os.environ, "PYTHONPATH": str(folder)}
-        told = subprocess.run(command, capture_output=True, text=True, env=environment, check=True).stdout
-        return cls(commit or "now", folder, ("--threads", "1") if "--threads" in told else ())
-
-    def run(self, words: str, limit: int) -> Run | str:
-        """Run a check. If it fails or exceeds the CPU time limit, return the reason."""
-        command = [
-            sys.executable,
-            "-P",
-            *self.program,
-            "check",
-            *shlex.split(words),
-            "--json",
-            *self.options,
-        ]
-        environment = {**os.environ, "PYTHONPATH": str(self.folder)}
-        with tempfile.TemporaryFile() as out, tempfile.TemporaryFile() as errors:
-            process = subprocess.Popen(
-                command,
-                stdout=out,
-                stderr=errors,
-                env=environment,
-                cwd=self.folder,
-                preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_CPU, (limit, limit + 1)),
-            )
-            _, status, usage = os.wait4(process.pid, 0)
-            process.returncode = os.waitstatus_to_exitcode(status)
-            out.seek(0)
-            errors.seek(0)
-            if process.returncode == -signal.SIGXCPU or usage.ru_utime + usage.ru_stime >= limit:
-                return f"more than {limit} s"
-            if process.returncode not in (0, 1):
-                said = errors.read().decode(errors="replace").split("\n")
-                return next((line for line in reversed(said) if line.strip()), f"exit {process.returncode}")
-            report = json.load(out)
-        scale = 1 if sys.platform == "darwin" else 1024
-        states, outcome = report["statistics"]["states"], report["outcome"]
-        return Run(usage.ru_utime + usage.ru_stime, usage.ru_maxrss * scale, states, outcome)
+    @property
+    def undecided(self) -> int:
+        """The number of cells and verdicts that the report marks with a question mark."""
+        return self.output.split().count("?")
 
 
-def measured(
-    versions: Sequence[Version], rounds: int, only: Sequence[str], limit: int
-) -> dict[str, list[list[Run]]]:
-    """Return the runs of each check, one list per version. Checks that some version cannot run are omitted."""
-    found: dict[str, list[list[Run]]] = {}
-    progress = Console(stderr=True)
-    for name, words in SUITE.items():
-        if only and name not in only:
-            continue
-        progress.print(name, end=" ")
-        runs: list[list[Run]] = [[] for _ in versions]
-        for turn in range(rounds + 1):  # the first run warms the caches
-            for version, done in zip(versions, runs, strict=True):
-                run = version.run(words, limit)
-                if isinstance(run, Run) and turn:
-                    done.append(run)
-                progress.print(
-                    f"{run.cpu:.2f}" if isinstance(run, Run) else f"[{run}]", end=" ", markup=False
-                )
-        progress.print()
-        if all(len(done) == rounds for done in runs):
-            found[name] = runs
-    return found
+def run(python: Path, arguments: str) -> Run:
+    """Measure a command in an empty folder, and exit if it fails."""
+    command = [str(python), *shlex.split(arguments)]
+    environment = os.environ | {"COLUMNS": "200", "PYTHONDONTWRITEBYTECODE": ""}
+    with tempfile.TemporaryDirectory() as folder, tempfile.TemporaryFile("w+", encoding="utf-8") as log:
+        process = subprocess.Popen(command, stdout=log, stderr=log, env=environment, cwd=folder)
+        _, status, usage = os.wait4(process.pid, 0)
+        process.returncode = os.waitstatus_to_exitcode(status)
+        log.seek(0)
+        output = log.read()
+    if process.returncode not in (VERDICT_EXIT_CODES if arguments.startswith(CHECK) else (0,)):
+        sys.exit(f"{shlex.join(command)} ended with {process.returncode}:\n{output}")
+    return Run(usage.ru_utime + usage.ru_stime, usage.ru_maxrss / MAXRSS_PER_MEBIBYTE, output)
 
 
-def show(found: Mapping[str, list[list[Run]]], versions: Sequence[Version]) -> None:
-    """Print the medians, the ratios, and their geometric mean."""
-    table = Table(box=None, pad_edge=False)
-    table.add_column("")
-    for version in versions:
-        table.add_column(f"{version.name}: states", justify="right")
-        table.add_column("CPU s", justify="right")
-        table.add_column("MiB", justify="right")
-    if len(versions) > 1:
-        table.add_column("times as fast", justify="right")
-    ratios = []
-    for name, runs in found.items():
-        cells = [name]
-        for done in runs:
-            cells += [f"{done[0].states:,}", f"{median(run.cpu for run in done):.2f}"]
-            cells.append(f"{median(run.peak for run in done) / 2**20:,.0f}")
-        if len(runs) > 1:
-            each = [other.cpu / ours.cpu for ours, other in zip(*runs, strict=True)]
-            ratios.append(median(each))
-            cells.append(f"{ratios[-1]:.2f} ({min(each):.2f}-{max(each):.2f})")
-        table.add_row(*cells)
-    console = Console()
-    console.print(table)
-    if ratios:
-        console.print(f"geometric mean: {exp(sum(map(log, ratios)) / len(ratios)):.2f} times as fast")
+def print_row(name: str, rounds: Sequence[tuple[Run, Run]]) -> None:
+    """Print the medians of both sides, and the median of their ratios."""
+    cells = [name]
+    for quantity, digits in (("cpu_seconds", 2), ("peak_mebibytes", 0)):
+        pairs = [(getattr(ours, quantity), getattr(other, quantity)) for ours, other in rounds]
+        cells.append(" / ".join(f"{median(side):.{digits}f}" for side in zip(*pairs, strict=True)))
+        cells.append(f"{median(ours / other for ours, other in pairs):.2f}")
+    cells.append(" / ".join(side.states for side in rounds[0]) if name in REDUCIBLE else "")
+    cells.append(" / ".join(str(side.undecided) for side in rounds[0]))
+    print(f"| {' | '.join(cells)} |", flush=True)
+
+
+def compare_library(ours: Path, other: Path) -> None:
+    """Run plain ``check`` once on each model that both checkouts have; print a row for each, and the total."""
+    listing = "-c 'from everyway.models.catalogue import PLACES; print(*PLACES)'"
+    models = set(run(ours, listing).output.split()) & set(run(other, listing).output.split())
+    our_runs, other_runs = [], []
+    for model in sorted(models):
+        command = f"{CHECK} {model} --on 1"
+        our_runs.append(run(ours, command))
+        other_runs.append(run(other, command))
+        print_row(f"library: {model}", [(our_runs[-1], other_runs[-1])])
+    print_row("library", [(total(our_runs), total(other_runs))])
+
+
+def total(runs: Sequence[Run]) -> Run:
+    """Return the measurements of several runs in sequence."""
+    seconds, peaks, outputs = zip(*runs, strict=True)
+    return Run(sum(seconds), max(peaks), "\n".join(outputs))
 
 
 def main() -> None:
-    """Run the suite."""
-    parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[0])
-    parser.add_argument(
-        "--against", default="", help=f"a commit to compare with, or one of {', '.join(SWITCHED)}"
+    """Measure the chosen rows."""
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--rounds", type=int, default=3, help="how often each check runs (default 3)")
-    parser.add_argument("--only", nargs="*", default=[], choices=list(SUITE), help="only these checks")
-    parser.add_argument("--limit", type=int, default=300, help="CPU seconds at which a check is given up")
+    parser.add_argument("checkout", type=Path, help="the folder of the other checkout")
+    parser.add_argument("rows", nargs="*", default=ROWS, help=f"by default all: {', '.join(ROWS)}")
+    parser.add_argument(
+        "--repeat", type=int, default=3, help="the rounds of each row but library (default 3)"
+    )
     options = parser.parse_args()
-    with tempfile.TemporaryDirectory() as place:
-        versions = [Version.installed("", Path(place))]
-        if options.against in SWITCHED:
-            versions.append(evolve(versions[0], name=options.against, **SWITCHED[options.against]))
-        elif options.against:
-            versions.append(Version.installed(options.against, Path(place)))
-        show(measured(versions, options.rounds, options.only, options.limit), versions)
+    ours, other = Path(sys.executable), options.checkout.resolve() / ".venv/bin/python"
+    if not other.exists():
+        parser.error(f"{other} does not exist.")
+    if unknown := [row for row in options.rows if row not in ROWS]:
+        parser.error(f"there is no row '{unknown[0]}'. The rows are {', '.join(ROWS)}.")
+    if options.repeat < 1:
+        parser.error(f"--repeat must be 1 or more, not {options.repeat}.")
+    for python in (ours, other):  # write the bytecode, which an installed package has
+        run(python, COMMANDS["start-up"])
+    print(HEADER)
+    rounds = range(options.repeat)
+    for row in options.rows:
+        if command := COMMANDS.get(row):
+            print_row(row, [(run(ours, command), run(other, command)) for _ in rounds])
+        elif command := REDUCIBLE.get(row):
+            print_row(row, [(run(ours, f"{command} --reduce"), run(ours, command)) for _ in rounds])
+        elif row == "library":
+            compare_library(ours, other)
+    if "spin" in options.rows:
+        print()
+        print(run(ours, f"{FOLDER}/run.py --only paxos --repeat {options.repeat}").output, end="")
 
 
 if __name__ == "__main__":

@@ -34,7 +34,7 @@ PRUNED = -1
 """The key in ``Tally.premises`` under which states outside the boundary are counted."""
 SKIPS = True
 """Whether sleeping steps and self-loops are only counted. This makes Gray & Lamport's two-phase commit 1.5 times as
-fast; other models gain little (``benchmarks/suite.py --against no-skips``)."""
+fast; other models gain little."""
 
 
 @define(eq=False)
