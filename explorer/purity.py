@@ -31,7 +31,6 @@ from .disagreement import impure_property
 from .implicit import is_implicit
 from .satisfied_by_fault import find_satisfied_by_fault
 from .search import Step
-from .slips import find_slips
 from .tables.action_cache import ActionCache
 from .vacuity import Finding
 
@@ -170,6 +169,8 @@ class Purity:
         if isinstance(self._system, System):
             self._system.confirm()
         if self.needs_sample:
+            from .slips.detection import find_slips  # a library model should not wait for this import
+
             cases = [_Case(state, steps, self._evaluate(state, steps)) for state, steps in sample]
             for order in SetOrder:
                 cases = self._repeat_in_order(cases, order)

@@ -128,7 +128,7 @@ class Progress:
 S = TypeVar("S", bound="Server")
 
 
-@frozen
+@frozen(cache_hash=True)
 class Server(Node):
     """A follower, candidate or leader."""
 

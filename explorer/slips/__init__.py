@@ -4,17 +4,15 @@ The promises are evaluated on a sample of states, with code that records the ope
 (``probes.py``). ``conditions.py`` then judges each condition by the kinds of its operands (``kinds.py``). A sample
 cannot show that a variable never holds another kind of value, so that takes further evidence: the form of the
 expression (``expressions.py``), a field's annotation, or what the model's code may store (``stored.py``,
-``writes.py``).
+``writes.py``). ``detection.py`` runs these steps; it is imported only for a model with code of the user's.
 """
 
-from .assumptions import unknown_promises_in_assumptions
-from .detection import SLIP, find_slips
+from .assumptions import SLIP, unknown_promises_in_assumptions
 from .misspellings import misspelt_declarations
 from .unread_settings import unread_settings
 
 __all__ = [
     "SLIP",
-    "find_slips",
     "misspelt_declarations",
     "unknown_promises_in_assumptions",
     "unread_settings",

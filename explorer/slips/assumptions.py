@@ -18,7 +18,8 @@ from everyway.language.transition_system import TransitionSystem, fault_assumpti
 from everyway.support.errors import did_you_mean
 from everyway.support.spelling import normalize_name
 
-from .detection import SLIP
+SLIP = "slip-in-promise"
+"""The code of the notices about slips."""
 
 
 def unknown_promises_in_assumptions(

@@ -17,12 +17,11 @@ from everyway.language.finding import Finding
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import ModelError
 
+from .assumptions import SLIP
 from .conditions import slips_in
 from .probes import Record, probed, recording
 from .stored import StoredValues
 
-SLIP = "slip-in-promise"
-"""The code of the notice."""
 MAX_SOURCE_CHARS = 80
 MAX_VALUES = 5_000
 """The number of recorded values after which a promise without a slip is not evaluated on further states."""
