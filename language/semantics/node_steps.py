@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import partial
+from itertools import islice
 
 from everyway.language.action import Action, Kind
 from everyway.language.faults import Timeouts
@@ -27,10 +28,13 @@ MAX_CACHED_STATES = 1 << 12
 """The size at which ``Configuration.own_outcomes`` is cleared."""
 
 
-def ordinary_steps(system: Configuration, world: World) -> Iterator[tuple[Action, World]]:
-    """Yield the steps other than timeouts, faults and repairs."""
+def ordinary_steps(
+    system: Configuration, world: World, *, with_interrupted: bool = True
+) -> Iterator[tuple[Action, World]]:
+    """Yield the steps other than timeouts, faults and repairs; by default also those that a crash interrupts."""
     for outcome in node_outcomes(system, world):
-        yield from apply_outcome(system, world, outcome)
+        steps = apply_outcome(system, world, outcome)
+        yield from steps if with_interrupted else islice(steps, 1)  # the complete step comes first
     yield from _drops(system, world)
 
 

@@ -148,7 +148,7 @@ def _running_timeouts(system: Configuration, world: World) -> Iterator[HandlerOu
 
 def _changing_steps(system: Configuration, world: World) -> Iterator[tuple[Action, World]]:
     """Yield the ordinary steps that delay late timeouts."""
-    for action, after in ordinary_steps(system, world):
+    for action, after in ordinary_steps(system, world, with_interrupted=False):
         if delays_timeouts(system, world, action, after):
             yield action, after
 
