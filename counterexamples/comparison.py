@@ -257,6 +257,8 @@ def _condition(expression: ast.expr, scope: Scope, is_true: bool) -> tuple[Condi
             values = exact
         case ast.Compare(ops=[ast.Eq() | ast.Is()]) if is_true and len(operands) == 1:
             return (Condition(values, operands),)
+        case ast.Compare(ops=[ast.NotEq() | ast.IsNot()]) if not is_true and len(operands) == 1:
+            return (Condition(values, operands, has_failed=True),)
         case ast.Compare(ops=ops) if sum(len(one.source) for one in operands) > MAX_REPEATED_CHARS:
             first, *others = (_with_values(side, scope) for side in sides)
             actual = ops if is_true else _negated(ops, [scope.evaluate(side) for side in sides])

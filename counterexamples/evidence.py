@@ -97,7 +97,9 @@ def find_evidence(
     comparison = compare(predicate, arguments, later)
     headline, others = _split(comparison.conditions)
     operands = list({one.source: one for part in comparison.conditions for one in part.operands}.values())
-    terms = [str(one) for one in operands if one.items and str(one) not in headline + others]
+    about_model = {one.source for part in _main_conditions(comparison.conditions) for one in part.operands}
+    sums = [str(operand) for operand in operands if operand.items and operand.source in about_model]
+    terms = [text for text in sums if text not in headline + others]
     notes = [f"{lead}: {text}." for lead, text in (("Also", others), ("Terms", _join(terms))) if text]
     given = [(compare(premise, where), at) for premise, where, at in premises]
     for premise, at in (*given, (Comparison(comparison.guards), position)):
@@ -105,7 +107,6 @@ def find_evidence(
             when = "" if at == len(steps) else f" after step {at}" if at else " at the start"
             notes.append(f"Premise{when}: {_join([one.text for one in premise.conditions])}.")
     found = []
-    about_model = {one.source for part in _main_conditions(comparison.conditions) for one in part.operands}
     for operand in (one.whole or one for one in operands[:MAX_OPERANDS] if one.source in about_model):
         if write := _last_write(operand, states[: position + 1], steps):
             found.append(evolve(write, is_lasting=loop is not None and _lasts(operand, states[position:])))

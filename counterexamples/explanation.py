@@ -137,7 +137,7 @@ def describe_cause(trace: Trace) -> str:
     if unnamed := [
         f"step {cause.step}" for cause in earlier if not re.search(rf"step {cause.step}\b", clause)
     ]:
-        clause += f"; it also takes {enumerated(unnamed)}"
+        clause += f"; {enumerated(unnamed)} {'is a cause' if len(unnamed) == 1 else 'are causes'} too"
     if faults and not has_clause and faults[-1].step < last.step:
         return f"{enumerated(phrases)}: {clause}"
     return ", and ".join([*phrases, f"step {last.step}: {clause}"])

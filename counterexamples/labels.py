@@ -17,6 +17,7 @@ import attrs
 from attrs import evolve
 
 from everyway.language.action import Action
+from everyway.language.handler import handlers_of
 from everyway.language.message import Envelope, Message
 from everyway.language.node import Node, is_managed_field, survives
 from everyway.language.world import World
@@ -37,11 +38,17 @@ def is_built_in(code: Any) -> bool:
 
 
 def handler_place(trace: Trace, step: TraceStep) -> tuple[str, int] | None:
-    """Return the file name and first line of the handler that a step ran; None unless the user wrote it."""
-    if step.node is None or not isinstance(step.action, Action) or not step.action.handler:
+    """Return the file name and first line of the handler that a step called; None unless the user wrote it."""
+    if step.node is None or not isinstance(step.action, Action):
         return None
     node = trace.states[step.number - 1][step.node]
-    handler = getattr(type(node), step.action.handler, None)
+    name = step.action.handler
+    if step.is_ignored and step.action.envelope:
+        message = step.action.envelope.message
+        name = next(
+            (own.name for own in handlers_of(type(node)) if isinstance(message, own.trigger.messages)), ""
+        )
+    handler = getattr(type(node), name or "", None)
     if handler is None or is_built_in(handler):
         return None
     code = getattr(inspect.unwrap(handler), "__code__", None)
@@ -55,7 +62,7 @@ def message_label(message: Any) -> str:
     words = [hyphenated(type(message).__name__)]
     for declared in attrs.fields(type(message)):
         name, value = declared.name, getattr(message, declared.name)
-        if isinstance(value, bool):
+        if isinstance(value, bool) and is_built_in(type(message)):
             words.append(name if value else f"not {name}")
         elif isinstance(value, Enum):
             words.append(format_value(value))

@@ -10,7 +10,7 @@ from everyway.invariants.property import Broken, Property, PropertyKind
 from everyway.language.action import Action, Kind
 from everyway.language.fairness import describe_fairness
 from everyway.language.faults import FAULTS
-from everyway.language.model import Model
+from everyway.language.model import Model, without_idle_parameters
 from everyway.language.system import System
 from everyway.language.time.timing import Timing
 from everyway.language.transition_system import TransitionSystem
@@ -43,7 +43,7 @@ def lead(prop: Property, violation: Broken | None, blame: Sequence[Cause], compa
 def subject(system: TransitionSystem) -> str:
     """Return what was checked, e.g. "3pc, 3 participants"."""
     if isinstance(system, System):
-        return str(system)
+        return without_idle_parameters(str(system), system.protocol)
     description = str(system)
     return type(system).__name__ if description == object.__repr__(system) else description
 

@@ -14,7 +14,7 @@ from everyway.language.transition_system import TransitionSystem
 from everyway.support.naming import enumerated, spaced
 
 from .expressions import format_value, inherits_str
-from .labels import describe_writes, is_built_in, message_label, with_labels
+from .labels import describe_writes, is_built_in, message_label, node_label, with_labels
 from .trace import Cause
 
 UNCHANGED = " (no step changed it)"
@@ -77,19 +77,24 @@ def name_event(action: Any, *, with_fields: bool = True) -> str:
     return f"{action.node}.{action.handler}" if is_handler_name else f"“{action.label}” by {action.node}"
 
 
-def describe_disabled(action: Any, system: TransitionSystem) -> str:
-    """Say that a step cannot be taken, e.g. "P1 can no longer abort on a timeout"."""
-    if not isinstance(action, Action):
-        return f"{name_event(action)} is disabled"
+def describe_disabled(action: Any, before: Any, after: Any) -> str:
+    """Say that a step is impossible. It is named by its effect, because its handler may still do something else."""
+    if not isinstance(action, Action) or action.node is None:
+        return f"{name_event(action)} cannot happen"
+    if action.envelope and action.sent and action.sent[0].to == action.envelope.sender:
+        reply = message_label(action.sent[0].message)
+        return f"{action.node} can no longer answer {name_event(action)} with {reply}"
     trigger = " on a timeout" if action.kind is Kind.TIMEOUT else ""
-    if _is_prose(action, system) and conjugate(action.label) != action.label:
-        if action.envelope:
-            trigger = f" on {name_event(action)}"
-        return f"{action.node} can no longer {action.label}{trigger}"
-    sent = list(dict.fromkeys(message_label(envelope.message) for envelope in action.sent))
-    if sent:  # the handler may still run, and send something else
-        return f"{action.node}.{action.handler} is kept from sending {enumerated(sent)}"
-    return f"{action.node}.{action.handler} is disabled"
+    if action.envelope:
+        trigger = f" on {name_event(action)}"
+    old, new = (node_label(world[action.node]) for world in (before, after))
+    if action.sent:
+        effect = f"send {message_label(action.sent[0].message)} to {action.sent[0].to}"
+    elif new and new != old:
+        effect = f"become {new.lower() if new.isupper() else new}"
+    else:
+        effect = f"run {action.handler}"
+    return f"{action.node} can no longer {effect}{trigger}"
 
 
 def _reaction(action: Action, system: TransitionSystem | None) -> str:

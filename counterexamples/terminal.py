@@ -17,6 +17,7 @@ from rich.cells import cell_len
 from rich.text import Text
 
 from everyway.support.deprecation import accept_old_keywords, alias_attribute, deprecated
+from everyway.support.naming import enumerated
 from everyway.support.printable import encodable, printable
 
 from .drawing.annotations import describe_continuation
@@ -35,7 +36,7 @@ from .labels import handler_place, repeats_label
 from .narration import format_steps
 from .stopped import Stopped, dangling_messages
 from .story import calm
-from .trace import Kind, Tone, Trace, TraceStep
+from .trace import Fate, Kind, Tone, Trace, TraceStep
 
 if TYPE_CHECKING:
     from rich.console import Console, ConsoleOptions, RenderResult
@@ -48,6 +49,7 @@ _MAX_TRACKS = 3
 """Further messages on one side of a lifeline share the last track."""
 _MAX_LIFELINES_SHARE = 0.4
 """The largest share of the width that the lifelines take."""
+_MAX_BLOCKED = 3
 _BLAMED_STYLE = "bold reverse red"
 _SOURCE_STYLE = "cyan"
 _STYLES: dict[Tone, str] = {
@@ -292,7 +294,9 @@ class _Painter:
             stopped = tuple(
                 group for group in dangling_messages(trace) if group.is_late or group in layout.stopped
             )
-            layout = evolve(layout, stopped=stopped, undelivered=())
+            has_ended = trace.is_stuck and trace.continuation is None and not trace.repeated
+            blocked = layout.undelivered if has_ended else ()  # such as the requests in a deadlock
+            layout = evolve(layout, stopped=stopped, undelivered=blocked)
         self.layout = layout
         self.places = {step.number: place for step in trace.steps if (place := handler_place(trace, step))}
         self.page = max(width, 20)
@@ -335,12 +339,28 @@ class _Painter:
         if self.caption and (self.is_verbose or not self.trace.steps):
             for words in describe_continuation(self.trace):
                 yield from self._lines_of(words, "", "  ", " " * _MARGIN)
+        elif blocked := self._blocked_messages():
+            indent = " " * _MARGIN
+            yield from self._lines_of(f"Later, for example, {blocked}", "", indent, indent)
         if self.layout.undelivered:
             yield Text("\n", end="")
             yield from self._lines_of(" ".join(self.layout.undelivered), "dim", " " * _MARGIN, " " * _MARGIN)
         yield from self._footer()
 
     # Text around the diagram.
+
+    def _blocked_messages(self) -> str:
+        """Name the messages that their receivers put off for ever after a trap; empty if there are none."""
+        later = self.trace.continuation
+        if later is None or later.loop != len(self.trace.steps) + len(later.steps):
+            return ""
+        end = (*self.trace.states, *later.states)[-1]
+        clauses = [
+            f"{message.to} never handles {message.short_label or message.label} from {message.sender}"
+            for message in later.messages
+            if message.fate is Fate.IN_FLIGHT and end.is_up(message.to)
+        ]
+        return f"{enumerated(clauses[:_MAX_BLOCKED])}." if clauses else ""
 
     def _lines_of(self, words: str, style: str, indent: str = "", hanging: str = "  ") -> Iterator[Text]:
         for line in self.glyphs.wrapped(words, self.page, indent, hanging):

@@ -32,6 +32,8 @@ from .run import Run
 MAX_BLOCKERS = 3
 MAX_EARLIER_VALUES = 2
 MAX_GUARD_CHARS = 70
+_Step = tuple[Any, Any, Any]
+"""An action, with the states before and after it."""
 
 
 def disabling_writes(run: Run, faults: Sequence[RootCause]) -> list[RootCause]:
@@ -114,21 +116,24 @@ def _blocker(run: Run, location: Location) -> RootCause | None:
         if helpful is not None:
             events = [trigger_of(run.step(number).action) for number in writers if number >= writer]
             # A flag that keeps its own step from being repeated is normal, so that step is not to blame.
-            is_repetition = trigger_of(helpful) in events
+            is_repetition = trigger_of(helpful[0]) in events
             return None if is_repetition else _describe_blocker(run, location, earlier, helpful)
     return None
 
 
-def _describe_blocker(run: Run, location: Location, earlier: Any, action: Any) -> RootCause:
+def _describe_blocker(run: Run, location: Location, earlier: Any, helpful: _Step) -> RootCause:
     """Describe the last write of a location, and the action that an earlier value would enable."""
     node, name = location
     writer = run.flow.writers(location)[-1]
     lasting = describe_values(f"{node}.{name}" if node else name, run.flow.values[-1][location], earlier)
-    text = f"once {lasting}, {describe_disabled(action, run.experiments.system)}"
+    action = helpful[0]
+    text = f"once {lasting}, {describe_disabled(*helpful)}"
+    if isinstance(action, Act) and trigger_of(action) in map(trigger_of, run.actions(run.after(writer))):
+        text += " when it is needed"  # it still happens at other times
     return RootCause(writer, text + _describe_guard(run, action, name), fields=(name,))
 
 
-def _disabled_step(run: Run, path: Sequence[Transition], location: Location, earlier: Any) -> Any:
+def _disabled_step(run: Run, path: Sequence[Transition], location: Location, earlier: Any) -> _Step | None:
     """Return the first action of a path that the real run cannot take, if the value in a location is what disables it.
 
     The path starts in an altered state, so it may have messages that no real run sends. The action is therefore looked
@@ -145,13 +150,14 @@ def _disabled_step(run: Run, path: Sequence[Transition], location: Location, ear
         if step := same_step(state, action):
             state = step[1]
             continue
-        enabled = same_step(with_value(state, location, earlier), action)
-        return enabled[0] if enabled else None
+        altered = with_value(state, location, earlier)
+        enabled = same_step(altered, action)
+        return (enabled[0], altered, enabled[1]) if enabled else None
     return None
 
 
 def _describe_guard(run: Run, action: Any, name: str) -> str:
-    """Return the condition in an action's code that reads a field, or its only one; empty if there is no such one."""
+    """Return the condition in an action's code that reads a field; empty unless there is exactly one."""
     if isinstance(action, Action) and action.node is not None:
         function = getattr(type(run.experiments.states[-1][action.node]), action.handler, None)
     else:
@@ -163,10 +169,8 @@ def _describe_guard(run: Run, action: Any, name: str) -> str:
     if not definition:
         return ""
     tests = [ast.unparse(node.test) for node in ast.walk(definition) if isinstance(node, ast.If)]
-    reading = [
-        test for test in tests if re.search(rf"\.{re.escape(name.partition('[')[0])}\b", test)
-    ] or tests
-    return f" by “if {truncate(reading[0], MAX_GUARD_CHARS)}”" if len(reading) == 1 else ""
+    reading = [test for test in tests if re.search(rf"\.{re.escape(name.partition('[')[0])}\b", test)]
+    return f" (guard: {truncate(reading[0], MAX_GUARD_CHARS)})" if len(reading) == 1 else ""
 
 
 def _missed_chance(run: Run) -> Iterator[RootCause]:

@@ -16,8 +16,9 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.portfolio import reducing_engine
 from everyway.explorer.searching import RESUMABLE_REASONS
 from everyway.invariants.property import PropertyKind
-from everyway.language import Fairness, Kind, Model, Network, System, Timeouts, World
+from everyway.language import Fairness, Kind, Network, System, Timeouts, World
 from everyway.language.fairness import Strength, declared_fairness
+from everyway.language.model import without_idle_parameters
 from everyway.language.time.timing import Bounds
 from everyway.language.transition_system import TransitionSystem, fault_budgets, model_of
 from everyway.models.catalogue import PLACES, model
@@ -98,11 +99,7 @@ def describe_violation(trace: Trace, faults: str = "") -> str:
 
 def short_subject(system: TransitionSystem) -> str:
     """Return the name of the model and its parameters, without those that are 0 or off by default."""
-    model = model_of(system)
-    fields = attrs.fields(type(model)) if isinstance(model, Model) else ()
-    names = [field.name.replace("_", " ") for field in fields if field.default == 0]
-    idle = {f"{none} {name}" for name in names for none in ("0", "no")}
-    return ", ".join(part for part in subject(system).split(", ") if part not in idle)
+    return without_idle_parameters(subject(system), model_of(system))
 
 
 def describe_faults(system: TransitionSystem) -> str:

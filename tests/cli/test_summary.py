@@ -42,7 +42,7 @@ no early timeouts; messages may be reordered; no resend while in flight
 > 2  ┊╰─▶●   ┃  P1 receives prepare from C and votes yes   [Prepared]
 
 caused by  the crash of C in step 1: once P1.phase = prepared, P1 can no longer
-           stop waiting on a timeout
+           become aborted on a timeout
 
 ✓ agreement, commit validity, decision stability
 ✓ commit is possible: reached in 7 steps

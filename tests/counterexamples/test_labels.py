@@ -20,7 +20,7 @@ class AckEpoch(Message):
 def test_a_message_names_its_fields_but_is_stored_without_them():
     message = AckEpoch(2, (1,), None)
     action = Action(Kind.DELIVERY, "S1", "count_ack", Envelope("S2", "S1", message), label="count ack")
-    assert message_label(message) == "ack-epoch epoch=2 log=(1,) vote=None not is_final"
+    assert message_label(message) == "ack-epoch epoch=2 log=(1,) vote=None is_final=False"
     assert told(action) == f"S1 receives {message_label(message)} from S2: count_ack"
     assert spell(action) == "S1 receives ack-epoch 2 (1) not is_final from S2: count ack"
 

@@ -4,8 +4,9 @@ import pytest
 from attrs import frozen
 from test_root_causes import counterexample
 
-from everyway import Message, Node, Protocol, always, choice, eventually, on, timeout
+from everyway import LATER, Message, Node, Protocol, always, choice, eventually, on, recoverable, timeout
 from everyway.counterexamples.explanation import describe_cause
+from everyway.counterexamples.terminal import to_text
 from everyway.models.catalogue import model
 
 
@@ -114,6 +115,31 @@ class SlowStart(Protocol):
 
     def promises(self):
         return [eventually(lambda world: world["a"].phase == "admitted", name="served")]
+
+
+@frozen
+class Lock(Limiter):
+    def read(self, message, sender):
+        return LATER if self.count else self.become(count=1).send(sender, Free())
+
+
+class NoRelease(Protocol):
+    def nodes(self):
+        return {"a": Client(), "b": Client(), "limiter": Lock(1)}
+
+    def promises(self):
+        return [recoverable(lambda world: world["b"].phase == "admitted", name="served")]
+
+
+def test_a_trap_names_the_request_that_waits_for_ever():
+    trace = counterexample(NoRelease())
+    assert "once limiter.count = 1, limiter can no longer" in describe_cause(trace)
+    assert "Later, for example, limiter never handles read from b." in to_text(trace)
+
+
+def test_an_ignored_message_has_the_line_of_its_handler():
+    line = Limiter.read.__code__.co_firstlineno
+    assert f"and ignores it (:{line})" in to_text(counterexample(SlowStart()), 120)
 
 
 def test_a_message_that_comes_too_early_is_the_cause_of_a_wait():
