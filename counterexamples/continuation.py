@@ -93,5 +93,5 @@ def continued(trace: Trace) -> Trace:
         messages=more.messages,
         tones={**more.tones, **trace.tones},
         loop=more.loop,
-        continuation=None,
+        continuation=evolve(more, steps=(), states=()),  # it is still a trap, with nothing left to append
     )

@@ -8,6 +8,7 @@ from pathlib import Path
 from everyway.support.errors import UsageError
 from everyway.support.output_files import write_file
 
+from .drawing.canvas import MAX_PIXELS, size_of
 from .drawing.converters import svg_to_pdf, svg_to_png
 from .drawing.digraph import to_graphviz
 from .drawing.svg import to_svg
@@ -48,7 +49,9 @@ def save_picture(
     if suffix == ".svg":
         content = as_svg(theme).encode()
     elif suffix == ".png":
-        content = svg_to_png(as_svg(fixed))
+        svg = as_svg(fixed)
+        # Twice the resolution is sharper, but viewers struggle with a very large image.
+        content = svg_to_png(svg, scale=2 if 2 * max(size_of(svg)) <= MAX_PIXELS else 1)
     elif suffix == ".pdf":
         content = svg_to_pdf(as_svg(fixed))
     else:

@@ -84,18 +84,32 @@ def _group(endings: Iterable[_Ending]) -> tuple[Stopped, ...]:
 
 
 def _futile_messages(trace: Trace) -> Iterator[_Ending]:
-    """If a run is stuck, yield the messages to nodes that are down, and the kinds of messages that nobody handles."""
+    """If a run is stuck, yield the messages to nodes that are down, and those that nobody handles."""
     if not trace.is_stuck:
         return
-    handled = {_name(message) for message in trace.messages if message.fate is Fate.DELIVERED}
-    has_stopped = trace.loop == len(trace.steps)
+    is_deadlock = trace.loop is None and trace.continuation is None
+    has_stopped = is_deadlock or trace.loop == len(trace.steps)
+    surplus = _surplus_names(trace)
     for message in trace.messages:
         if message.fate is not Fate.IN_FLIGHT:
             continue
         if not trace.states[-1].is_up(message.to):
-            yield message, message.sent_by, "never arrives"
-        elif has_stopped and _name(message) not in handled:
+            crashes = [step.number for step in trace.steps if step.crashed and step.node == message.to]
+            yield message, max([message.sent_by, *crashes]), "never arrives"
+        elif has_stopped and _name(message) not in surplus:
             yield message, message.sent_by, "is never handled"
+
+
+def _surplus_names(trace: Trace) -> set[str]:
+    """Return the kinds of messages that may stay in flight although nobody waits for them.
+
+    A ``set`` network keeps all messages, such as the votes beyond a quorum. There, a kind is surplus once it has been
+    handled. Other networks keep only what a node has put off.
+    """
+    delivered = [step for step in trace.steps if step.kind is Kind.DELIVERY]
+    if any(step.action.envelope not in trace.states[step.number].in_flight() for step in delivered):
+        return set()
+    return {_name(message) for message in trace.messages if message.fate is Fate.DELIVERED}
 
 
 def _name(message: TraceMessage) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import html
+import re
 from collections.abc import Sequence
 from typing import Literal
 
@@ -13,6 +14,8 @@ from .theme import Theme, ThemeName, style_sheet
 
 PAD = 24.0
 """The margin around a picture, in pixels."""
+MAX_PIXELS = 4000
+"""The width and height within which a picture is readable."""
 
 FONTS = "Helvetica, Arial, 'Liberation Sans', sans-serif"
 Anchor = Literal["start", "middle", "end"]
@@ -21,6 +24,12 @@ Anchor = Literal["start", "middle", "end"]
 def escaped(text: str) -> str:
     """Escape text for use in SVG or HTML, as element content or as an attribute value."""
     return html.escape(printable(text))
+
+
+def size_of(svg: str) -> tuple[float, float]:
+    """Return the width and the height of an SVG document, in its own units."""
+    *_, width, height = re.findall(r'viewBox="([^"]+)"', svg)[0].split()
+    return float(width), float(height)
 
 
 class Canvas:

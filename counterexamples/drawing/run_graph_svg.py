@@ -16,7 +16,7 @@ from everyway.counterexamples.trace import Trace, TraceStep
 from everyway.support.naming import enumerated
 
 from .annotations import CONTINUATION_HEADING, frame_of, step_notes
-from .canvas import PAD, Canvas
+from .canvas import MAX_PIXELS, PAD, Canvas, size_of
 from .layout import format_times
 from .metrics import clipped, text_width, wrapped
 from .run_graph import (
@@ -29,7 +29,7 @@ from .run_graph import (
     other_changes,
     select_columns,
 )
-from .stategraph import MAX_PIXELS, size_of, to_dot
+from .stategraph import to_dot
 from .theme import THEMES, ThemeName
 
 _SIZE, _SPACING = 12.5, 16

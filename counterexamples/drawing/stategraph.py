@@ -7,7 +7,6 @@ text, so labels are plain text, and nodes get their widths from ``metrics.py``.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from enum import Enum
 from pathlib import Path
@@ -17,7 +16,7 @@ from attrs import evolve, frozen
 
 from everyway.counterexamples.render import save_picture
 
-from .canvas import Canvas
+from .canvas import MAX_PIXELS, Canvas, size_of
 from .converters import graphviz_svg
 from .digraph import escaped
 from .frame import Frame
@@ -27,8 +26,6 @@ from .theme import THEMES, Theme, ThemeName
 if TYPE_CHECKING:
     import graphviz
 
-MAX_PIXELS = 4000
-"""The width and height within which a state graph is readable."""
 _FONT_POINTS = 10
 _STATE_POINTS, _STEP_POINTS, _NOTE_POINTS = 170, 100, 210
 """The maximum widths of texts."""
@@ -166,12 +163,6 @@ def to_dot(graph: StateGraph, theme: ThemeName) -> str:
     drawing.attr(labelloc="t", fontname="Helvetica-Bold", fontcolor=THEMES[theme].ink)
     drawing.attr(label=escaped(graph.frame.headline))
     return str(drawing.source)
-
-
-def size_of(svg: str) -> tuple[float, float]:
-    """Return the width and the height of an SVG document, in its own units."""
-    *_, width, height = re.findall(r'viewBox="([^"]+)"', svg)[0].split()
-    return float(width), float(height)
 
 
 def _graph_svg(graph: StateGraph, theme: ThemeName) -> str:

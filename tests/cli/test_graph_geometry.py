@@ -9,8 +9,9 @@ import pytest
 from svg_boxes import SVG, rounded_boxes, words_of
 
 from everyway import System
+from everyway.counterexamples.drawing.canvas import MAX_PIXELS, size_of
 from everyway.counterexamples.drawing.converters import graphviz_svg
-from everyway.counterexamples.drawing.stategraph import MAX_PIXELS, size_of, to_graphviz
+from everyway.counterexamples.drawing.stategraph import to_graphviz
 from everyway.explorer import Check
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.reports.state_space import whole_space

@@ -211,8 +211,11 @@ def test_a_run_shows_the_fields_that_the_promise_reads_and_folds_other_steps():
     assert texts_of(run_graph_svg(trace)).count("… 8 more steps") == 2
 
 
-def test_a_long_eventful_run_stays_within_4000_pixels():
-    svg = run_graph_svg(late_run(Clock(5, deadline=50)))
+def test_a_long_eventful_run_stays_within_4000_pixels(tmp_path):
+    trace = late_run(Clock(5, deadline=50))
+    png = save_run_graph(trace, tmp_path / "run.png").read_bytes()
+    assert int.from_bytes(png[20:24]) <= 4000  # its height
+    svg = run_graph_svg(trace)
     assert int(re.search(r'height="(\d+)"', svg)[1]) <= 4000
     assert "This step breaks the promise." in texts_of(svg)
 

@@ -5,7 +5,7 @@ import itertools
 import pytest
 from attrs import frozen
 
-from everyway import Message, Node, Protocol, check, choice, durable, never, on, recoverable
+from everyway import LATER, Message, Node, Protocol, check, choice, durable, never, on, recoverable
 from everyway.counterexamples.continuation import MAX_STEPS, continued
 from everyway.counterexamples.drawing.annotations import describe_ending, frame_of
 from everyway.counterexamples.drawing.layout import lay_out_picture
@@ -97,6 +97,27 @@ def test_both_pictures_say_when_an_overtaken_message_was_sent():
     _, trace = run_of(Writes(), never(lambda world: world["store"].log == (2, 1), name="reordered"))
     assert to_svg(trace).count(">sent in step") == to_svg(trace).count(">sent in step 1<") == 1
     assert "sends “write value=1” to store, which is delayed until step 4" in run_graph_svg(trace)
+
+
+class FullStore(Store):
+    @on(Write)
+    def append(self, write):
+        return LATER if self.log else self.become(log=(write.value,))
+
+
+class BlockedWrites(Protocol):
+    def nodes(self):
+        return {"writer": Writer(), "store": FullStore()}
+
+    def is_final(self, world):
+        return len(world["store"].log) == 2
+
+
+@pytest.mark.parametrize("promises", [[], [recoverable(BlockedWrites().is_final, name="stored")]])
+def test_a_request_that_is_put_off_for_ever_is_drawn(promises):
+    report = check(BlockedWrites(), *promises)
+    (blocked,) = lay_out_picture(report.trace(report.shown())).stopped
+    assert blocked.text.endswith("to store is never handled")
 
 
 def test_a_run_without_a_delivery_shows_the_messages_in_flight():
