@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-
-from everyway.invariants.property import Property
 from everyway.language.faults import Faults
 from everyway.language.network import Network
 from everyway.language.system import System
@@ -29,7 +26,7 @@ SOUND_FAULTS = frozenset(
 
 
 def reducible_networks(
-    system: TransitionSystem, properties: Sequence[Property], faults: Faults | None = None
+    system: TransitionSystem, faults: Faults | None = None
 ) -> tuple[frozenset[Network], str]:
     """Return the networks of a system that can be reduced; if there are none, also the reason.
 

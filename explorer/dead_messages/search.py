@@ -87,7 +87,7 @@ class DeadMessageSearch(TableSearch):
     ) -> None:
         super().__init__(system, properties, **options)
         faults = system.faults if faults is None else faults
-        networks, self._obstacle = reducible_networks(system, self.properties, faults)
+        networks, self._obstacle = reducible_networks(system, faults)
         self._dead = DeadMessages(self.tables, networks, faults)
         self.worker = ReducingWorker(self.worker, self._dead, self.symmetry)
         self._validator = Validator(self, self._dead)

@@ -244,7 +244,7 @@ def test_a_shortcut_is_off_under_a_fault_that_it_does_not_list(monkeypatch):
     system = as_system(Office(), losses=1, timeouts="early")
     for module in (symmetry, diagrams, dead_messages):
         monkeypatch.setattr(module, "SOUND_FAULTS", module.SOUND_FAULTS - {"losses"})
-    assert dead_messages.reducible_networks(system, []) == (set(), "it is not known to be sound under losses")
+    assert dead_messages.reducible_networks(system) == (set(), "it is not known to be sound under losses")
     statistics = check(Office(), [], losses=1, deadlock=False, engine="diagrams").statistics
     assert statistics.states == len(reachable("losses"))
     assert statistics.asymmetry == "it is not known to be sound under losses"

@@ -221,7 +221,7 @@ class CachedChecker:
             limits: the limits of the search.
             on_progress: called several times a second.
             reduces: whether to remove dead messages, where that is exact.
-            symmetry: whether to use symmetry reduction otherwise, if it can be verified completely.
+            symmetry: whether to use symmetry reduction, if it can be verified completely.
             counts_evaluations: whether to count the calls of predicates. Their cached results are then discarded, as
                 the count must not depend on earlier checks.
             samples_predicates: whether to test the predicates for purity, unless an earlier check did. A check

@@ -415,7 +415,7 @@ def frontier_of(climb: Climb, required: Collection[str] = ()) -> Frontier:
         work=climb.budget.used,
         is_reducible=climb.removes_dead_messages
         and not climb.is_timed
-        and bool(reducible_networks(climb.check.system, climb.check.properties)[0]),
+        and bool(reducible_networks(climb.check.system)[0]),
         growth=find_growth(climb, climb.space.default) if is_undecided else None,
         undecided_reasons=_undecided_reasons(climb, standings, impossible),
     )

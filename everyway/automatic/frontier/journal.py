@@ -245,6 +245,10 @@ class Journal:
                     result = None
                 if result is not None and result.stopped_by in NOT_REPRODUCIBLE:
                     break
+                if result is not None and is_upgraded and stored.is_reduced:
+                    result = evolve(
+                        result, states=stored.states
+                    )  # this version may remove more dead messages
                 if (
                     result is None
                     or result.broken

@@ -84,7 +84,7 @@ class Task:
     counts_evaluations: bool = field(default=False, kw_only=True)
     """Whether the calls of predicates count as work."""
     symmetry: bool = field(default=False, kw_only=True)
-    """Whether symmetry reduction is used, if no dead messages can be removed."""
+    """Whether symmetry reduction is used."""
     deadline: float = math.inf
     """When the whole search ends, by ``time.monotonic()``; infinite on another machine, which has its own clock."""
     records_inputs: bool = False
