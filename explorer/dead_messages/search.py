@@ -85,6 +85,7 @@ class DeadMessageSearch(TableSearch):
         faults: Faults | None = None,
         **options: Any,
     ) -> None:
+        self.lassos = {}
         super().__init__(system, properties, **options)
         faults = system.faults if faults is None else faults
         networks, self._obstacle = reducible_networks(system, faults)
@@ -126,8 +127,12 @@ class DeadMessageSearch(TableSearch):
         self.stopped_by = ""
         self._dead.start_over()
         self.worker = ReducingWorker(self.worker, self._dead, self.symmetry)
-        settled = self.lassos
         self._reset()
+
+    def _reset(self) -> None:
+        """Discard the states, but no verdict on a suspect: the repetitions end because each is settled only once."""
+        settled = self.lassos
+        super()._reset()
         self.lassos = settled
 
     def _count_as_discarded(self, search: TableSearch) -> None:

@@ -42,6 +42,8 @@ from everyway.language import Kind
 
 MAX_REFERENCE_STATES, MAX_TABLE_STATES = 100, 1_500
 """A system between these sizes is compared with the plain table engine, which is faster."""
+HANG_SECONDS = 120
+"""A search that repeats itself for ever is reported as a difference."""
 UNORDERED_CASES = cases(
     network=st.sampled_from([Network.BAG, Network.BAG, Network.AT_LEAST_ONCE, Network.SET])
 )
@@ -156,7 +158,12 @@ def compare(system, promises, draw):
 
 def assert_same(system, promises, expected, draw):
     """Run the reduced search, assert that it has the expected verdicts, and return it."""
-    check = Check(system, promises, reduce=True, limits=Limits(max_states=10 * MAX_TABLE_STATES))
+    check = Check(
+        system,
+        promises,
+        reduce=True,
+        limits=Limits(max_states=10 * MAX_TABLE_STATES, max_seconds=HANG_SECONDS),
+    )
     with patch.object(dead_messages, "FIRST_VALIDATION_STATES", draw.choice([10, 500])):
         search = TABLES.search(check, Allowance())
     assert search.is_complete

@@ -39,6 +39,10 @@ def test_symmetric_protocols_with_random_fairness_keep_their_verdicts_and_node_s
     }
 
 
+def test_a_lasso_is_kept_when_a_livelock_restarts_the_search():
+    assert compare_seed(1030)["with a lasso"] == 1
+
+
 @tried(3, 15, case=UNORDERED_CASES, goal=st.integers(1, 5), most=st.integers(2, 30))
 def test_a_reduced_search_that_is_stopped_early_reports_only_real_violations(case, goal, most):
     asked = promises_about(stored, goal, random.Random(most), Ping)
