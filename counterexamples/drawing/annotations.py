@@ -61,8 +61,11 @@ def describe_ending(trace: Trace) -> str:
     if whole.loop is not None:
         if is_trap:
             return "Nothing more happens: the wait never ends."
-        down = [node for node in trace.initial if not trace.states[-1].is_up(node)]
-        return "The run can stay here for ever" + (f", with {enumerated(down)} down." if down else ".")
+        end = trace.states[-1]
+        faults = [f"{node} down" for node in trace.initial if not end.is_up(node)]
+        if trace.lifelines and end.is_partitioned:
+            faults.append("the network split")
+        return "The run can stay here for ever" + (f", with {enumerated(faults)}." if faults else ".")
     return "The run goes on, but no order of steps reaches the goal." if is_trap else ""
 
 

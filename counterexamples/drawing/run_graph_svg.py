@@ -112,7 +112,7 @@ class _Painter:
             middles[after] = self._state(after, before)
             if after == len(trace.steps):
                 end_of_run = self.y
-        if self.y > end_of_run:
+        if trace.steps and self.y > end_of_run:
             self.canvas.fade(end_of_run + 1, self.y + 1)
         if whole.repeated:
             self._loop(middles[whole.repeated[0] - 1], middles[whole.repeated[-1]])

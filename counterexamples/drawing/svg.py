@@ -132,7 +132,8 @@ class _Painter:
         if layout.continued_after is None:
             return
         y = layout.bottom(layout.continued_after) - DIVIDER_HEIGHT + 4
-        canvas.fade(y, layout.end)
+        if layout.continued_after:  # otherwise the whole picture would be pale
+            canvas.fade(y, layout.end)
         canvas.line(PAD, y, layout.width - PAD, y, theme.soft, 1, ' stroke-dasharray="2 4"')
         canvas.text(PAD, y + 17, CONTINUATION_HEADING, STORY_SIZE, theme.soft, "start", italic=True)
 
@@ -364,7 +365,7 @@ class _Painter:
         layout = self.layout
         for group in layout.stopped:
             below = layout.stopped_after(group.step)
-            y = layout.below(group.step) + STOPPED_HEIGHT * (below.index(group) + 0.5)
+            y = layout.below(group.step) + STOPPED_HEIGHT * (below.index(group) + 0.6)
             side, label = layout.side_of(group), dangling_label(group)
             busy = [
                 route.track
@@ -375,11 +376,10 @@ class _Painter:
             ]
             x = layout.columns[group.sender] + side * (7 + TRACK_SPACING * (max(busy, default=-1) + 1))
             half_width = text_width(label, LABEL_SIZE) / 2 + 8
-            # A late message stops half way, or it would seem to arrive.
-            stop = x + side * (half_width if group.is_late else 2 * half_width + 4)
+            stop = x + side * half_width  # half way, or it would seem to reach the next node
             pen = self._pen(is_late=group.is_late, is_lost=True)
             pen.draw(self.canvas, self._arrow_path(group.sender, group.sent, x, stop, y), stop, y, side)
-            self.overlay.text(x + side * half_width, y - 7, label, LABEL_SIZE, pen.ink)
+            self.overlay.text(x + side * half_width, y - 9, label, LABEL_SIZE, pen.ink)
 
     def _stop(self, route: Route) -> tuple[float, int]:
         """Return the x coordinate at which an arrow ends, and its direction: 1 is rightwards, -1 leftwards."""
@@ -423,7 +423,14 @@ class _Painter:
         self.overlay.text(
             near, y - (10 if pen.has_cross else 6), words, LABEL_SIZE, pen.ink, anchor, plate=plate
         )
-        if message in self.delayed:
+        # A track that passes behind a later chip or ring of its sender would seem to start there.
+        is_covered = any(
+            mark.node == message.sender
+            and route.sent < mark.row < route.end
+            and (mark.text or mark.is_blamed)
+            for mark in layout.marks
+        )
+        if message.sent_by and not pen.has_cross and (is_covered or message in self.delayed):
             sent = f"sent in step {message.sent_by}"
             self.overlay.text(near, y + 14, sent, SMALL_SIZE, pen.ink, anchor, italic=True, plate=plate)
 
