@@ -127,8 +127,6 @@ class TimedSearch(BoundedSearch):
         self._bounds: dict[tuple[Rule, str], Bound] = {}
         self._assumptions = reasons
         self._max_transitions = max_transitions
-        self.waiting = 0
-        """How many zones were found but not expanded when the limit on work stopped the search."""
         self._boundary = boundary_of(system)
         self._by_kind = {
             kind: [(i, p) for i, p in enumerate(self.properties) if p.kind is kind] for kind in PropertyKind
@@ -151,7 +149,7 @@ class TimedSearch(BoundedSearch):
 
     def _must_stop(self, frontier: int) -> bool:
         if not self.stopped_by and self.statistics.transitions > self._max_transitions:
-            self.stopped_by, self.waiting = StopReason.MAX_WORK, frontier
+            self.stopped_by = StopReason.MAX_WORK
         return super()._must_stop(frontier)
 
     def _starts(self) -> Iterator[tuple[Location, Zone]]:

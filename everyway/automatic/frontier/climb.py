@@ -45,6 +45,9 @@ from .work import WORK_AFTER_BUG, SafetyLimits, WorkBudget
 
 MAX_DEPTH = 200
 """A beam search visits at most its width times this many states, because some state spaces are infinite."""
+MAX_SAMPLE_OVERRUN = 7
+"""A sample of a tiny model stops at this multiple of its estimate. A fault may let a link grow without bound, and then
+nearly every state needs new calls of the model."""
 QUEUE_DEPTH = 6
 """How many checks are chosen ahead of the first result. It is fixed, so the choice is independent of the workers."""
 
@@ -292,8 +295,7 @@ class Climb(Evidence):
             Limits(None, max_states, seconds, self._max_memory),
             method=request.method,
             attempt=request.attempt,
-            # Under time bounds, a sample is the beginning of a complete check.
-            max_work=math.inf if request.is_sample and not self.is_timed else request.work,
+            max_work=self._work_limit(request),
             deadline=self._workers.worker_deadline(self._deadline),
             records_inputs=self.journal is not None,
             known_moves=known_moves,
@@ -303,6 +305,16 @@ class Climb(Evidence):
             reduces=is_wide and self.removes_dead_messages,
             symmetry=self._uses_symmetry and not request.is_sample and self.has_many_states(config),
         )
+
+    def _work_limit(self, request: Request) -> float:
+        if (
+            not request.is_sample or self.is_timed
+        ):  # under time bounds, a sample is the start of a complete check
+            return request.work
+        is_small = self.space.default in self.complete and self.sizes[self.space.default] <= SAMPLE_WIDTH
+        if is_small and self.space.has_default_parameters(request.config):
+            return MAX_SAMPLE_OVERRUN * request.work
+        return math.inf
 
     def _needs_purity_test(self, request: Request) -> bool:
         """Return whether a check tests the predicates. In the cases left out, that takes longer than the check."""

@@ -116,6 +116,7 @@ class Plan:
             Stage("combinations", self._sample_combinations, slices=1),
             Stage("deep bugs", self._search_deep),
             Stage("undecided cells", self._retry_table),
+            Stage("undecided sizes", self._retry_larger_sizes),
         ]
 
     def batches(self) -> Batches:
@@ -261,6 +262,12 @@ class Plan:
             yield self._retries(cells)
             yield self._symbolic(cells)
             yield self._explicit([self._space.default], self._scale * VERDICT_WORK)
+
+    def _retry_larger_sizes(self) -> Batches:
+        """Give each parameter a complete check at its next value, for the bugs that no sample meets."""
+        larger = list(self._space.larger_parameters(self._space.default))
+        yield self._reduced(filter(self._evidence.open_promises, larger), self._reduced_work(CELL_WORK))
+        yield self._explicit(larger, self._scale * CELL_WORK)
 
     def _decide_goals(self) -> Batches:
         goals = self._goals or ()

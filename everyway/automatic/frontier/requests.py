@@ -27,7 +27,7 @@ class Request:
 
     config: Configuration
     work: float
-    """The work limit. A beam search has none, and this is an estimate."""
+    """The work limit; for a beam search, an estimate."""
     method: Method = Method.EXPLICIT
     width: int = UNLIMITED_WIDTH
     attempt: Attempt | None = None
