@@ -164,7 +164,10 @@ class Plan:
             yield from self._novelty_attempts(PROBES, PROBE_WORK)
 
     def _reduce_all_faults(self) -> Batches:
-        default, used_before = self._space.default, self._budget.used
+        default = self._space.default
+        if not self._is_large:  # a sample has decided the default, and this check often decides all the rest
+            yield self._reduced(self._with_all_faults(default), self._slice)
+        used_before = self._budget.used
         yield self._reduced([default], self._reduced_work(VERDICT_WORK))
         expected = EXPECTED_GROWTH * (self._budget.used - used_before) / self._scale
         limit = expected if CELL_WORK < expected <= VERDICT_WORK else CELL_WORK
