@@ -37,6 +37,12 @@ class ShortestRuns(TableSearch):
         self._awaited = list(enumerate(properties))
         self.symmetry = self.worker.symmetry = reduced.symmetry
         self.time_limit = self.tables.time_limit = reduced.time_limit
+        self.worker.expander.looks_ahead = len(reduced.worker.expander.livelocks) > 0
+
+    @property
+    def finds_shortest(self) -> bool:
+        """Whether no late timeout was missed. A complete reduced search knows whether to look ahead for livelocks."""
+        return self._reduced.is_complete or super().finds_shortest
 
     def shortened(self, max_trap_states: int) -> Iterator[Verdict]:
         """Search, and yield the verdicts for which a run was found that is no longer than the original."""

@@ -43,6 +43,11 @@ def test_a_lasso_is_kept_when_a_livelock_restarts_the_search():
     assert compare_seed(1030)["with a lasso"] == 1
 
 
+@pytest.mark.parametrize("seed", [1768, 2041])
+def test_a_run_is_shortest_in_a_system_with_cycles(seed):
+    assert compare_seed(seed)["with dead messages"] == 1
+
+
 @tried(3, 15, case=UNORDERED_CASES, goal=st.integers(1, 5), most=st.integers(2, 30))
 def test_a_reduced_search_that_is_stopped_early_reports_only_real_violations(case, goal, most):
     asked = promises_about(stored, goal, random.Random(most), Ping)
