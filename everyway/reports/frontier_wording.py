@@ -220,8 +220,9 @@ def describe_outcome(frontier: Frontier) -> str:
         # The result still says what the promises survive, so it names the nodes that these faults do not strike.
         has_claims = any(standing.survived for standing in frontier.standings)
         exemptions = frontier.scope.exemptions(_occurring(frontier)) if has_claims else ()
+        assumed = [f"assuming that {exemption}" for exemption in exemptions]
         return "; ".join(
-            [f"bug found: “{name}” {what}" + also * bool(others), *exemptions, *_safety_limits(frontier)]
+            [f"bug found: “{name}” {what}" + also * bool(others), *assumed, *_safety_limits(frontier)]
         )
     if frontier.fails_on_notices:
         return "no bug found, but --strict makes the check fail because of its notices"
@@ -277,9 +278,11 @@ def describe_standing(
     if standing.property.kind is PropertyKind.POSSIBLE:
         yield describe_goal(standing)
         return
+    is_drawn = is_beside_table and any(bug in drawn for bug in bugs)
     for one in bugs[:MAX_LISTED]:
         if one not in drawn:
-            yield f"broken {describe(one)}", LineKind.BUG
+            # A headline may cite steps, which would be mistaken for those of the drawn run.
+            yield f"broken {_size(one) if is_drawn else describe(one)}", LineKind.BUG
         if one is bugs[0] and one.verdict.why:
             yield one.verdict.why, LineKind.PLAIN
     if len(bugs) > MAX_LISTED:
@@ -289,7 +292,7 @@ def describe_standing(
         scope = "with the default parameters, " * is_size_dependent
         if not is_beside_table or not any(one.size for one in standing.survived):
             yield scope + survived(standing, _occurring(frontier)), LineKind.PLAIN
-        elif any(len(together) > 1 for together in standing.budgets.unlimited()):
+        elif not bugs and any(len(together) > 1 for together in standing.budgets.unlimited()):
             alone = _survived_alone(standing, _occurring(frontier))
             yield f"{scope}survives {_unlimited(standing, _occurring(frontier))[0]}{alone}", LineKind.PLAIN
     elif not standing.breaks or standing.outcome is Outcome.UNKNOWN:

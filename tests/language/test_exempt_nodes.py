@@ -111,7 +111,10 @@ def test_the_json_lists_the_exempt_nodes():
 def test_the_verdict_names_them_also_beside_a_bug():
     is_up = always(lambda world: world.is_up("client"), name="the client is up")
     found = climb(Payment(StableClient), [once, is_up], max_work=2)
-    assert describe_outcome(found) == "bug found: “once” is broken by 1 duplicate; client does not crash"
+    assert (
+        describe_outcome(found)
+        == "bug found: “once” is broken by 1 duplicate; assuming that client does not crash"
+    )
 
 
 def test_a_notice_does_not_deny_the_timeouts_of_an_exempt_node():

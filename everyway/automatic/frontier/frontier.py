@@ -492,16 +492,23 @@ def _restrictions(climb: Climb) -> Iterator[Finding]:
 
 
 def _fair_repairs(climb: Climb) -> Iterator[Finding]:
-    """Yield the repairs that the fairness guarantees, if their faults have occurred and a promise depends on them."""
+    """Yield the repairs on which a promise may rely, if their faults have occurred."""
     system, struck = climb.check.system, climb.coverage.struck
     repairs = []
     if "crashes" in struck and any(map(climb.relies_on_restarts, climb.properties)):
         repairs.append("crashed nodes restart")
     has_liveness = any(prop.kind is PropertyKind.TEMPORAL for prop in climb.properties.values())
-    if has_liveness and struck & {"partitions", "cuts"} and system.fairness.heals is not Strength.NONE:
+    has_broken_links = bool(struck & {"partitions", "cuts"})
+    has_fair_heals = has_liveness and has_broken_links and system.fairness.heals is not Strength.NONE
+    if has_fair_heals:
         repairs.append("partitions heal")
     if repairs:
         yield Finding(FAIR_REPAIRS, f"{enumerated(repairs)}, as the fairness declares", is_assumption=True)
+    may_use_heals = any(
+        prop.kind is PropertyKind.RECOVERABLE and prop.repairs for prop in climb.properties.values()
+    )
+    if may_use_heals and has_broken_links and not has_fair_heals and system.faults.heals is None:
+        yield Finding(FAIR_REPAIRS, "partitions can heal", is_assumption=True)
 
 
 def _satisfied_by_faults(climb: Climb) -> Iterator[Finding]:

@@ -177,3 +177,9 @@ def test_no_crash_satisfies_a_promise_of_these_library_models(name):
     system = System(model(name)(), Faults(**RESTART))
     sample = Sample(system).draw(3_000).with_steps()
     assert list(find_satisfied_by_fault(system, system.protocol.promises(), sample)) == []
+
+
+@pytest.mark.parametrize("repairs", [True, False])
+def test_the_result_says_if_recovery_may_rely_on_a_heal(repairs):
+    heard = ew.recoverable(lambda world: world["L"].heard, name="heard", repairs=repairs)
+    assert ("partitions can heal" in climb(Job(), heard).assumptions) is repairs
