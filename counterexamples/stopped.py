@@ -31,6 +31,7 @@ class Stopped:
 
 
 _IN_FLIGHT = "is still in flight"
+_UNHANDLED = "is never handled"
 _Ending = tuple[TraceMessage, int, str]
 """A message, the step below which it is drawn, and its fate in words."""
 
@@ -47,6 +48,11 @@ def dangling_messages(trace: Trace) -> tuple[Stopped, ...]:
         # Without any arrow, it would seem that the nodes do not communicate.
         endings = [(message, message.sent_by, _IN_FLIGHT) for message in trace.messages]
     return (*_unsent_messages(trace), *_group(endings))
+
+
+def unhandled_messages(trace: Trace) -> list[TraceMessage]:
+    """Return the messages that live nodes put off for ever in a run that is stuck."""
+    return [message for message, _, fate in _futile_messages(trace) if fate == _UNHANDLED]
 
 
 def delayed_messages(trace: Trace) -> Iterator[TraceMessage]:
@@ -97,7 +103,7 @@ def _futile_messages(trace: Trace) -> Iterator[_Ending]:
             crashes = [step.number for step in trace.steps if step.crashed and step.node == message.to]
             yield message, max([message.sent_by, *crashes]), "never arrives"
         elif has_stopped and _name(message) not in surplus:
-            yield message, message.sent_by, "is never handled"
+            yield message, message.sent_by, _UNHANDLED
 
 
 def _surplus_names(trace: Trace) -> set[str]:

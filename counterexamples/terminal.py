@@ -20,6 +20,7 @@ from everyway.support.deprecation import accept_old_keywords, alias_attribute, d
 from everyway.support.naming import enumerated
 from everyway.support.printable import encodable, printable
 
+from .continuation import continued
 from .drawing.annotations import describe_continuation
 from .drawing.layout import Mark, Route, lay_out, start_values
 from .drawing.metrics import cut, pieces
@@ -34,9 +35,9 @@ from .explanation import (
 from .folding import describe_fold
 from .labels import handler_place, repeats_label
 from .narration import format_steps
-from .stopped import Stopped, dangling_messages
+from .stopped import Stopped, dangling_messages, unhandled_messages
 from .story import calm
-from .trace import Fate, Kind, Tone, Trace, TraceStep
+from .trace import Kind, Tone, Trace, TraceStep
 
 if TYPE_CHECKING:
     from rich.console import Console, ConsoleOptions, RenderResult
@@ -351,14 +352,11 @@ class _Painter:
 
     def _blocked_messages(self) -> str:
         """Name the messages that their receivers put off for ever after a trap; empty if there are none."""
-        later = self.trace.continuation
-        if later is None or later.loop != len(self.trace.steps) + len(later.steps):
+        if self.trace.continuation is None:
             return ""
-        end = (*self.trace.states, *later.states)[-1]
         clauses = [
             f"{message.to} never handles {message.short_label or message.label} from {message.sender}"
-            for message in later.messages
-            if message.fate is Fate.IN_FLIGHT and end.is_up(message.to)
+            for message in unhandled_messages(continued(self.trace))
         ]
         return f"{enumerated(clauses[:_MAX_BLOCKED])}." if clauses else ""
 
