@@ -24,6 +24,7 @@ FINDERS = (
     "audit.py",
     "satisfied_by_fault.py",
     "slips/misspellings.py",
+    "slips/assumptions.py",
     "slips/detection.py",
     "../everyway/api/check.py",
     "../invariants/unused.py",

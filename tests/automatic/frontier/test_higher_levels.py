@@ -70,9 +70,9 @@ def lines(found):
 def test_a_budget_grows_while_checks_are_cheap_and_a_bug_has_the_fewest_faults():
     found = search(Pings(), fewer_than(9))
     assert row(found)["duplicates"] == "✗ 8"
-    assert lines(found)[-1] == (
-        "survives any number of losses, crashes, restarts and partitions; separately, 7 duplicates"
-    )
+    assert lines(found) == [
+        "broken by 8 duplicates, 18 steps: R.count < count failed: R.count = 9, count = 9."
+    ]
 
 
 def test_a_goal_is_searched_for_with_larger_budgets():
