@@ -432,14 +432,15 @@ class _Painter:
             yield self._rule(f"back to step {repeated[0]}")
 
     def _stopped(self, group: Stopped) -> Iterator[Text]:
-        """Yield the lines for messages that never arrive: a short arrow that ends in a cross, and their names."""
+        """Yield the lines for messages that have not arrived: a short arrow, with a cross if they never can."""
         glyphs, lanes = self.glyphs, self._lanes(group.step + 0.5)
+        end, style = (glyphs.dash, "yellow") if group.is_late else (glyphs.cross, "red")
         if self.x and self.layout.side_of(group) > 0:
-            lanes.put(self.x[group.sender] + 1, glyphs.right_turn + glyphs.cross, "red")
+            lanes.put(self.x[group.sender] + 1, glyphs.right_turn + end, style)
         elif self.x:
-            lanes.put(self.x[group.sender] - 2, glyphs.cross + glyphs.left_turn, "red")
+            lanes.put(self.x[group.sender] - 2, end + glyphs.left_turn, style)
         for words in glyphs.wrapped(group.text, self.page - self.margin - self.width, "", "  "):
-            yield _trimmed(Text.assemble(" " * self.margin, lanes.as_text(), (words, "red"), end=""))
+            yield _trimmed(Text.assemble(" " * self.margin, lanes.as_text(), (words, style), end=""))
             lanes = self._lanes(group.step + 0.5)
 
     def _rule(self, words: str) -> Text:
