@@ -17,6 +17,7 @@ from attrs import evolve
 from everyway.invariants.fair_runs import lasso_satisfies, unfairness
 from everyway.invariants.property import Broken, Property, PropertyKind
 from everyway.invariants.traps import confirm_trap
+from everyway.language.action import Action, Kind
 from everyway.language.fairness import fairness_classes
 from everyway.language.semantics.runs import (
     follow,
@@ -86,6 +87,8 @@ def replayed(
     """
     fresh = system.again() if isinstance(system, System) else system
     run = _execute(fresh, schedule)
+    if timing is None and prop.kind is not PropertyKind.EVERY_STEP:
+        run = _with_plain_crashes(fresh, run)
     violation = _confirm_violation(fresh, prop, run, loop)
     recording = record(fresh, run)
     if timing is None and (reordered := _in_readable_order(fresh, prop, run, recording, loop)):
@@ -166,6 +169,22 @@ def replayed(
     if prop.kind is PropertyKind.RECOVERABLE and timing is None:
         trace = evolve(trace, continuation=continue_run(fresh, trace, repairs=prop.repairs))
     return evolve(trace, steps=with_edits(trace))
+
+
+def _with_plain_crashes(system: TransitionSystem, run: Schedule) -> list[tuple[Any, Any]]:
+    """Replace each crash within a handler by a plain crash, if that leads to the same state.
+
+    Otherwise the handler would seem to matter. The states are unchanged, so only a promise about steps could tell.
+    """
+    simplified = [run[0]]
+    for (_, before), (action, after) in itertools.pairwise(run):
+        step = action, after
+        if isinstance(action, Action) and action.crashed:
+            plain_crash = Action(Kind.CRASH, node=action.node), after
+            if plain_crash in system.steps(before):
+                step = plain_crash
+        simplified.append(step)
+    return simplified
 
 
 def _in_readable_order(

@@ -1,0 +1,70 @@
+"""A crash is shown within a handler only if the handler matters."""
+
+from attrs import frozen
+
+from everyway import Fairness, Message, Node, Protocol, check, durable, eventually, on, timeout, volatile
+from everyway.counterexamples.explanation import describe_cause
+
+
+class Drain(Message): ...
+
+
+class Accepted(Message): ...
+
+
+class Drained(Message): ...
+
+
+@frozen
+class Deployer(Node):
+    phase: str = durable("asking")
+
+    @timeout
+    def ask(self):
+        if self.phase == "asking":
+            return self.send("server", Drain())
+
+    @on(Accepted)
+    def wait(self):
+        if self.phase == "asking":
+            return self.become(phase="waiting")
+
+    @on(Drained)
+    def deploy(self):
+        return self.become(phase="done")
+
+
+@frozen
+class Server(Node):
+    draining: bool = volatile(False)
+
+    @on(Drain)
+    def begin(self):
+        return self.become(draining=True).send("deployer", Accepted())
+
+    @timeout
+    def report(self):
+        if self.draining:
+            return self.send("deployer", Drained())
+
+
+@eventually
+def deployed(world):
+    return world["deployer"].phase == "done"
+
+
+class Rollout(Protocol):
+    fairness = Fairness(restarts="weak", heals="weak")
+
+    def nodes(self):
+        return {"deployer": Deployer(), "server": Server()}
+
+    def promises(self):
+        return [deployed]
+
+
+def test_a_plain_crash_replaces_one_within_a_handler_that_writes_nothing():
+    report = check(Rollout(), crashes=1, restarts=1)
+    trace = report.trace(report["deployed"])
+    assert [str(step.action) for step in trace.steps[3:]] == ["server crashes", "server restarts"]
+    assert describe_cause(trace) == "the crash of server in step 4"
