@@ -16,7 +16,7 @@ from typing import Any, Self
 
 from attrs import evolve
 
-from everyway.invariants.fair_runs import lasso_satisfies, unfairness
+from everyway.invariants.fair_runs import lasso_satisfies, unfairness, violating_ends
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.action import is_fault, is_repair
 from everyway.language.fairness import fairness_classes
@@ -187,7 +187,7 @@ class Sample(Exploration):
 
         class_of = fairness_classes(self.system)
         for walk in self._walks:
-            for path, loop in self._lassos_in(walk):
+            for path, loop in self._lassos_in(walk, prop):
                 run = [(visit.action, visit.state) for visit in path]
                 if not lasso_satisfies(prop.formula, run, loop) and not unfairness(
                     self.system, run, loop, class_of
@@ -195,9 +195,10 @@ class Sample(Exploration):
                     return violated(prop, path, loop, self.system, class_of)
         return None
 
-    def _lassos_in(self, walk: Sequence[Visit]) -> Iterator[tuple[Sequence[Visit], int]]:
-        """Yield the parts of a walk that may be whole runs, each with the position where its loop begins."""
-        for position, visit in enumerate(walk):
+    def _lassos_in(self, walk: Sequence[Visit], prop: Property) -> Iterator[tuple[Sequence[Visit], int]]:
+        """Yield the parts of a walk that may be whole runs and violate a property, each with the start of its loop."""
+        for position in violating_ends(prop.formula, [visit.state for visit in walk]):
+            visit = walk[position]
             steps = self._steps_of.get(visit.state)
             if steps is not None and all(
                 after == visit.state or is_fault(action) or is_repair(action) for action, after in steps

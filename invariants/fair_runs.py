@@ -6,7 +6,7 @@ list of (action, next state); ``loop`` is the position that the last state retur
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from typing import Any
 
 from everyway.language.action import Action
@@ -56,6 +56,19 @@ def lasso_satisfies(formula: Formula, run: Run, loop: int) -> bool:
         loop: the position where the loop begins; that of the last state if the run ends there.
     """
     return truth(formula, _letters(formula, [state for _, state in run], loop), loop)[0]
+
+
+def violating_ends(formula: Formula, states: Sequence[Any]) -> Iterator[int]:
+    """Yield each position at which a run through these states violates a formula, if it ends there."""
+    # Formulas have no "next" operator, so repeating a letter changes nothing.
+    without_repeats: list[frozenset[Property]] = []
+    is_satisfied = True
+    for position, letter in enumerate(_letters(formula, states, len(states) - 1)):
+        if not without_repeats or letter != without_repeats[-1]:
+            without_repeats.append(letter)
+            is_satisfied = truth(formula, without_repeats, len(without_repeats) - 1)[0]
+        if not is_satisfied:
+            yield position
 
 
 def _letters(formula: Formula, states: Sequence[Any], loop: int) -> list[frozenset[Property]]:

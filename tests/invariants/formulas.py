@@ -5,7 +5,10 @@ from hypothesis import strategies as st
 from everyway.invariants.property import Property, PropertyKind
 from everyway.invariants.temporal import FALSE, TRUE, Atom, Both, Either, Release, Until
 
-ATOMS = [Property(name, PropertyKind.ATOM, len) for name in "pq"]
+ATOMS = [
+    Property("p", PropertyKind.ATOM, lambda names: "p" in names),
+    Property("q", PropertyKind.ATOM, lambda names: "q" in names),
+]
 
 literals = st.builds(Atom, st.sampled_from(ATOMS), st.booleans()) | st.sampled_from([TRUE, FALSE])
 formulas = st.recursive(

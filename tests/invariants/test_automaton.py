@@ -5,6 +5,7 @@ from hypothesis import strategies as st
 from random_cases import tried
 
 from everyway.invariants.automaton import automaton_of
+from everyway.invariants.fair_runs import violating_ends
 from everyway.invariants.temporal import (
     TRUE,
     Atom,
@@ -66,6 +67,14 @@ def test_unrolling_the_loop_does_not_change_the_truth_value(formula, word, data)
     loop = data.draw(st.integers(0, len(word) - 1))
     longer = [*word, *word[loop:]]
     assert truth(formula, longer, len(word))[: len(word)] == truth(formula, word, loop)
+
+
+@tried(50, 200, formula=formulas, word=letters)
+def test_the_violating_ends_are_those_of_each_prefix_evaluated_alone(formula, word):
+    repeating = [letter for letter in word for _ in range(2)]
+    expected = [end for end in range(len(repeating)) if not truth(formula, repeating[: end + 1], end)[0]]
+    states = [frozenset(atom.name for atom in letter) for letter in repeating]
+    assert list(violating_ends(formula, states)) == expected
 
 
 def naive_truth(formula, word, loop, k, depth):
