@@ -283,6 +283,15 @@ class Experiments:
         except Exception:  # too many states, or the model fails beyond its boundary
             return False
 
+    def escapes_trap_with(self, location: Location, value: Any) -> bool:
+        """Return whether the run ends in a trap, from which another value in a location makes the goal reachable."""
+        if not (self.is_stuck and self.is_trapped):
+            return False
+        try:
+            return self.goals.path_from([with_value(self.states[-1], location, value)]) is not None
+        except Exception:  # too many states, or the model does not cope with the altered one
+            return False
+
 
 def delivery_of(envelope: Envelope) -> Action:
     """Return an action that stands for the delivery of a message."""

@@ -10,6 +10,7 @@ from attrs import evolve
 
 from everyway.counterexamples.expressions import format_value
 from everyway.counterexamples.folding import causal_past
+from everyway.counterexamples.parts import Location
 from everyway.counterexamples.trace import Fate, Kind, RootCause, TraceMessage, TraceStep
 from everyway.language.action import Action
 from everyway.language.faults import FAULTS
@@ -92,7 +93,7 @@ def _describe_fault(run: Run, step: TraceStep) -> RootCause:
         until = next((writer for writer in flow.writers(location) if writer > step.number), None)
         own_steps = (later.number for later in run.steps[step.number : until] if later.node == step.node)
         reader = next((number for number in own_steps if flow.depends(number, location, before[location])), 0)
-        if reader or (until is None and location in run.read):
+        if reader or (until is None and _is_missed_at_end(run, location, before[location])):
             erased.append(location)
             readers += [reader] if reader else []
     if erased:
@@ -100,6 +101,16 @@ def _describe_fault(run: Run, step: TraceStep) -> RootCause:
         text += f", which erases {values}"
         text += f" before step {min(readers)} reads it" if readers else ""
     return RootCause(step.number, text, True, tuple(name for _, name in erased))
+
+
+def _is_missed_at_end(run: Run, location: Location, erased: Any) -> bool:
+    """Return whether the promise reads an erased value, or its node needs it to reach the goal."""
+    if location in run.read:
+        return True
+    node, _ = location
+    if not run.experiments.states[-1].is_up(node):
+        return False
+    return run.experiments.escapes_trap_with(location, erased)
 
 
 def _name_fault(run: Run, step: TraceStep) -> str:

@@ -1,4 +1,4 @@
-"""A crash is shown within a handler only if the handler matters."""
+"""A crash is shown with the handler and the erased values that matter, and no others."""
 
 from attrs import frozen
 
@@ -37,10 +37,11 @@ class Deployer(Node):
 @frozen
 class Server(Node):
     draining: bool = volatile(False)
+    is_logged: bool = volatile(False)
 
     @on(Drain)
     def begin(self):
-        return self.become(draining=True).send("deployer", Accepted())
+        return self.become(draining=True, is_logged=True).send("deployer", Accepted())
 
     @timeout
     def report(self):
@@ -67,4 +68,9 @@ def test_a_plain_crash_replaces_one_within_a_handler_that_writes_nothing():
     report = check(Rollout(), crashes=1, restarts=1)
     trace = report.trace(report["deployed"])
     assert [str(step.action) for step in trace.steps[3:]] == ["server crashes", "server restarts"]
-    assert describe_cause(trace) == "the crash of server in step 4"
+
+
+def test_the_cause_names_only_the_erased_value_that_the_goal_needs():
+    report = check(Rollout(), crashes=1, restarts=1)
+    cause = describe_cause(report.trace(report["deployed"]))
+    assert cause == "the crash of server in step 4, which erases draining = True"
