@@ -304,6 +304,7 @@ def run_automatic_search(
             trace_of(one, must_abort)
         explanation = None
         is_printed = not (report.json or report.quiet or report.brief or found.is_interrupted)
+        has_details = is_printed and report.verbose
         if (
             is_printed
             and (report.verbose or pictures.graph)
@@ -324,7 +325,9 @@ def run_automatic_search(
                 found, is_interrupted=found.is_interrupted or base["stopped_by"] == StopReason.INTERRUPT
             )
         deadline = budget.final_deadline()
-        timing = _timing_condition(found, _seconds_until(deadline) / 2)
+        timing = None
+        if has_base_check or has_details:
+            timing = _timing_condition(found, _seconds_until(deadline) / 2)
         if report.verbose and found.outcome is Outcome.HOLDS and not found.is_interrupted:
             progress.show_stage("testing whether the promises detect injected bugs", found)
             mutants = strength(
@@ -337,13 +340,20 @@ def run_automatic_search(
             )
     found = evolve(found, seconds=time.monotonic() - budget.started)
     proof: list[str] = []
-    if found.outcome is Outcome.HOLDS and not (
-        report.json or report.quiet or report.brief or found.is_interrupted or found.check.timing
-    ):
+    if has_details and found.outcome is Outcome.HOLDS and not found.check.timing:
         proof = load(SUGGESTIONS["proof"])(subject, words_of(context, model))
     silent = report.json or report.quiet
     with printing_frontier(
-        found, report, words_of(context, model), mutants, timing, base, proof, explanation, watcher.opening
+        found,
+        report,
+        words_of(context, model),
+        mutants,
+        timing,
+        base,
+        proof,
+        explanation,
+        watcher.opening,
+        has_pictures=bool(pictures.diagram or page),
     ):
         for line in () if silent else saved:
             typer.echo(printable(line), file=results())

@@ -95,6 +95,8 @@ def printing_frontier(
     proof: Sequence[str] = (),
     explanation: Explanation | None = None,
     opening: Opening | None = None,
+    *,
+    has_pictures: bool = False,
 ) -> Iterator[None]:
     """Print the result as JSON or as text, in which the output of the block comes before the verdict.
 
@@ -108,6 +110,7 @@ def printing_frontier(
         proof: a line that suggests a proof, if one may succeed.
         explanation: the explanation of the first bug.
         opening: what was printed before, and is left out.
+        has_pictures: whether a diagram or a page is saved, so that neither is suggested.
     """
     if options.brief:
         print_json(frontier_in_brief(frontier, words, strength), ascii_only=options.ascii)
@@ -125,7 +128,7 @@ def printing_frontier(
         return
     out = console(ascii_only=options.ascii)
     drawn = [] if options.quiet else _breaks_to_draw(frontier, is_verbose=options.verbose)
-    hint = f"{MORE_HINT}, --within 5m" if drawn else "-v, --within 5m"
+    hint = f"{MORE_HINT}, --within 5m" if drawn and not has_pictures else "-v, --within 5m"
     scope, to_draw = _scope(frontier), drawn
     if opening is not None:
         printed = describe_scope(frontier.check, opening.frontier.findings)
