@@ -21,10 +21,12 @@ from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check
 from everyway.explorer.shrinking.violations import ViolationTest, is_broken_by
 from everyway.explorer.verdict import Visit
+from everyway.invariants.fair_runs import unfairness
 from everyway.invariants.progression import Progression
 from everyway.invariants.property import Property, PropertyKind
 from everyway.invariants.temporal import has_goal
 from everyway.language.action import is_fault
+from everyway.language.fairness import fairness_classes
 from everyway.language.system import System
 from everyway.language.transition_system import SearchedSystem
 from everyway.language.world import World
@@ -37,6 +39,8 @@ _STATE_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.NO_DEADLOC
 
 _Space = dict[Any, list[tuple[Any, Any]]]
 """The steps from each state."""
+_Pair = tuple[Any, int]
+"""A state, and the number of the formula that a run must still satisfy from there."""
 
 
 def whole_space(check: Check, trace: Trace | None) -> StateGraph:
@@ -134,14 +138,15 @@ def _hopeless_states(check: Check, space: _Space, promise: Property) -> set[Any]
     """Return the states through which no run keeps a temporal promise; none unless it has a single goal.
 
     What a run still owes depends on its past, so this searches pairs of a state and the remaining formula. A run that
-    keeps such a promise passes, again and again, a pair in which it could stay for ever. A state is hopeless if none of
-    its pairs leads to one.
+    keeps such a promise ends in, or returns to, a pair in which staying for ever would keep it. A state is hopeless if
+    none of its pairs leads to such a pair.
     """
     if not has_goal(promise):
         return set()
     system, progression = SearchedSystem(check.system), Progression(promise.formula)
-    successors: dict[tuple[Any, int], list[tuple[Any, int]]] = {}
-    hopeful = set()
+    class_of = fairness_classes(check.system)
+    successors: dict[_Pair, list[_Pair]] = {}
+    good_ends, good_passages = set(), set()
     queue = [(state, 0) for state in system.initial()]
     for pair in queue:  # the list grows
         if pair in successors:
@@ -149,13 +154,24 @@ def _hopeless_states(check: Check, space: _Space, promise: Property) -> set[Any]
         state, remaining = pair
         true_atoms = frozenset(atom for atom in promise.formula.atoms() if atom.judge(state) is None)
         remaining, can_stay = progression.step(remaining, true_atoms)
-        if can_stay or system.is_pruned(state):
-            hopeful.add(pair)
-        successors[pair] = [(after, remaining) for _, after in space[state]]
+        may_end = not unfairness(check.system, [(None, state)], 0, class_of)
+        if system.is_pruned(state) or (can_stay and may_end):
+            good_ends.add(pair)
+        elif can_stay:
+            good_passages.add(pair)
+        successors[pair] = [(after, remaining) for _, after in space[state] if after != state]
         queue += successors[pair]
-    while found := {pair for pair, later in successors.items() if hopeful.intersection(later)} - hopeful:
-        hopeful |= found
+    targets = good_ends | {pair for pair in good_passages if pair in _ancestors({pair}, successors)}
+    hopeful = targets | _ancestors(targets, successors)
     return set(space) - {state for state, _ in hopeful}
+
+
+def _ancestors(targets: set[_Pair], successors: dict[_Pair, list[_Pair]]) -> set[_Pair]:
+    """Return the pairs from which one or more steps lead to a target."""
+    found: set[_Pair] = set()
+    while targets := {pair for pair, later in successors.items() if targets.intersection(later)} - found:
+        found |= targets
+    return found
 
 
 def _edges(check: Check, space: _Space, trace: Trace | None) -> Iterator[GraphEdge]:

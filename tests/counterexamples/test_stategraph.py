@@ -7,7 +7,16 @@ import shutil
 import pytest
 from attrs import evolve, frozen
 
-from everyway import UsageError, always, always_eventually, check, eventually, leads_to, recoverable
+from everyway import (
+    UsageError,
+    always,
+    always_eventually,
+    check,
+    eventually,
+    eventually_always,
+    leads_to,
+    recoverable,
+)
 from everyway.counterexamples.drawing.converters import graphviz_svg
 from everyway.counterexamples.drawing.frame import Frame
 from everyway.counterexamples.drawing.run_graph import as_state_graph, select_columns
@@ -87,7 +96,8 @@ def at_goal(place):
     ("promise", "doomed"),
     [
         (eventually(at_goal), {"astray"}),
-        (always_eventually(at_goal), {"astray", "beyond", "home"}),
+        (always_eventually(at_goal), {"start", "goal", "astray", "beyond", "home"}),
+        (eventually_always(lambda place: place != "lost", name="safe"), {"astray"}),
         (leads_to(lambda place: place == "astray", at_goal, name="returns"), {"astray"}),
     ],
 )
@@ -98,6 +108,16 @@ def test_a_state_is_doomed_only_if_the_unreachable_goal_is_still_owed(promise, d
         state.lines[-1]: state.status for state in graph.states if state.status is not Status.ORDINARY
     }
     assert coloured == dict.fromkeys(doomed, Status.DOOMED) | {"lost": Status.BAD}
+
+
+def test_a_state_is_not_doomed_if_a_cycle_through_it_keeps_the_promise():
+    class Roundabout(Fork):
+        def steps(self, place):
+            return [("return", "goal")] if place == "home" else super().steps(place)
+
+    report = check(Roundabout(), always_eventually(at_goal))
+    graph = whole_space(report.check, report.trace(report.shown()))
+    assert [state.lines[-1] for state in graph.states if state.status is Status.DOOMED] == ["astray"]
 
 
 def test_the_graph_of_a_run_goes_on_into_its_trap():
