@@ -201,6 +201,8 @@ def _row(frontier: Frontier, standing: Standing, kind: str) -> str:
     labels = {"crashes": "crashes without restart", "restarts": "crashes with restart"}
     if kind in frontier.impossible:
         cells = f'<td class="impossible" colspan="{len(_COUNTS)}">cannot occur</td>'
+    elif kind == "crashes" and standing.relies_on_restarts:
+        cells = f'<td class="impossible" colspan="{len(_COUNTS)}">assumed away</td>'
     else:
         cells = "".join(_cell(standing, kind, count) for count in _COUNTS)
     return f'<tr><th scope="row">{labels.get(kind) or plural(kind)}</th>{cells}</tr>'

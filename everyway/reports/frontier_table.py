@@ -21,10 +21,14 @@ class Cell(NamedTuple):
     number: int
     """For a bug or a known limit, the fewest faults that break it. Otherwise the most that it survives, or ``ANY``."""
     kind: LineKind
+    is_excluded: bool = False
+    """Whether fair restarts exclude a crash without restart. The number is then that of crashes with restart."""
 
     @property
     def text(self) -> str:
-        """The cell as it is shown: "any", a number, a number after the mark of a violation, or "?"."""
+        """The cell as it is shown: "any", a number, a number after the mark of a violation, "?" or "-"."""
+        if self.is_excluded:
+            return "-"
         if self.kind is LineKind.UNDECIDED:
             return "?"
         return f"{_MARKS.get(self.kind, '')}{'any' if self.number == ANY else self.number}"
@@ -50,11 +54,12 @@ def heading(kind: str) -> tuple[str, str]:
 
 def cell(standing: Standing, kind: str) -> Cell:
     """Return what a promise survives of one kind of fault alone, with the default parameters."""
+    is_excluded = kind == "crashes" and standing.relies_on_restarts
     if broken := standing.violations_under(kind, ANY):
         number, is_bug = min(broken, key=lambda one: (not one[1], one[0]))
-        return Cell(number, LineKind.BUG if is_bug else LineKind.KNOWN_LIMIT)
+        return Cell(number, LineKind.BUG if is_bug else LineKind.KNOWN_LIMIT, is_excluded)
     most = standing.most_survived(kind)
-    return Cell(most, LineKind.PLAIN if most else LineKind.UNDECIDED)
+    return Cell(most, LineKind.PLAIN if most else LineKind.UNDECIDED, is_excluded)
 
 
 def footnote(standing: Standing, kinds: list[str]) -> tuple[str, LineKind] | None:
@@ -77,4 +82,7 @@ def legend(cells: list[Cell], *, has_parameters: bool) -> str:
     }
     shown = {one.kind for one in cells if one.number != ANY}
     scope = "one kind of fault at a time" + ", with the default parameters" * has_parameters
-    return "; ".join([scope, *(text for kind, text in meanings.items() if kind in shown)])
+    parts = [scope, *(text for kind, text in meanings.items() if kind in shown)]
+    if any(found.is_excluded for found in cells):
+        parts.append("-: no node stays down")
+    return "; ".join(parts)

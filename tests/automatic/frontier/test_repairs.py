@@ -10,6 +10,7 @@ from everyway.explorer.sample import Sample
 from everyway.explorer.satisfied_by_fault import SATISFIED_BY_FAULT, find_satisfied_by_fault
 from everyway.language import System
 from everyway.models.catalogue import model
+from everyway.reports.frontier_table import cell
 from everyway.reports.wording import describe_missing_restarts
 from everyway.testing import assert_survives
 
@@ -104,6 +105,7 @@ def test_no_node_stays_down_if_restarts_are_fair(kind, options):
     found = climb(FairJob(), kind(done), **options)
     assert found.outcome is Outcome.HOLDS
     assert found["done"].most_survived("crashes") == ANY
+    assert [cell(found["done"], fault).text for fault in ("crashes", "restarts")] == ["-", "any"]
     assert found.scope.undecided == ()
     assert "fair-repairs" in codes(found)
 
