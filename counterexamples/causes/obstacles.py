@@ -170,7 +170,7 @@ def _describe_guard(run: Run, action: Any, name: str) -> str:
         return ""
     tests = [ast.unparse(node.test) for node in ast.walk(definition) if isinstance(node, ast.If)]
     reading = [test for test in tests if re.search(rf"\.{re.escape(name.partition('[')[0])}\b", test)]
-    return f" (guard: {truncate(reading[0], MAX_GUARD_CHARS)})" if len(reading) == 1 else ""
+    return f" (it tests {truncate(reading[0], MAX_GUARD_CHARS)})" if len(reading) == 1 else ""
 
 
 def _missed_chance(run: Run) -> Iterator[RootCause]:

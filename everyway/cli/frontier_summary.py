@@ -177,7 +177,7 @@ def summarize_standings(
             if not is_in_table:
                 lead = " " if standing.breaks and kind is LineKind.PLAIN else mark
                 results.append(
-                    ResultLine(lead, style, standing.property.name, "" if text == "possible" else text)
+                    ResultLine(lead, style, standing.property.name, "reached" if text == "possible" else text)
                 )
     return Summary(
         scope=_scope(frontier),

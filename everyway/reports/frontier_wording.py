@@ -280,11 +280,13 @@ def describe_standing(
         return
     is_drawn = is_beside_table and any(bug in drawn for bug in bugs)
     for one in bugs[:MAX_LISTED]:
-        if one not in drawn:
-            # A headline may cite steps, which would be mistaken for those of the drawn run.
-            yield f"broken {_size(one) if is_drawn else describe(one)}", LineKind.BUG
+        if not is_drawn and one not in drawn:
+            yield f"broken {describe(one)}", LineKind.BUG
         if one is bugs[0] and one.verdict.why:
             yield one.verdict.why, LineKind.PLAIN
+    # A headline may cite steps, which would be mistaken for those of the drawn run.
+    if is_drawn and (other_faults := [needs(bug) for bug in bugs[:MAX_LISTED] if bug not in drawn]):
+        yield f"also broken {'; '.join(other_faults)}", LineKind.BUG
     if len(bugs) > MAX_LISTED:
         yield f"and by {counted(len(bugs) - MAX_LISTED, 'other combination')}", LineKind.BUG
     if standing.survived:

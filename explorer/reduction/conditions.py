@@ -49,4 +49,4 @@ def obstacle_for_system(system: object, limits: Limits | None = None) -> str:
 
 def obstacle_for_property(prop: Property) -> str:
     """Return why the reduced search cannot decide a kind of promise; empty if it can."""
-    return "" if prop.kind in SOUND_KINDS else "it depends on what can or must still happen"
+    return "" if prop.kind in SOUND_KINDS else "it is about blocking or liveness"

@@ -200,7 +200,7 @@ class Mill(Shared):
 
 def test_a_loop_is_traced_to_the_write_that_disables_the_helpful_action():
     assert causes(counterexample(Mill())) == [
-        "step 1: once is_jammed = True, finish cannot happen (guard: not now.is_jammed)"
+        "step 1: once is_jammed = True, finish cannot happen (it tests not now.is_jammed)"
     ]
 
 

@@ -44,7 +44,7 @@ def test_a_recoverable_promise_gets_the_table_engine_without_dead_messages():
     )
     assert report.statistics.engine_note == (
         "the reduced search decided 'election safety' in 436 states; the table engine checked "
-        "'everybody can catch up': it depends on what can or must still happen"
+        "'everybody can catch up': it is about blocking or liveness"
     )
 
 
