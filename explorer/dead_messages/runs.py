@@ -2,15 +2,32 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from everyway.explorer.tables.explored import ExploredStates
 from everyway.explorer.tables.symmetry.symmetry import NotSymmetricError
-from everyway.explorer.verdict import Visit
+from everyway.explorer.verdict import Verdict, Visit
 from everyway.invariants.property import Property
 from everyway.language.action import Action, Kind
+from everyway.language.fairness import fairness_classes
 from everyway.language.world import World
 from everyway.support.errors import EverywayError
+
+
+def violation_along(search: ExploredStates, prop: Property, numbers: Sequence[int]) -> Verdict | None:
+    """Return the run through some reduced states, if it may end there and then violates a temporal property."""
+    from everyway.explorer.liveness.decision import violated
+
+    run = RealRun(search, search.starts[numbers[0]])
+    try:
+        for number in numbers[1:]:
+            run.step_to(search.world(number))
+        while run.consume_dead_message():
+            pass
+        # This validates the run in the reference semantics, so nothing rests on the reductions.
+        return violated(prop, run.visits, len(run.visits) - 1, search.system, fairness_classes(search.system))
+    except (EverywayError, NotSymmetricError):
+        return None
 
 
 class RealRun:

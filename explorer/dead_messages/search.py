@@ -33,7 +33,7 @@ from .applicability import reducible_networks
 from .fairness import may_starve_timeouts, reduced_fairness
 from .guesses import DeadMessages
 from .renamings import Renamings
-from .runs import RealRun
+from .runs import RealRun, violation_along
 from .shortest import ShortestRuns
 from .validation import Validator
 from .worker import ReducingWorker
@@ -42,6 +42,8 @@ FIRST_VALIDATION_STATES, VALIDATION_FACTOR = 500, 6
 """Guesses are also validated during the search, at this many states and at each such multiple, to fail early."""
 MAX_EARLY_LASSO_STATES = 50_000
 """Larger reduced graphs are searched for lassos only at the end, unless a lasso could end the search."""
+MAX_SHORTER_LASSO_STATES = 100_000
+"""The full graph is given up at this size, if a counterexample from the reduced one has been replayed."""
 
 
 class _RepeatError(Exception):
@@ -65,8 +67,8 @@ class DeadMessageSearch(TableSearch):
     """A ``TableSearch`` with the same verdicts and fewer states. Its paths are runs of the full system.
 
     The reduced graph can only prove a liveness promise (``fairness.py``). If it has a lasso, the promise is *suspect*,
-    and the search is repeated with fewer reductions. Once the full graph has given a real lasso for each suspect, the
-    search returns to the reductions for the other promises. It does not support checkpoints.
+    and the search is repeated with fewer reductions. Once each suspect has a real counterexample, the search returns
+    to the reductions for the other promises. It does not support checkpoints.
 
     Args:
         system: the protocol under its faults.
@@ -97,6 +99,8 @@ class DeadMessageSearch(TableSearch):
         self._declared_symmetry = self.symmetry
         self._suspended_networks: set[Network] = set()
         self._suspects: list[Property] = []
+        self._replayed_violations: dict[Property, Verdict] = {}
+        """Real counterexamples to suspects, from the reduced graph. The full graph may have shorter ones."""
         self._why_unproved = UNDECIDED
         """Empty once the final reduced graph is known to have no lasso."""
         self._lengthened_paths: list[Path] = []
@@ -181,14 +185,17 @@ class DeadMessageSearch(TableSearch):
             are_timeouts_fair=not (may_starve and self._dead.removed_at),
         )
         try:
-            has_loop = find_lassos(self, promises, class_of)
+            found = find_lassos(self, promises, class_of)
         except NoRoomError as error:
             return str(error)
-        if not has_loop:
+        if not found:
             return ""
-        self._suspects = list(has_loop)
+        self._suspects = list(found)
+        for prop, lasso in found.items():
+            if not lasso.loop and (verdict := violation_along(self, prop, lasso.stem)) is not None:
+                self._replayed_violations[prop] = verdict
         # A loop may be fair only because symmetry weakens fairness, so that it is enough to give up symmetry.
-        if self.symmetry is None or not all(has_loop.values()):
+        if self.symmetry is None or not all(lasso.loop for lasso in found.values()):
             self._suspended_networks, self._dead.networks = self._dead.networks, set()
         self.symmetry = None
         self._next_validation = FIRST_VALIDATION_STATES
@@ -199,7 +206,10 @@ class DeadMessageSearch(TableSearch):
         if not self._suspects or self._is_graph_reduced:
             return
         for prop in self._suspects:
-            if (verdict := violated_so_far(self, prop)) is None:
+            verdict = violated_so_far(self, prop)
+            if verdict is None and self.store.count >= MAX_SHORTER_LASSO_STATES:
+                verdict = self._replayed_violations.get(prop)
+            if verdict is None:
                 return
             self.lassos[prop] = verdict
         self._update_statistics()

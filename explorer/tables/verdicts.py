@@ -21,6 +21,7 @@ from everyway.language.fairness import fairness_classes
 
 if TYPE_CHECKING:
     from everyway.explorer.liveness.graph import StateGraph
+    from everyway.explorer.liveness.lasso import Lasso
 
 from .arrays import MAX_ROWS, NONE, slices
 from .explored import MAX_READ_BLOCK, ExploredStates
@@ -269,21 +270,21 @@ def _decided(search: ExploredStates, prop: Property, graph: list[StateGraph], li
 
 def find_lassos(
     search: ExploredStates, promises: Iterable[Property], class_of: ClassOf
-) -> dict[Property, bool]:
-    """Return the promises that a fair path of the stored graph violates, and whether that path loops rather than ends.
+) -> dict[Property, Lasso]:
+    """Return the promises that a fair path of the stored graph violates, each with such a path.
 
     Nothing is replayed, so the graph may be a reduced one. Raises ``NoRoomError``.
     """
     from everyway.explorer.liveness.decision import find_lasso
 
-    graph, has_loop = _graph(search, class_of), {}
+    graph, lassos = _graph(search, class_of), {}
     for prop in promises:
         _count_premises(search, prop)
         with search.time_limit:
             lasso = find_lasso(prop, graph, search.marked, search.system, partial(_claim, search))
         if lasso is not None:
-            has_loop[prop] = bool(lasso.loop)
-    return has_loop
+            lassos[prop] = lasso
+    return lassos
 
 
 def _count_premises(search: ExploredStates, prop: Property) -> None:

@@ -164,7 +164,8 @@ def assert_same(system, promises, expected, draw):
         reduce=True,
         limits=Limits(max_states=10 * MAX_TABLE_STATES, max_seconds=HANG_SECONDS),
     )
-    with patch.object(dead_messages, "FIRST_VALIDATION_STATES", draw.choice([10, 500])):
+    states = draw.choice([10, 500])
+    with patch.multiple(dead_messages, FIRST_VALIDATION_STATES=states, MAX_SHORTER_LASSO_STATES=states):
         search = TABLES.search(check, Allowance())
     assert search.is_complete
     for verdict in search.verdicts():
