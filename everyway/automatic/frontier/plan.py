@@ -17,7 +17,7 @@ from everyway.explorer.portfolio.methods import Method
 from everyway.explorer.shrinking.violations import SAFETY
 
 from .axes import ANY, MAX_INCREASE, Axis
-from .configurations import Configuration, is_unlimited
+from .configurations import Configuration, is_below, is_unlimited
 from .evidence import Evidence
 from .inference import free_faults
 from .novelty_bounds import Bounds, choose_bounds
@@ -412,7 +412,10 @@ class Plan:
     def _expected_work(self, config: Configuration) -> float:
         """Estimate the work of an explicit check from the share of its states that an unfinished one has expanded."""
         result = self._history.explicit.get(config)
-        if result is None:
-            return math.inf
+        if result is None:  # it was skipped, because a smaller check had exceeded the first limit
+            smaller = [other for other in self._history.explicit if is_below(other, config)]
+            return EXPECTED_GROWTH * max(map(self._expected_work, smaller), default=math.inf)
+        if result.is_complete:
+            return work_of(result.effort, result.effort.moves)
         expanded = result.states - result.waiting
         return result.max_work * (result.states / expanded) ** 2 if expanded else result.max_work

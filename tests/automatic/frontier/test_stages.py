@@ -7,7 +7,7 @@ from attrs import frozen
 from transfer import Careful
 
 from everyway import Message, Node, Outcome, Protocol, always, climb, durable, on, timeout, volatile
-from everyway.automatic.frontier import undecided
+from everyway.automatic.frontier import plan, undecided
 from everyway.automatic.frontier.climb import stop_after
 from everyway.models.raft import Raft
 from everyway.models.three_phase_commit import ThreePhaseCommit
@@ -44,6 +44,18 @@ def test_a_counterexample_is_ready_after_the_first_stage():
 
     assert search(Careful(), 100, on_progress=note).is_done
     assert list(dict.fromkeys(stages))[:2] == ["single faults", "all faults at once"]
+
+
+@pytest.mark.slow
+def test_a_cell_is_tried_after_a_smaller_one_has_needed_a_second_try(monkeypatch):
+    def table_stages(self):
+        return [plan.Stage("first", self._fill_table), plan.Stage("second", self._retry_table)]
+
+    monkeypatch.setattr(plan.Plan, "_stages", table_stages)
+    monkeypatch.setattr(plan, "CELL_WORK", 0.05)
+    monkeypatch.setattr(plan, "WIDE_SAMPLE_SCALE", 1)
+    found = search(ThreePhaseCommit(participants=3), 100, "non-blocking")
+    assert found["non-blocking"].most_survived("restarts") >= 1
 
 
 STORES = frozenset({"A", "B"})
