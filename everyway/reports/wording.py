@@ -239,8 +239,6 @@ def describe_limits(report: Report) -> Iterator[str]:
             yield str(report.statistics.bottleneck)
         if report.stopped_by in RESUMABLE_REASONS and _has_constraint_that_does_not_prune(report.system):
             yield "state_constraint does not prune the search; define within_boundary for that"
-        if report.stopped_by in RESUMABLE_REASONS and report.statistics.asymmetry:
-            yield from _describe_symmetry(report)
         raised: dict[str, str] = {
             StopReason.MAX_STATES: "--max-states",
             StopReason.MAX_SECONDS: "--max-seconds",
@@ -265,6 +263,8 @@ def describe_limits(report: Report) -> Iterator[str]:
         yield report.statistics.engine_note
         if report.statistics.is_reduced and not report.statistics.engine:
             yield "the table engine removed dead messages"
+    if report.statistics.asymmetry and (report.check.reduce or report.stopped_by in RESUMABLE_REASONS):
+        yield from _describe_symmetry(report)
     if _should_suggest_reductions(report):
         yield "--reduce may decide the promises about nodes with far fewer states"
     if report.statistics.engine or len(report.statistics.attempts) > 1:
