@@ -276,6 +276,19 @@ def _trimmed(line: Text) -> Text:
     return line.append("\n")
 
 
+def _ignored_in_loop(trace: Trace) -> list[str]:
+    """Return a clause for each message that is ignored in the loop of a run."""
+    restarted = {step.node for step in trace.steps if step.kind is Kind.RESTART}
+    clauses = []
+    for step in trace.steps:
+        if step.number in trace.repeated and step.is_ignored and step.message is not None:
+            message = trace.messages[step.message]
+            receiver = f"the restarted {message.to}" if message.to in restarted else message.to
+            label = message.short_label or message.label
+            clauses.append(f"{receiver} keeps ignoring {label} from {message.sender}")
+    return list(dict.fromkeys(clauses))
+
+
 class _Painter:
     """Paints the layout of one trace in one width."""
 
@@ -351,13 +364,15 @@ class _Painter:
     # Text around the diagram.
 
     def _blocked_messages(self) -> str:
-        """Name the messages that their receivers put off for ever after a trap; empty if there are none."""
+        """Name the messages that their receivers put off or ignore for ever after a trap; empty if none."""
         if self.trace.continuation is None:
             return ""
+        whole = continued(self.trace)
         clauses = [
             f"{message.to} never handles {message.short_label or message.label} from {message.sender}"
-            for message in unhandled_messages(continued(self.trace))
+            for message in unhandled_messages(whole)
         ]
+        clauses += _ignored_in_loop(whole)
         return f"{enumerated(clauses[:_MAX_BLOCKED])}." if clauses else ""
 
     def _lines_of(self, words: str, style: str, indent: str = "", hanging: str = "  ") -> Iterator[Text]:

@@ -2,8 +2,21 @@
 
 from attrs import frozen
 
-from everyway import Fairness, Message, Node, Protocol, check, durable, eventually, on, timeout, volatile
+from everyway import (
+    Fairness,
+    Message,
+    Node,
+    Protocol,
+    check,
+    durable,
+    eventually,
+    on,
+    recoverable,
+    timeout,
+    volatile,
+)
 from everyway.counterexamples.explanation import describe_cause
+from everyway.counterexamples.terminal import to_text
 
 
 class Drain(Message): ...
@@ -74,3 +87,24 @@ def test_the_cause_names_only_the_erased_value_that_the_goal_needs():
     report = check(Rollout(), crashes=1, restarts=1)
     cause = describe_cause(report.trace(report["deployed"]))
     assert cause == "the crash of server in step 4, which erases draining = True"
+
+
+@frozen
+class AnswersOnce(Node):
+    is_drained: bool = durable(False)
+
+    @on(Drain)
+    def drain(self):
+        if not self.is_drained:
+            return self.become(is_drained=True).send("deployer", Drained())
+
+
+def test_a_trap_after_a_crash_says_why_the_restart_does_not_help():
+    class OneAnswer(Rollout):
+        def nodes(self):
+            return {"deployer": Deployer(), "server": AnswersOnce()}
+
+    promise = recoverable(lambda world: world["deployer"].phase == "done", name="done")
+    report = check(OneAnswer(), promise, crashes=1, restarts=1)
+    text = " ".join(to_text(report.trace(report["done"])).split())
+    assert "Later, for example, the restarted server keeps ignoring drain from deployer." in text
