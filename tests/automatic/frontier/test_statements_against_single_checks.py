@@ -161,7 +161,7 @@ def verify(model, frontier):
                 cell_state(standing, kind, count)
             ].append(only(kind, count))
         for kind in columns(frontier):
-            number, result = cell(standing, kind)
+            number, result, _ = cell(standing, kind)
             if result is not LineKind.UNDECIDED:
                 (claimed if result is LineKind.PLAIN else broken).append(only(kind, min(number, 4)))
         for faults in claimed:
