@@ -29,6 +29,7 @@ from everyway.explorer.verdict import Outcome, Path, Verdict, Visit
 from everyway.invariants.property import PropertyKind
 from everyway.language import Faults, System, Timeouts
 from everyway.language.faults import FAULTS, NO_FAULTS
+from everyway.language.semantics.configuration import MAX_PARTITIONED_NODES
 from everyway.language.transition_system import TransitionSystem
 
 from .coverage import Coverage, measure_coverage, with_budgets
@@ -231,7 +232,7 @@ class CachedChecker:
 
         Raises ``ModelError`` if the model raises an exception or is impure, and ``NotSymmetricError``.
         """
-        self._allow(faults)
+        self.allow(faults)
         if counts_evaluations and self._worker is not None:
             self._worker.property_tables = PropertyTables(self._worker.tables)
         properties = [prop for prop in self.properties if prop.name not in skipped]
@@ -288,7 +289,7 @@ class CachedChecker:
         self, attempt: Attempt, faults: Faults, limits: Limits, on_progress: ProgressCallback | None = None
     ) -> CheckResult:
         """Run an attempt of the novelty search on the same tables. Raises ``ModelError`` as ``run`` does."""
-        self._allow(faults)
+        self.allow(faults)
         search = NoveltySearch(
             self._system,
             [prop for prop in self.properties if prop.name in attempt.bounds.properties],
@@ -313,17 +314,17 @@ class CachedChecker:
 
     def system_under(self, faults: Faults) -> System:
         """Return the protocol under some faults, as a view that shares the cached answers of its handlers."""
-        self._allow(faults)
+        self.allow(faults)
         system: System = with_budgets(self._system, faults)
         return system
 
-    def _allow(self, faults: Faults) -> None:
-        """Start new tables if the present ones lack a kind of fault, which is included only on request."""
-        if isinstance(self._system, System) and any(
-            budget and FAULTS[kind].is_on_request and not getattr(self._system.faults, kind)
-            for kind, budget in faults
+    def allow(self, faults: Faults) -> None:
+        """Start new tables if the present ones lack a kind of fault. Raises ``UsageError`` if the system refuses it."""
+        system = self._system
+        if isinstance(system, System) and any(
+            getattr(faults, kind) and not getattr(system.faults, kind) for kind in _optional_faults(system)
         ):
-            self._system, self._worker = _with_every_fault(self._system, faults), None
+            self._system, self._worker = _with_every_fault(system, faults), None
 
 
 def violations_in(verdicts: Iterable[Verdict]) -> dict[str, Violation]:
@@ -337,14 +338,23 @@ def violations_in(verdicts: Iterable[Verdict]) -> dict[str, Violation]:
 
 def _with_every_fault(system: System, requested: Faults = NO_FAULTS) -> System:
     """Return the system with a budget of at least 1 for every applicable fault, keeping the restrictions."""
+    optional = _optional_faults(system)
     faults = {
         kind: evolve(budget, count=max(1, budget.count))
         for kind, budget in system.faults
         if kind != "heals" and (kind != "premature" or system.timeouts is Timeouts.LATE)
-        if not FAULTS[kind].is_on_request
+        if kind not in optional
     }
-    faults |= {kind: budget for kind, budget in requested if budget and FAULTS[kind].is_on_request}
+    faults |= {kind: budget for kind, budget in requested if budget and kind in optional}
     return system.replace(faults=evolve(system.faults, **faults))
+
+
+def _optional_faults(system: System) -> list[str]:
+    """Return the kinds of faults that the tables include only once a check asks for them."""
+    kinds = [name for name, kind in FAULTS.items() if kind.is_on_request]
+    if len(system.roster.names) > MAX_PARTITIONED_NODES:
+        kinds.append("partitions")  # the system may refuse them, which must not prevent the other checks
+    return kinds
 
 
 def normalize_path(system: TransitionSystem, path: Path) -> Path:

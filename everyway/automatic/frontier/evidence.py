@@ -74,6 +74,8 @@ class Evidence:
         """The error that rules out crashes, if the model does not declare which fields survive them."""
         self.failures: dict[Configuration, EverywayError] = {}
         """The errors that the model raised with a lowered parameter or unlimited faults."""
+        self.refusals: dict[Configuration, EverywayError] = {}
+        """Why no system could be built for a configuration, such as too many nodes for partitions."""
         self.violations: dict[str, dict[Configuration, Violation]] = {}
         """For each promise, the configurations in which it is violated."""
         self.lowered: dict[tuple[str, Configuration], LoweredViolation] = {}
@@ -216,6 +218,10 @@ class Evidence:
             if not (self.space.is_lowered(config) or is_unlimited(config)):
                 raise failure.error
             self.failures[config] = failure.error
+        elif config == self.space.default:
+            raise failure.error
+        else:
+            self.refusals[config] = failure.error
 
     def _add_properties(self, properties: Sequence[Property]) -> None:
         """Register promises. A model may make some of them only with certain parameters."""

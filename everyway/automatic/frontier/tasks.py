@@ -200,6 +200,7 @@ def _checker(task: Task) -> CachedChecker:
     _checkers[key] = checker
     if len(_checkers) > MAX_CACHED_CHECKERS:
         _checkers.popitem(last=False)
+    checker.allow(task.faults or Faults())
     return checker
 
 

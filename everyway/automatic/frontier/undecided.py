@@ -19,6 +19,8 @@ def why_undecided(climb: Climb, config: Configuration) -> str:
     """Return why a finished search has left a promise undecided in a configuration."""
     if climb.undeclared is not None and climb.space.level("crashes", config):
         return "not tried, see the notice"
+    if config in climb.refusals:
+        return str(climb.refusals[config]).removeprefix("partitions: ")
     if climb.ended_by is Ending.BUG:
         return "the search ended soon after the bug"
     if (growth := find_growth(climb, config)) is not None:
