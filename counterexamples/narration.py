@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import Any
 
-from everyway.invariants.property import Broken, Property, PropertyKind
+from everyway.invariants.property import Broken, Property, PropertyKind, claim_of
 from everyway.language.action import Action, Kind
 from everyway.language.fairness import describe_fairness
 from everyway.language.faults import FAULTS
@@ -27,7 +27,7 @@ def headline(prop: Property, is_violation: bool) -> str:
     """Return the short title of a trace, e.g. "Agreement violated"."""
     if prop.kind is PropertyKind.NO_DEADLOCK:
         return "Deadlock"
-    name = capitalized(prop.name)
+    name = capitalized(claim_of(prop))
     return f"{name} violated" if is_violation else name
 
 
@@ -37,7 +37,7 @@ def lead(prop: Property, violation: Broken | None, blame: Sequence[Cause], compa
     if violation is None or violation.reason or not has_values or prop.kind is PropertyKind.NO_DEADLOCK:
         return ""
     is_source = not re.fullmatch(r"[\w '’,:-]+", prop.name)  # a lambda without a name
-    return "The promise is violated" if is_source else f"“{capitalized(prop.name)}” is violated"
+    return "The promise is violated" if is_source else f"“{capitalized(claim_of(prop))}” is violated"
 
 
 def subject(system: TransitionSystem) -> str:
@@ -129,6 +129,19 @@ def _describe_lasso(violation: Broken | None, end: Any, loop: int, steps: int, c
         return f"{comparison}; {when}."
     rest = f", in this state: {_describe(end)}" if loop == steps else ""
     return _full_stop(f"{capitalized(when)}{rest}")
+
+
+def describe_withheld_relay(system: TransitionSystem, recording: Recording) -> Iterator[str]:
+    """Yield a note if a step does not pass a message on, because the analysis of polls may have misjudged it."""
+    if not isinstance(system, System) or system.protocol.merges_copies:
+        return
+    for step in recording.steps:
+        if step.kind is Kind.DELIVERY and step.action.is_repeated:
+            yield (
+                f"Step {step.number} withholds a copy, because it takes the message for a retry. If it is a separate "
+                f"request, this run is not real: number the requests."
+            )
+            return
 
 
 def format_steps(first: int, last: int) -> str:

@@ -38,7 +38,16 @@ from .continuation import continue_run
 from .evidence import Evidence, find_evidence
 from .folding import unrelated_steps
 from .labels import is_built_in, with_edits
-from .narration import describe_variant, headline, lead, promise, sentence, subject, summary
+from .narration import (
+    describe_variant,
+    describe_withheld_relay,
+    headline,
+    lead,
+    promise,
+    sentence,
+    subject,
+    summary,
+)
 from .ordering import readable_orders
 from .parts import distinguishing_parts
 from .recording import Recording, record
@@ -146,7 +155,7 @@ def replayed(
         is_violation=is_violation,
         is_stuck=prop.kind in PROGRESS_KINDS,
         start=distinguishing_parts(states[0], fresh.initial()),
-        evidence=evidence.notes,
+        evidence=(*evidence.notes, *describe_withheld_relay(fresh, recording)),
         read=frozenset(name for _, name in evidence.read),
         lead=lead(prop, violation, blame, evidence.headline),
     )

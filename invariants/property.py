@@ -10,6 +10,7 @@ from __future__ import annotations
 import ast
 import dis
 import inspect
+import re
 from collections.abc import Callable, Iterator
 from enum import Enum
 from functools import partial
@@ -331,6 +332,12 @@ def summarize_docstring(predicate: object) -> str:
     while isinstance(predicate, partial) and "__doc__" not in vars(predicate):
         predicate = predicate.func
     return " ".join((predicate.__doc__ or "").strip().split("\n\n")[0].split())
+
+
+def claim_of(prop: Property) -> str:
+    """Return the name of a property as reports show it. The name of a ``never`` predicate alone says the opposite."""
+    is_negated = re.search(r"\b(never|no|not|nobody|nothing|none)\b", prop.name, re.IGNORECASE)
+    return f"never {prop.name}" if prop.kind is PropertyKind.NEVER and not is_negated else prop.name
 
 
 def _decorator(

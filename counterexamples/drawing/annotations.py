@@ -42,7 +42,7 @@ def frame_of(trace: Trace) -> Frame:
             notes = (trace.sentence, *notes)
         else:
             ending = trace.sentence  # it describes the loop too
-    if not headline.lstrip("“").startswith(name):
+    if not headline.lstrip("“").startswith((name, f"Never {trace.property}")):
         promise = f"{name}: {promise}" if promise else f"Promise: {trace.property}"
     elif promise and trace.is_violation:
         promise = f"Expected: {promise}"

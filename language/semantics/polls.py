@@ -30,6 +30,8 @@ MAX_COPIES = 4
 """The highest limit on the copies of a relayed poll. Retries fill all the room that there is, which costs states.
 
 The kernel of the reduced search has the same constant."""
+MAX_COUNTED_RELAYS = 100
+"""If one request leads to more messages, each counts once. This bounds the depth of a recursion."""
 
 T = TypeVar("T")
 Route = tuple[type, type, type]
@@ -76,13 +78,18 @@ class Polls:
         return type(self._nodes[envelope.sender]), type(self._nodes[envelope.to]), type(envelope.message)
 
     @cached_property
-    def _relayed(self) -> Mapping[Envelope, set[Envelope]]:
-        """For each message, what its relays send."""
-        relayed: dict[Envelope, set[Envelope]] = defaultdict(set)
+    def _relays(self) -> Mapping[Envelope, set[tuple[Envelope, ...]]]:
+        """For each message, what each of its relays sends."""
+        relays: dict[Envelope, set[tuple[Envelope, ...]]] = defaultdict(set)
         for state, outcome in self.steps:
             if outcome.action.envelope is not None and _is_relay(state, outcome):
-                relayed[outcome.action.envelope].update(outcome.action.sent)
-        return relayed
+                relays[outcome.action.envelope].add(tuple(outcome.action.sent))
+        return relays
+
+    @cached_property
+    def _relayed(self) -> Mapping[Envelope, set[Envelope]]:
+        """For each message, what any of its relays sends."""
+        return {received: set().union(*sent) for received, sent in self._relays.items()}
 
     @cached_property
     def _by_route(self) -> Mapping[Route, Poll]:
@@ -131,7 +138,7 @@ class Polls:
         For each node this counts the requests on the first path to each of its states, and takes the maximum. Equal
         requests that deliveries send count once, because the local exploration delivers a message again and again.
         """
-        consequences = cache(lambda request: _reachable(self._relayed, self._relayed.get(request, ())))
+        consequences = self._consequences()
         requests_before: dict[Node, Counter[Envelope]] = {}
         copies_by_node: dict[NodeId, Counter[Envelope]] = defaultdict(Counter)
         for state, outcome in self.steps:
@@ -141,10 +148,26 @@ class Polls:
             requests = earlier + sent if is_separate else earlier | sent
             requests_before.setdefault(outcome.state, requests)
             if sent:
-                copies_by_node[state.id] |= Counter(
-                    envelope for request in requests.elements() for envelope in consequences(request)
-                )
+                copies_by_node[state.id] |= sum(map(consequences, requests.elements()), Counter())
         return sum(copies_by_node.values(), Counter())
+
+    def _consequences(self) -> Callable[[Envelope], Counter[Envelope]]:
+        """Return a function that counts the copies of each message that relays send for one request.
+
+        A request that is fanned out reaches a collector once on each path. Alternative steps count once.
+        """
+
+        @cache
+        def consequences(request: Envelope) -> Counter[Envelope]:
+            reached = _reachable(self._relayed, self._relayed.get(request, ()))
+            if request in reached or len(reached) > MAX_COUNTED_RELAYS:
+                return Counter(reached)  # a cycle has no number of paths
+            most: Counter[Envelope] = Counter()
+            for sent in self._relays.get(request, ()):
+                most |= sum(map(consequences, sent), Counter(sent))
+            return most
+
+        return consequences
 
 
 def _is_relay(state: Node, outcome: HandlerOutcome) -> bool:

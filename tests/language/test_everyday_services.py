@@ -308,3 +308,19 @@ class Api(Process):
 )
 def test_a_report_says_if_requests_waited_or_were_merged(protocol, rules, options):
     assert result(protocol, no_gap, **options) == ("holds", rules)
+
+
+@pytest.mark.parametrize("engine", ENGINES, ids=str)
+def test_a_request_that_could_be_retried_reaches_a_collector_on_each_path(engine):
+    mirrors = {name: Proxy(("collector",)) for name in ("left", "right")}
+    protocol = service(Proxy(tuple(mirrors)), **mirrors, collector=Proxy(), a=Retrying(("buy",)))
+    assert result(protocol, receives(2), timeouts="never", **engine) == ("holds", [])
+
+
+def test_a_run_in_which_a_relay_withholds_a_copy_says_what_to_change():
+    protocol = service(Proxy(), a=Retrying(("buy",) * 5))
+    report = check(protocol, receives(5), timeouts="never")
+    assert report.trace(report["all arrive"]).notes[-1] == (
+        "Step 10 withholds a copy, because it takes the message for a retry. If it is a separate request, this run "
+        "is not real: number the requests."
+    )
