@@ -17,6 +17,7 @@ from everyway.invariants.fair_runs import lasso_satisfies
 from everyway.invariants.property import Property, PropertyKind
 from everyway.language.action import Action, Kind
 from everyway.language.finding import Finding
+from everyway.language.semantics.fault_steps import repairs
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
 from everyway.language.world import World
@@ -49,7 +50,8 @@ def find_satisfied_by_fault(
 def _satisfying_fault(system: System, promise: Property, sample: StatesWithSteps) -> Kind | None:
     with suppress(ModelError):  # the search reports the errors within its bounds
         for before, fault, during in islice(_excusing_faults(system, promise, sample), MAX_TESTED_FAULTS):
-            repaired = (after for action, after in system.steps(during) if action.kind is _REPAIRS[fault])
+            # All steps would include the late timeouts, whose look-ahead is costly if the model keeps growing.
+            repaired = (after for action, after in repairs(system, during) if action.kind is _REPAIRS[fault])
             for after in repaired:
                 if _is_true_of(promise, before, during, after) and not _is_true_of(promise, before, after):
                     return fault
