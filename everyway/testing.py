@@ -20,6 +20,8 @@ from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, Unpack
 
+from attrs import evolve
+
 from everyway.api.check import run
 from everyway.api.report import Report, is_safety
 from everyway.explorer import Check, CheckOptions, Finding, Outcome, Verdict
@@ -146,7 +148,7 @@ def assert_holds(subject: Any, properties: Properties = None, **options: Unpack[
         EverywayError: if the model or an argument is invalid.
     """
     __tracebackhide__ = True
-    report = _run_check(subject, properties, options)
+    report = _run_check(subject, properties, options, stops_at_failure="stop_when_decided" not in options)
     # If no requested property has a counterexample, report implicit violations first: a programming error is the likely
     # cause of the other failures.
     has_run = any(one.outcome is Outcome.VIOLATED and one.path for one in _requested_verdicts(report))
@@ -351,11 +353,16 @@ def load_module(path: Path | str) -> ModuleType:
     return file_module(str(path))
 
 
-def _run_check(subject: Any, properties: Properties, options: CheckOptions) -> Report:
+def _run_check(
+    subject: Any, properties: Properties, options: CheckOptions, *, stops_at_failure: bool = False
+) -> Report:
     __tracebackhide__ = True
     try:
         with forbid_exit():
-            report = run(Check.of(subject, properties, **options))
+            check = Check.of(subject, properties, **options)
+            if stops_at_failure and _ends_early_only_on_failure(check):
+                check = evolve(check, stop_when_decided=True)
+            report = run(check)
     except EverywayError as error:
         # The error is in the test or its model, so hide everyway's own frames.
         raise error.with_traceback(None)  # noqa: B904
@@ -364,6 +371,16 @@ def _run_check(subject: Any, properties: Properties, options: CheckOptions) -> R
             f"{report.system} promises nothing, and no property was given: there is nothing to assert."
         )
     return report
+
+
+def _ends_early_only_on_failure(check: Check) -> bool:
+    """Return whether ``stop_when_decided`` leaves a passing check complete, and a failing one with the same runs.
+
+    A bug often makes the state space infinite, so a failing assertion should not wait for the end of the search.
+    """
+    kinds = {prop.kind for prop in check.properties if not is_implicit(prop)}
+    # Goals alone are decided by a success. A lasso in a partial graph need not be the shortest.
+    return bool(kinds - {PropertyKind.POSSIBLE}) and PropertyKind.TEMPORAL not in kinds
 
 
 def _requested_verdicts(report: Report) -> list[Verdict]:

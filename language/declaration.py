@@ -118,7 +118,8 @@ def check_declared(value: Any) -> None:
                         code="not-frozen",
                     )
                 raise ModelError(
-                    f"{base.__name__} declares the field '{name}', but the class is not decorated with @frozen.",
+                    f"{base.__name__} declares the field '{name}', but the class is not decorated with @frozen. "
+                    f"Import it from attrs.",
                     code="not-frozen",
                 )
     text: Any = ""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from enum import Enum
-from typing import Any, ClassVar, TypeVar, cast
+from typing import TYPE_CHECKING, Any, ClassVar, TypeVar, cast
 
 import attrs
 from attrs import field, frozen
@@ -75,8 +75,9 @@ class Node(Watchable):
     id: NodeId = field(default="", kw_only=True, repr=False, metadata={_IS_MANAGED: True})
     """The node's name; set from the keys of the protocol's ``nodes()``."""
 
-    role: ClassVar[str] = ""
-    """The node's role, for reports and fault budgets; by default the name of its base class directly below ``Node``."""
+    if not TYPE_CHECKING:  # type checkers would refuse a field of this name, which many protocols have
+        role: ClassVar[str] = ""
+        """The node's role, for reports and fault budgets; by default the name of its base class below ``Node``."""
     can_fail: ClassVar[bool] = True
     """Set to False for reliable parts of the environment, such as a clock or a store.
 
@@ -222,6 +223,7 @@ def _fields_in_declaration_order(kind: type[Node]) -> list[attrs.Attribute[Any]]
     attrs moves a field to the end when a subclass, such as a variant, redeclares it.
     """
     order = [name for base in reversed(kind.__mro__) for name in own_annotations(base)]
+    order += attrs.fields_dict(kind)  # attrs also accepts fields without annotations
     return sorted(attrs.fields(kind), key=lambda declared: order.index(declared.name))
 
 
@@ -243,8 +245,9 @@ def is_exempt(kind: type[Node], fault: str) -> bool:
 
 def role_of(kind: type[Node]) -> str:
     """Return the role of a node class, e.g. ``"coordinator"``; subclasses in variants inherit it."""
-    if isinstance(kind.role, str) and kind.role:  # a model may have a field named role
-        return kind.role
+    role = getattr(kind, "role", "")
+    if isinstance(role, str) and role:  # a model may have a field named role
+        return role
     below = [base for base in kind.__mro__ if issubclass(base, Node) and base not in (Node, Process, Server)]
     return spaced(below[-1].__name__)
 

@@ -71,8 +71,11 @@ class World:
 
     def __getattr__(self, name: str) -> Any:
         # A field is missing only while the world is under construction, as during a copy.
-        if name in _FIELDS or name.startswith("_") or not self.roster.layout.names:
+        if name in _FIELDS or name.startswith("_"):
             raise AttributeError(f"a world has no attribute '{name}'")
+        if not self.roster.layout.names:
+            hint = f"; write world['{name}'] for the node" if name in self.roster.position else ""
+            raise AttributeError(f"a world has no attribute '{name}'{hint}")
         try:
             return variable_of(self.roster.layout, name, self.cell)
         except ModelError as error:

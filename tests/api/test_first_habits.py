@@ -4,8 +4,22 @@ import unittest
 import warnings
 
 import pytest
+from attrs import frozen
 
-from everyway import Limits, ModelError, Protocol, UsageError, always, check, every_step, never, simulate
+from everyway import (
+    Limits,
+    ModelError,
+    Node,
+    Protocol,
+    UsageError,
+    always,
+    check,
+    choice,
+    durable,
+    every_step,
+    never,
+    simulate,
+)
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.support.truth_value import TruthValueWarning
 from everyway.testing import assert_holds, assert_violated
@@ -92,3 +106,38 @@ def test_a_constructor_that_assigns_is_told_to_declare_parameters():
 
     with pytest.raises(ModelError, match=r"Sized.__init__ assigns to self.*parameter\(2\)"):
         Sized()
+
+
+@frozen
+class Counter(Node):
+    role: str = durable("follower")
+    count = durable(0)
+
+    @choice
+    def increment(self):
+        if self.count == 1_000:
+            raise RuntimeError("the search went on")
+        return self.become(count=self.count + 1)
+
+
+class Counting(Protocol):
+    def nodes(self):
+        return {"counter": Counter()}
+
+
+def test_a_failing_assertion_does_not_wait_for_the_end_of_an_infinite_search():
+    def is_small(world):
+        return world["counter"].count < 3
+
+    with pytest.raises(AssertionError, match="is small violated in 3 steps") as failure:
+        assert_holds(Counting(), always(is_small))
+    assert str(failure.value.trace.states[-1]["counter"]) == "count 3"
+
+
+def test_a_passing_assertion_about_a_goal_still_visits_every_state():
+    assert assert_holds("2pc", "commit is possible", crashes=1).statistics.states == 190
+
+
+def test_a_node_that_is_read_as_an_attribute_gets_the_right_spelling():
+    with pytest.raises(ModelError, match=r"write world\['counter'\] for the node"):
+        check(Counting(), always(lambda world: world.counter.count < 3))
