@@ -20,7 +20,7 @@ from everyway.models.catalogue import GROUPS, SUMMARIES
 from everyway.reports.wording import docstring, first_sentence
 from everyway.support.naming import enumerated, hyphenated, shown
 
-from .parameters import default_instance
+from .parameters import default_instance, flag_of, settable_parameters
 from .terminal import say
 
 if TYPE_CHECKING:
@@ -205,8 +205,8 @@ def print_parameters(console: Console, kind: type, taken: Collection[str], whose
         return
     _heading(console, "Parameters", whose)
     rows = []
-    for parameter in kind.parameters():
-        option = f"--{parameter.name.replace('_', '-')}"
+    for parameter in settable_parameters(kind):
+        option = flag_of(parameter)
         text = ", ".join(parameter.choices) or _KINDS.get(parameter.kind, parameter.kind.__name__)
         needed = (
             "must be given" if parameter.default is attrs.NOTHING else f"default {shown(parameter.default)}"

@@ -7,7 +7,7 @@ from typing import Any
 
 import attrs
 
-from everyway.language import FAULT_KINDS, Budget, Faults, Model, UsageError, did_you_mean
+from everyway.language import FAULT_KINDS, Budget, Faults, Model, Parameter, UsageError, did_you_mean
 
 _OTHER_NAMES = {
     "--search dfs": "dfs depth_first",
@@ -53,12 +53,14 @@ def build(kind: type, words: Sequence[str], pairs: Iterable[str], known_options:
             )
         name, has_value, value = word[2:].partition("=")
         name = name.replace("-", "_")
+        if name not in parameters and f"_{name}" in parameters:
+            name = f"_{name}"  # attrs drops the underscore of a private field too
         negated = name.removeprefix("no_")
         if name not in parameters and negated in parameters and parameters[negated].kind is bool:
             name, value = negated, "no"
         elif name not in parameters:
-            options = [*known_options, *(f"--{p.replace('_', '-')}" for p in parameters)]
-            own = ", ".join(f"--{p.replace('_', '-')}" for p in parameters) or "none"
+            flags = [flag_of(parameter) for parameter in settable_parameters(kind)] if parameters else []
+            options, own = [*known_options, *flags], ", ".join(flags) or "none"
             raise UsageError(
                 f"no such option '{word.partition('=')[0]}'.{_suggest_option(name, options)} "
                 f"Parameters of this model: {own}."
@@ -102,10 +104,21 @@ def default_instance(kind: type[Model]) -> Any:
 
 
 def _refuse_missing(kind: type[Model], given: Container[str]) -> None:
-    missing = [p.name for p in kind.parameters() if p.default is attrs.NOTHING and p.name not in given]
+    missing = [p for p in settable_parameters(kind) if p.default is attrs.NOTHING and p.name not in given]
     if missing:
-        options = " and ".join(f"--{name.replace('_', '-')}" for name in missing)
+        options = " and ".join(map(flag_of, missing))
         raise UsageError(f"{kind.title()} needs a value for {options}, which has no default.")
+
+
+def settable_parameters(kind: type[Model]) -> list[Parameter]:
+    """Return a model's parameters, except those that it sets itself (``init=False``)."""
+    computed = {declared.name for declared in attrs.fields(kind) if not declared.init}
+    return [parameter for parameter in kind.parameters() if parameter.name not in computed]
+
+
+def flag_of(parameter: Parameter) -> str:
+    """Return the option that sets a parameter."""
+    return "--" + parameter.name.lstrip("_").replace("_", "-")
 
 
 def _set(values: dict[str, str], name: str, value: str) -> None:

@@ -81,6 +81,15 @@ class Program(TyperGroup):
         command.rich_help_panel = _HEADINGS[cmd_name]
         return command
 
+    def resolve_command(self, ctx: Any, args: list[str]) -> Any:
+        """Return the command that the arguments begin with; suggest ``check`` if they begin with a model."""
+        if args[0] not in COMMANDS and not ctx.resilient_parsing:
+            from .target import may_be_target
+
+            if may_be_target(args[0]):
+                ctx.fail(f"No such command '{args[0]}'. Did you mean 'check {args[0]}'?")
+        return super().resolve_command(ctx, args)
+
 
 app = typer.Typer(
     name="everyway",

@@ -82,6 +82,8 @@ def _resolve(word: str) -> type:
         )
     if kind or "." in place:
         return _class_in(named_module(place), kind, place)
+    if Path(f"{word}.py").is_file():
+        raise UsageError(f"unknown model '{word}'. Did you mean the file '{word}.py'?")
     return model(word)  # raises an error with suggestions
 
 

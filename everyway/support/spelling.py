@@ -27,7 +27,9 @@ def find_variant(name: str, variants: Mapping[str, T], owner: str) -> T:
         name = "as-noted"
     if name not in variants:
         known = ", ".join(variants) or "it has none"
-        raise UsageError(f"{owner} has no variant '{name}'.{did_you_mean(name, variants)} Variants: {known}.")
+        spellings = [*variants, "textbook"] if "as-noted" in variants else variants
+        suggestion = did_you_mean(name, spellings)
+        raise UsageError(f"{owner} has no variant '{name}'.{suggestion} Variants: {known}.")
     return variants[name]
 
 

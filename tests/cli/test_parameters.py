@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import pytest
+from attrs import field, frozen
+
+from everyway import Node, Protocol, always
 
 
 def test_help_lists_the_parameters_of_the_model(everyway):
@@ -83,3 +86,28 @@ def test_no_deadlock_is_a_promise_that_can_be_asked_for(everyway, clash):
     assert everyway("check", clash, "--no-deadlock").exit_code == 0
     assert everyway("check", clash, "--property", "no deadlock", "--param", "losses=5").exit_code == 0
     assert "is_final" in everyway.complaint("check", "2pc", "--property", "no-deadlock")
+
+
+@frozen
+class Quorum(Protocol):
+    _voters: int = 3
+    quorum: int = field(init=False)
+
+    def __attrs_post_init__(self):
+        object.__setattr__(self, "quorum", self._voters // 2 + 1)
+
+    def nodes(self):
+        return {"voter": Voter()}
+
+    def promises(self):
+        return [always(lambda _: self.quorum == 2, name="two suffice")]
+
+
+class Voter(Node): ...
+
+
+def test_a_computed_field_is_no_option_and_a_private_one_has_no_underscore(everyway):
+    model = f"{__file__}:Quorum"
+    assert everyway("check", model, "--crashes", 0).exit_code == 0
+    assert everyway("check", model, "--voters", 5).exit_code == 1
+    assert "Parameters of this model: --voters." in everyway.complaint("check", model, "--size", 5)

@@ -37,3 +37,12 @@ def test_an_unknown_option_gets_the_right_suggestion_or_none(everyway, typed, su
 def test_the_list_begins_with_the_classics(everyway):
     group = everyway("list").stdout.partition("\n\n")[0]
     assert re.findall(r"(?m)^  (\S+)", group)[:5] == ["2pc", "3pc", "outbox", "paxos", "raft"]
+
+
+def test_a_missing_command_or_suffix_and_a_misspelt_variant_get_the_right_suggestion(
+    everyway, counting, monkeypatch
+):
+    monkeypatch.chdir(counting.parent)
+    assert "Did you mean 'check 2pc'?" in everyway.complaint("2pc")
+    assert "Did you mean the file 'counting.py'?" in everyway.complaint("check", "counting")
+    assert "Did you mean 'textbook'?" in everyway.complaint("check", "2pc", "--variant", "textbok")
