@@ -32,6 +32,7 @@ class Stopped:
 
 _IN_FLIGHT = "is still in flight"
 _UNHANDLED = "is never handled"
+_IGNORED = "arrives, but is ignored"
 _Ending = tuple[TraceMessage, int, str]
 """A message, the step below which it is drawn, and its fate in words."""
 
@@ -52,7 +53,7 @@ def dangling_messages(trace: Trace) -> tuple[Stopped, ...]:
 
 def unhandled_messages(trace: Trace) -> list[TraceMessage]:
     """Return the messages that live nodes put off for ever in a run that is stuck."""
-    return [message for message, _, fate in _futile_messages(trace) if fate == _UNHANDLED]
+    return [message for message, _, fate in _futile_messages(trace) if fate in (_UNHANDLED, _IGNORED)]
 
 
 def delayed_messages(trace: Trace) -> Iterator[TraceMessage]:
@@ -95,7 +96,10 @@ def _futile_messages(trace: Trace) -> Iterator[_Ending]:
         return
     is_deadlock = trace.loop is None and trace.continuation is None
     has_stopped = is_deadlock or trace.loop == len(trace.steps)
-    surplus = _surplus_names(trace)
+    # A set network keeps all messages, such as the votes beyond a quorum. There, a kind of message is surplus once it
+    # has been handled. Other networks keep only what a node has put off.
+    is_set = _keeps_delivered_messages(trace)
+    surplus = {_name(message) for message in trace.messages if is_set and message.fate is Fate.DELIVERED}
     for message in trace.messages:
         if message.fate is not Fate.IN_FLIGHT:
             continue
@@ -103,19 +107,14 @@ def _futile_messages(trace: Trace) -> Iterator[_Ending]:
             crashes = [step.number for step in trace.steps if step.crashed and step.node == message.to]
             yield message, max([message.sent_by, *crashes]), "never arrives"
         elif has_stopped and _name(message) not in surplus:
-            yield message, message.sent_by, _UNHANDLED
+            yield message, message.sent_by, _IGNORED if is_set else _UNHANDLED
 
 
-def _surplus_names(trace: Trace) -> set[str]:
-    """Return the kinds of messages that may stay in flight although nobody waits for them.
-
-    A ``set`` network keeps all messages, such as the votes beyond a quorum. There, a kind is surplus once it has been
-    handled. Other networks keep only what a node has put off.
-    """
+def _keeps_delivered_messages(trace: Trace) -> bool:
+    """Return whether the run has deliveries, and each leaves its message in flight, as on a ``set`` network."""
     delivered = [step for step in trace.steps if step.kind is Kind.DELIVERY]
-    if any(step.action.envelope not in trace.states[step.number].in_flight() for step in delivered):
-        return set()
-    return {_name(message) for message in trace.messages if message.fate is Fate.DELIVERED}
+    kept = [step for step in delivered if step.action.envelope in trace.states[step.number].in_flight()]
+    return bool(delivered) and len(kept) == len(delivered)
 
 
 def _name(message: TraceMessage) -> str:

@@ -103,7 +103,7 @@ class Process(Node):
     def take_over(self, _: Election, smaller: NodeId) -> Steps:
         """Answer a lower process and take over its election."""
         if self.state in (State.ASKING, State.BOWING) or (self.above and not self.elections_left):
-            return self.send(smaller, Answer())
+            return self.send(smaller, Answer()).named("answer")
         if not self.above:
             return self.take_office().send(smaller, Answer())
         asking = self.become(state=State.ASKING, coordinator=None, elections_left=self.elections_left - 1)

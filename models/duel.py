@@ -107,7 +107,7 @@ class Acceptor(Node):
     @on(Propose)
     def accept(self, _: Propose, proposer: NodeId) -> Steps:
         if self.promised != proposer:
-            return self.send(proposer, Refused())
+            return self.send(proposer, Refused()).named("refuse")
         return self.become(accepted=proposer).send(proposer, Accepted())
 
     def __str__(self) -> str:

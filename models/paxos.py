@@ -377,6 +377,9 @@ class HastyAcceptor(Acceptor):
         if accept.proposal.number >= self.promised:
             return self.take(accept.proposal)
 
+    def __str__(self) -> str:
+        return f"recorded {self.accepted}" if self.accepted else super().__str__()
+
 
 class StrictAcceptor(HastyAcceptor):
     """Accepts only a number greater than the one it promised."""

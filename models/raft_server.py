@@ -173,7 +173,8 @@ class Server(Node):
     @on(RequestVote)
     def vote(self, request: RequestVote, candidate: NodeId) -> Steps:
         if request.term < self.term:
-            return self.send(candidate, Vote(self.term, granted=False)) if self.refuses else None
+            refusal = Vote(self.term, granted=False)
+            return self.send(candidate, refusal).named("refuse") if self.refuses else None
         server = self.hear_of(request.term)
         if server.voted_for in (None, candidate) and server.is_up_to_date(request):
             return server.become(voted_for=candidate).send(candidate, Vote(request.term, granted=True))
@@ -276,12 +277,13 @@ class Server(Node):
     @on(Append)
     def append(self, append: Append, leader: NodeId) -> Steps:
         if append.term < self.term:
-            return self.send(leader, Refused(self.term, append.previous_index)) if self.refuses else None
+            refusal = Refused(self.term, append.previous_index)
+            return self.send(leader, refusal).named("refuse") if self.refuses else None
         server = self.hear_of(append.term)
         if server.state is State.CANDIDATE:
             server = evolve(server, state=State.FOLLOWER, votes=frozenset())
         if not server.agrees_before(append):
-            return Step(server).send(leader, Refused(append.term, append.previous_index))
+            return Step(server).send(leader, Refused(append.term, append.previous_index)).named("refuse")
         match = append.previous_index + len(append.entries)
         stored = evolve(server, log=server.merged(append))
         stored = evolve(stored, commit=max(server.commit, min(append.commit, stored.agrees_up_to(match))))

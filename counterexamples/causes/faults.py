@@ -95,11 +95,13 @@ def _describe_fault(run: Run, step: TraceStep) -> RootCause:
         reader = next((number for number in own_steps if flow.depends(number, location, before[location])), 0)
         if reader or (until is None and _is_missed_at_end(run, location, before[location])):
             erased.append(location)
-            readers += [reader] if reader else []
+            readers += [(reader, location[1])] if reader else []
     if erased:
         values = enumerated([f"{name} = {format_value(before[node, name])}" for node, name in erased])
         text += f", which erases {values}"
-        text += f" before step {min(readers)} reads it" if readers else ""
+    if readers:
+        first_reader, read_name = min(readers)
+        text += f" before step {first_reader} reads {read_name if len(erased) > 1 else 'it'}"
     return RootCause(step.number, text, True, tuple(name for _, name in erased))
 
 

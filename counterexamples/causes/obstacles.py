@@ -185,4 +185,5 @@ def _missed_chance(run: Run) -> Iterator[RootCause]:
         number = experiments.loop + looping.index(path[0][1]) + 1
         other = told(path[1][0], experiments.system, with_writes=False)
         steps = counted(len(path) - 1, "step")
-        yield RootCause(number, f"“{other}” could reach the goal in {steps}, but fairness does not force it")
+        text = f"it happens instead of “{other}”, which leads to the goal in {steps}; fairness allows this"
+        yield RootCause(number, text)

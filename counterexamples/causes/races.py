@@ -152,8 +152,13 @@ def _describe_stale_read(run: Run, race: StaleRead) -> tuple[RootCause, RootCaus
     node, name = race.location
     old, new = (run.flow.values[at].get(race.location) for at in (race.reader - 1, race.writer))
     owned = f"{node}.{name}" if node else name
+    subject = f"{run.actor(race.actor)} acts"
+    message = run.received(race.actor)
+    # The owner of the value knows the new one. If it kept no copy of the old one, the message has brought that back.
+    if message and run.step(race.actor).node == node and not run.changed(race.reader):
+        subject = f"{name_of(message)} from {message.sender} is based"
     text = (
-        f"{run.actor(race.actor)} acts on {describe_values(owned, old, new)} as read in step {race.reader}, "
+        f"{subject} on {describe_values(owned, old, new)} as read in step {race.reader}, "
         f"although step {race.writer} has written {describe_values(name, new, old)} (a stale read)"
     )
     return (
@@ -199,6 +204,9 @@ def _describe_overtaking(run: Run, older: TraceMessage, newer: TraceMessage) -> 
     if not (older.delivered_by and newer.delivered_by):
         text = f"{name_of(newer)} overtakes {name_of(older)} on the way to {older.to}"
         return RootCause(newer.delivered_by or 0, text, message=older.number)
+    if run.experiments.is_stuck and run.step(newer.delivered_by).is_ignored:
+        text = f"{older.to} ignores {name_of(newer)}, which has overtaken {name_of(older)}"
+        return RootCause(newer.delivered_by, text, message=older.number)
     text = f"{older.to} receives {name_of(older)} after {name_of(newer)} has overtaken it"
     number = older.delivered_by
     rival = _nearest_rival(run, newer.delivered_by, number, excused=run.actions([number]))

@@ -111,7 +111,7 @@ def _needs_system_fonts(svg: str) -> bool:
         logging.getLogger("everyway").warning(
             "warning: no installed font has %s, so the picture shows boxes.\n"
             "Install a font for this script, such as Noto Sans, or save as .svg.",
-            " ".join(missing[:_MAX_LISTED_CHARACTERS]),
+            " ".join(missing[:_MAX_LISTED_CHARACTERS]) + (" …" if missing[_MAX_LISTED_CHARACTERS:] else ""),
         )
     return bool(foreign)
 

@@ -220,7 +220,7 @@ def test_a_loop_that_only_avoids_the_goal_has_no_cause():
     sections = dict(cause_sections(counterexample(ShyMill())))
     assert "what broke it" not in sections
     assert sections["what blocks it"] == [
-        "step 2: “finish” could reach the goal in 1 step, but fairness does not force it"
+        "step 2: it happens instead of “finish”, which leads to the goal in 1 step; fairness allows this"
     ]
 
 

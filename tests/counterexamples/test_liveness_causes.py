@@ -209,3 +209,28 @@ def test_a_stale_read_is_one_sentence():
 def test_a_write_that_was_harmless_until_a_fault_is_no_cause():
     trace = counterexample(ThreePhaseCommit.variants()["as-noted"](), "non-blocking", losses=1)
     assert describe_cause(trace) == "the loss of abort from C to P1 in step 5"
+
+
+class Hasty(Manager):
+    @choice
+    def begin(self):
+        if self.phase == "new":
+            return self.become(phase="done").send("stock", Try()).send("stock", Confirm())
+
+
+class StrictStock(Stock):
+    @on(Confirm)
+    def release(self):
+        if self.reserved:
+            return self.become(reserved=False)
+
+
+class Pipelined(Tcc):
+    def nodes(self):
+        return {"manager": Hasty(), "stock": StrictStock()}
+
+
+def test_a_message_that_is_ignored_because_it_has_overtaken_another_is_the_cause():
+    trace = counterexample(Pipelined())
+    assert describe_cause(trace) == "step 2: stock ignores confirm, which has overtaken try"
+    assert trace.marked == (2,)

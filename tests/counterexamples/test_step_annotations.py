@@ -40,7 +40,7 @@ def test_a_trap_at_the_start_shows_the_requests_that_are_ignored():
     (ignored,) = lay_out_picture(trace).stopped
     assert trace.steps == ()
     assert ignored.text.startswith("accept")
-    assert ignored.text.endswith("to A1, A2 and A3 is never handled")
+    assert ignored.text.endswith("to A1, A2 and A3 arrives, but is ignored")
 
 
 def test_only_the_cause_and_the_breaking_step_are_marked():

@@ -2,7 +2,7 @@
 
 import pytest
 
-from everyway import Faults, System
+from everyway import Faults, System, check
 from everyway.counterexamples.replay import replayed
 from everyway.counterexamples.story import describe_write
 from everyway.counterexamples.trace import Cause
@@ -41,3 +41,9 @@ def test_written_values_are_described_without_brackets():
     assert describe_write(Cause(1, "B", "queue", "{1}")) == "B's queue holds 1"
     assert describe_write(Cause(1, "B", "queue", "(1,)")) == "B's queue is (1,)"
     assert describe_write(Cause(1, "A", "accepted", "(1, v1)")) == "A's accepted is (1, v1)"
+
+
+def test_a_refusal_in_the_library_is_not_told_as_its_handlers_name():
+    report = check("duel", "something is accepted")
+    stories = [step.story for step in report.trace(report.shown()).steps if "receives propose" in step.story]
+    assert [story.split()[-1].rstrip(".") for story in stories] == ["refuses", "refuses"]
