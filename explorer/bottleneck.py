@@ -29,6 +29,7 @@ SUMMARIZE_SET = "keep only what the model reads of it, such as a count or a maxi
 SPLIT_VARIABLE = "declare one variable for each element or key, as in each(keys, False)"
 RESET_FIELDS = "reset fields that are no longer needed, or use smaller parameters"
 BOUND_MESSAGES = "limit the messages in flight with within_boundary, or send fewer kinds of them"
+RESTRICT_PARTITIONS = "name the nodes that may be cut off, as in --partitions 1:NAME"
 
 
 @frozen
@@ -60,6 +61,8 @@ def is_bottleneck(values: int, states: int) -> bool:
 
 def diagnose(part: str, count: int, sample: Sequence[Any], *, is_variable: bool) -> Bottleneck:
     """Return the bottleneck of a part that has ``count`` values, given a sample of them."""
+    if part == "partition" and not is_variable:
+        return Bottleneck(part, count, (), RESTRICT_PARTITIONS)
     is_channel = isinstance(sample[-1], Link)
     seen: defaultdict[str, set[Any]] = defaultdict(set)
     latest = {}

@@ -12,6 +12,7 @@ from everyway.api.report import Report, is_safety
 from everyway.explorer import Outcome, Verdict
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.vacuity import Unused
+from everyway.invariants.property import claim_of
 from everyway.language import System
 from everyway.reports.check_json import as_json
 from everyway.reports.wording import (
@@ -114,7 +115,9 @@ def _result(report: Report, verdict: Verdict, out: Console, *, is_verbose: bool)
         text = ""
     elif verdict.outcome is Outcome.UNKNOWN and verdict.why == report.stopped:
         text = _established(report, verdict)
-    return ResultLine(mark_of(out, verdict.outcome), STYLES[verdict.outcome], verdict.property.name, text)
+    return ResultLine(
+        mark_of(out, verdict.outcome), STYLES[verdict.outcome], claim_of(verdict.property), text
+    )
 
 
 def _established(report: Report, verdict: Verdict) -> str:

@@ -13,6 +13,7 @@ from everyway.api.explanation import explain_variant
 from everyway.api.frontier import trace_of
 from everyway.automatic.frontier.frontier import Break, Frontier, Standing
 from everyway.explorer import Outcome
+from everyway.invariants.property import claim_of
 from everyway.reports.frontier_brief_json import frontier_in_brief
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_table import cell, columns, footnote, heading, legend, rows
@@ -130,9 +131,11 @@ def printing_frontier(
     drawn = [] if options.quiet else _breaks_to_draw(frontier, is_verbose=options.verbose)
     hint = f"{MORE_HINT}, --within 5m" if drawn and not has_pictures else "-v, --within 5m"
     scope, to_draw = _scope(frontier), drawn
+    late_rules: list[str] = []  # those that the search applied only after the scope was printed
     if opening is not None:
-        printed = describe_scope(frontier.check, opening.frontier.findings)
-        scope = [line for line in describe_scope(frontier.check, frontier.findings) if line not in printed]
+        printed = "; ".join(describe_scope(frontier.check, opening.frontier.findings)).split("; ")
+        rules = "; ".join(describe_scope(frontier.check, frontier.findings)).split("; ")
+        scope, late_rules = [], [rule for rule in rules if rule not in printed]
         if opening.drawn.is_mistake or not frontier.mistakes:  # a bug is drawn even after a known limit
             to_draw = []
             drawn = [found for found in frontier.mistakes if _is_same(found, opening.drawn)]
@@ -142,7 +145,7 @@ def printing_frontier(
         "strength": strength_lines(strength),
         "timing": timing_lines(timing),
         "faults": [*exempt_nodes(frontier), *impossible_faults(frontier), *untried_faults(frontier)],
-        "assumes": other_assumptions(frontier.findings),
+        "assumes": [*late_rules, *other_assumptions(frontier.findings)],
         "notice": frontier.notices,
         "try": deciding_commands(frontier, words),
         "prove": proof,
@@ -176,9 +179,8 @@ def summarize_standings(
             is_in_table = is_short and standing in rows(frontier) and kind is LineKind.KNOWN_LIMIT
             if not is_in_table:
                 lead = " " if standing.breaks and kind is LineKind.PLAIN else mark
-                results.append(
-                    ResultLine(lead, style, standing.property.name, "reached" if text == "possible" else text)
-                )
+                name = claim_of(standing.property)
+                results.append(ResultLine(lead, style, name, "reached" if text == "possible" else text))
     return Summary(
         scope=_scope(frontier),
         table=list(_table(frontier, out, ascii_only)) if has_table else (),
@@ -206,6 +208,7 @@ def _coverage(frontier: Frontier, *, is_verbose: bool) -> Sections:
 
 def _table(frontier: Frontier, out: Console, ascii_only: bool) -> Iterator[Text]:
     """Yield the promises against the kinds of faults. A name that does not fit gets a line of its own."""
+    from rich.cells import cell_len
     from rich.text import Text
 
     def wrapped(words: str, style: str) -> Iterator[Text]:
@@ -215,20 +218,20 @@ def _table(frontier: Frontier, out: Console, ascii_only: bool) -> Iterator[Text]
 
     kinds, standings = columns(frontier), rows(frontier)
     widths = {kind: 2 + max(3, *map(len, heading(kind))) for kind in kinds}
-    longest = max(len(printable(one.property.name)) for one in standings)
+    longest = max(cell_len(printable(claim_of(one.property))) for one in standings)
     indent = max(2, min(2 + longest, out.width - sum(widths.values())))
     for line in zip(*map(heading, kinds), strict=True):
         if any(line):
             yield Text(" " * indent + "".join(map(str.rjust, line, widths.values())).rstrip(), style="dim")
     for standing in standings:
-        (mark, style), name = _mark(frontier, standing, ascii_only), printable(standing.property.name)
+        (mark, style), name = _mark(frontier, standing, ascii_only), printable(claim_of(standing.property))
         if ascii_only:
             name = to_plain(name, out)
         text = Text.assemble((f"{mark} ", style), (name, "bold"))
-        if len(text) > indent:
+        if text.cell_len > indent:
             yield text
             text = Text()
-        text.pad_right(indent - len(text))
+        text.pad_right(indent - text.cell_len)
         for kind, width in widths.items():
             one = cell(standing, kind)
             text.append(_in_ascii(one.text, ascii_only).rjust(width), _LINE_STYLES[one.kind])

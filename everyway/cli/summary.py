@@ -100,7 +100,7 @@ def print_body(summary: Summary, out: Console) -> None:
 def _print_shown_run(run: ShownRun, out: Console, *, is_verbose: bool) -> None:
     from everyway.counterexamples.terminal import Caption
 
-    title = describe_violation(run.trace, run.faults)
+    title = describe_violation(run.verdict.property, run.trace, run.faults)
     caption = Caption(title, run.is_known_limit, is_verbose)
     print_run(out, run.trace, run.explanation, caption)
     out.print()

@@ -83,6 +83,8 @@ def legend(cells: list[Cell], *, has_parameters: bool) -> str:
     shown = {one.kind for one in cells if one.number != ANY}
     scope = "one kind of fault at a time" + ", with the default parameters" * has_parameters
     parts = [scope, *(text for kind, text in meanings.items() if kind in shown)]
+    if any(found.kind in _MARKS and not found.number for found in cells):
+        parts.append("0: even without faults")
     if any(found.is_excluded for found in cells):
         parts.append("-: no node stays down")
     return "; ".join(parts)

@@ -30,7 +30,7 @@ from everyway.explorer.control.limits import DEFAULT_MAX_STATES
 from everyway.explorer.growth import RUN_STEPS
 from everyway.explorer.timed.search import DECIDED
 from everyway.explorer.vacuity import cannot_occur
-from everyway.invariants.property import PropertyKind
+from everyway.invariants.property import PropertyKind, claim_of
 from everyway.language import FAULT_KINDS, Network, System
 from everyway.language.faults import FAULTS
 from everyway.language.time.timing import Bounds
@@ -147,7 +147,7 @@ def _covered_sizes(frontier: Frontier) -> Iterator[str]:
     names: dict[tuple[Size, ...], list[str]] = {}
     for standing in frontier.standings:
         if standing.property.kind is not PropertyKind.POSSIBLE:
-            names.setdefault(standing.sizes, []).append(standing.property.name)
+            names.setdefault(standing.sizes, []).append(claim_of(standing.property))
     for sizes, some in names.items():
         by_faults: dict[str, list[str]] = {}
         for size in sorted(sizes, key=lambda size: (not size.is_unlimited, -len(size.single))):
@@ -213,8 +213,8 @@ def describe_outcome(frontier: Frontier) -> str:
     """Return the verdict of the whole search in one sentence."""
     if frontier.mistakes:
         first = frontier.mistakes[0]
-        name = first.verdict.property.name
-        others = {one.verdict.property.name for one in frontier.mistakes} - {name}
+        name = claim_of(first.verdict.property)
+        others = {claim_of(one.verdict.property) for one in frontier.mistakes} - {name}
         also = f"; {counted(len(others), 'other promise')} broken too"
         what = "was never reached" if first.verdict.path is None else f"is broken {needs(first)}"
         # The result still says what the promises survive, so it names the nodes that these faults do not strike.
@@ -226,7 +226,7 @@ def describe_outcome(frontier: Frontier) -> str:
         )
     if frontier.fails_on_notices:
         return "no bug found, but --strict makes the check fail because of its notices"
-    undecided = [one.property.name for one in frontier.standings if one.outcome is Outcome.UNKNOWN]
+    undecided = [claim_of(one.property) for one in frontier.standings if one.outcome is Outcome.UNKNOWN]
     if frontier.is_interrupted:
         parts = ["interrupted; no bug found so far"]
     elif cut_by := _safety_limits(frontier):
@@ -240,7 +240,7 @@ def describe_outcome(frontier: Frontier) -> str:
     parts += frontier.scope.exemptions(_occurring(frontier))
     if undecided:
         parts.append(f"not decided: {', '.join(undecided)}")
-    if limits := [one.verdict.property.name for one in frontier.known_limits]:
+    if limits := [claim_of(one.verdict.property) for one in frontier.known_limits]:
         parts[0] = re.sub("no bug found( within the covered bounds)?", "no violation found inside", parts[0])
         parts.insert(
             0, f"{enumerated(limits)} {'breaks' if len(limits) == 1 else 'break'} outside the design"
@@ -262,7 +262,7 @@ def _partial_promises(frontier: Frontier) -> list[str]:
     by_scope: dict[str, list[str]] = {}
     for standing in frontier.standings:
         if limited := frontier.scope_of(standing).without_undecided:
-            by_scope.setdefault(limited, []).append(standing.property.name)
+            by_scope.setdefault(limited, []).append(claim_of(standing.property))
     return [
         f"{enumerated(names)} {'is' if len(names) == 1 else 'are'} known to hold {limited}"
         for limited, names in by_scope.items()
@@ -278,17 +278,22 @@ def describe_standing(
     if standing.property.kind is PropertyKind.POSSIBLE:
         yield describe_goal(standing)
         return
-    is_drawn = is_beside_table and any(bug in drawn for bug in bugs)
-    for one in bugs[:MAX_LISTED]:
-        if not is_drawn and one not in drawn:
+    described = bugs[:MAX_LISTED]
+    if is_beside_table:
+        described = [bug for bug in bugs if bug in drawn] or bugs[:1]
+    for one in described:
+        if one not in drawn:
             yield f"broken {describe(one)}", LineKind.BUG
-        if one is bugs[0] and one.verdict.why:
+        if one is described[0] and one.verdict.why:
             yield one.verdict.why, LineKind.PLAIN
-    # A headline may cite steps, which would be mistaken for those of the drawn run.
-    if is_drawn and (other_faults := [needs(bug) for bug in bugs[:MAX_LISTED] if bug not in drawn]):
-        yield f"also broken {'; '.join(other_faults)}", LineKind.BUG
-    if len(bugs) > MAX_LISTED:
-        yield f"and by {counted(len(bugs) - MAX_LISTED, 'other combination')}", LineKind.BUG
+    rest = [bug for bug in bugs if bug not in described]
+    if is_beside_table:
+        rest = [bug for bug in rest if not _is_in_table(bug)]
+        if named := [needs(bug) for bug in rest[:MAX_LISTED]]:
+            yield f"also broken {'; '.join(named)}", LineKind.BUG
+        rest = rest[MAX_LISTED:]
+    if rest:
+        yield f"and by {counted(len(rest), 'other combination')}", LineKind.BUG
     if standing.survived:
         is_size_dependent = any(one.combination.parameters for one in bugs)
         scope = "with the default parameters, " * is_size_dependent
@@ -299,7 +304,8 @@ def describe_standing(
             yield f"{scope}survives {_unlimited(standing, _occurring(frontier))[0]}{alone}", LineKind.PLAIN
     elif not standing.breaks or standing.outcome is Outcome.UNKNOWN:
         yield _why_undecided(frontier, standing), LineKind.UNDECIDED
-    if frontier.ended_by is not None and (limited := frontier.scope_of(standing).without_undecided):
+    is_final = frontier.ended_by is not None
+    if is_final and not is_beside_table and (limited := frontier.scope_of(standing).without_undecided):
         yield f"known to hold {limited}", LineKind.UNDECIDED
     if standing.known_limits:
         first, *others = standing.known_limits
@@ -309,6 +315,12 @@ def describe_standing(
             listed[MAX_LISTED - 1 :] = [f"and {len(listed) - MAX_LISTED + 1} more"]
         if listed:
             yield f"known limit: also broken by {'; '.join(listed)}", LineKind.KNOWN_LIMIT
+
+
+def _is_in_table(found: Break) -> bool:
+    """Return whether a break belongs to a column of the table: one kind of fault, with the default parameters."""
+    faults = found.combination.faults
+    return not found.combination.parameters and any(faults == only(kind, faults[kind]) for kind in faults)
 
 
 def _survived_alone(standing: Standing, kinds: Collection[str]) -> str:

@@ -15,7 +15,7 @@ from everyway.explorer.control.memory import format_size
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.portfolio import reducing_engine
 from everyway.explorer.searching import RESUMABLE_REASONS
-from everyway.invariants.property import PropertyKind
+from everyway.invariants.property import Property, PropertyKind, claim_of
 from everyway.language import Fairness, Kind, Network, System, Timeouts, World
 from everyway.language.fairness import Strength, declared_fairness
 from everyway.language.model import without_idle_parameters
@@ -66,9 +66,9 @@ def _describe_temporal_verdict(verdict: Verdict, states: str) -> str:
     if verdict.outcome is Outcome.HOLDS:
         return f"holds on all fair runs through {states}"
     length, loop = verdict.length or 0, verdict.loop or 0
-    after = f"after {counted(loop, 'step')} " if loop else ""
+    after = f"after {counted(loop, 'step')}, " if loop else ""
     if loop == length:
-        return f"violated: {after or 'at once '}the run ends"
+        return f"violated: the run can stop {f'after step {length}' if length else 'at the start'}"
     return (
         f"violated: {after}{counted(length - loop, 'step')} repeat{'' if length - loop > 1 else 's'} for ever"
     )
@@ -90,11 +90,11 @@ def violations(report: Report) -> list[tuple[Verdict, list[str]]]:
     return sorted(by_path.values(), key=lambda drawn: (not is_safety(drawn[0]), drawn[0].length or 0))
 
 
-def describe_violation(trace: Trace, faults: str = "") -> str:
+def describe_violation(prop: Property, trace: Trace, faults: str = "") -> str:
     """Return the headline of a counterexample. ``faults`` are those that it needs, such as "by 1 crash"."""
     when = f"in {counted(len(trace.steps), 'step')}" if trace.steps else "from the start"
     violated = f"violated {faults}" if faults else "violated"
-    return f"{trace.property}: {violated} {when}: {trace.sentence}"
+    return f"{claim_of(prop)}: {violated} {when}: {trace.sentence}"
 
 
 def short_subject(system: TransitionSystem) -> str:

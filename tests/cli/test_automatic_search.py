@@ -12,8 +12,9 @@ from pathlib import Path
 import pytest
 import transfer as accounts
 from attrs import frozen
+from rich.cells import cell_len
 
-from everyway import Node, Protocol, always, climb
+from everyway import Node, Protocol, always, climb, never
 from everyway.cli.terminal import results
 from everyway.reports.frontier_wording import commands
 
@@ -277,6 +278,7 @@ def test_suggested_commands_keep_the_network_and_the_timeouts():
 
 RETRIED_INCREMENT = """
 from attrs import frozen
+from rich.cells import cell_len
 from everyway import *
 
 class Increment(Message): ...
@@ -333,3 +335,44 @@ def test_drawing_a_graph_without_the_dot_program_prints_no_traceback_at_exit(tmp
     )
     assert (result.returncode, result.stderr.count("Traceback")) == (1, 0)
     assert (tmp_path / "states.svg").exists()
+
+
+class Bystander(Node): ...
+
+
+@frozen
+class Crowd(Protocol):
+    """Has more nodes than a partition may cut off."""
+
+    def nodes(self):
+        return dict(accounts.Transfer().nodes()) | {f"idle{number}": Bystander() for number in range(15)}
+
+    def promises(self):
+        return [always(lambda world: world.is_up("ann"), name="up"), always(lambda _: True, name="true")]
+
+
+def test_too_many_nodes_for_partitions_leave_only_that_column_undecided(everyway):
+    options = [f"{__file__}:Crowd", "--on", 1, "--max-work", 1, "-p"]
+    assert everyway("check", *options, "up").stdout.endswith("bug found: “up” is broken by 1 crash\n")
+    text = " ".join(everyway("check", *options, "true").stdout.split())
+    assert "undecided partitions: 17 nodes of crowd may be cut off, but the limit is 16." in text
+    assert text.endswith("true is known to hold only without partitions")
+
+
+class Forbidding(accounts.Transfer):
+    def promises(self):
+        return [never(lambda world: not world.is_up("ann") or world.is_partitioned, name="故障")]
+
+
+def test_a_forbidden_state_is_not_shown_as_the_promise(everyway):
+    model = f"{__file__}:Forbidding"
+    assert "\n✓ never 故障\n" in everyway("check", model, "--crashes", 0).stdout
+    assert "\n✗ never 故障: violated in 1 step" in everyway("check", model, "--crashes", 1).stdout
+
+
+def test_the_table_aligns_wide_characters_and_no_line_repeats_its_cells(everyway):
+    lines = everyway("check", f"{__file__}:Forbidding", "--on", 1).stdout.splitlines()
+    heading = next(number for number, line in enumerate(lines) if line.endswith("partition"))
+    assert lines[heading + 1].split()[-2:] == ["✗", "1"]
+    assert cell_len(lines[heading + 1]) == len(lines[heading])
+    assert not any("also broken" in line for line in lines)

@@ -130,13 +130,9 @@ def _print(found: Comparison, out: Console) -> None:
         one = found.differences[0]
         if (trace := trace_of(one.broken)) is not None:
             out.print()
-            print_run(
-                out,
-                trace,
-                caption=Caption(
-                    describe_violation(trace, f"in {found.names[one.breaker]} {needs(one.broken)}")
-                ),
-            )
+            where = f"in {found.names[one.breaker]} {needs(one.broken)}"
+            title = describe_violation(one.broken.verdict.property, trace, where)
+            print_run(out, trace, caption=Caption(title))
         if one.parting is not None:
             out.print()
             instead = one.parting.instead or "this does not happen"
@@ -147,5 +143,7 @@ def _print(found: Comparison, out: Console) -> None:
     checks = sum(frontier.checks for frontier in found.frontiers)
     states = sum(frontier.states for frontier in found.frontiers)
     write(f"{counted(checks, 'check')}, {counted(states, 'state')} in all", "", "visited", COLUMN)
-    if not all(frontier.is_done for frontier in found.frontiers):
+    if any(frontier.is_interrupted for frontier in found.frontiers):
+        write("the search was interrupted, and is incomplete", column=COLUMN)
+    elif not all(frontier.is_done for frontier in found.frontiers):
         write("the search is incomplete: allow more time, e.g. --within 300s", column=COLUMN)

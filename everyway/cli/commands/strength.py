@@ -134,7 +134,9 @@ def _tried(found: Strength) -> Iterator[str]:
         yield f"{without} of them did not change the behaviour in the states searched"
     if found.broken:
         yield f"not checked, because the unchanged model violates them: {', '.join(found.broken)}"
-    if found.left:
+    if found.left and found.is_interrupted:
+        yield f"interrupted before {found.left} more"
+    elif found.left:
         yield f"no time or memory for {found.left} more: allow more with --within 5m or --memory"
 
 
