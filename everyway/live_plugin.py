@@ -20,6 +20,7 @@ from .pytest_plugin import PROPERTY as DIAGRAM_PROPERTY
 if TYPE_CHECKING:
     from .live import Live, Progress
     from .live.environment.session import Session
+    from .live.races.plugin import RacesPlugin
 
 VERDICT_PROPERTY = "everyway_live_verdict"
 """The name under which a verdict travels with a test's report."""
@@ -76,8 +77,9 @@ def _end_session(session: Session) -> None:
 def pytest_load_initial_conftests(early_config: pytest.Config) -> Generator[None, Any, None]:
     """Start the configured servers before any conftest or Django's settings are imported."""
     options = early_config.known_args_namespace
+    races = None
     if options.races and not (options.help or options.version):
-        _start_races(early_config)
+        races = _start_races(early_config)
     elif given := [name for name in _RACES_OPTIONS if getattr(options, f"races_{name}") is not None]:
         raise pytest.UsageError(f"--races-{given[0]} has no effect without --races.")
     elif options.races_keep_sqlite and not options.races:
@@ -91,10 +93,13 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> Generator[None
             getattr(_session(early_config), f"start_{name}")()
         except UsageError as error:
             raise pytest.UsageError(str(error)) from None
-    yield
+    outcome = yield
+    if outcome.excinfo and races and (lines := races.explain_variable()):
+        # pytest prints no summary after an error in a conftest, and may still be capturing the output.
+        early_config.add_cleanup(lambda: print(*lines, sep="\n", file=sys.stderr))
 
 
-def _start_races(config: pytest.Config) -> None:
+def _start_races(config: pytest.Config) -> RacesPlugin:
     from importlib.util import find_spec
 
     from .language import UsageError
@@ -105,9 +110,11 @@ def _start_races(config: pytest.Config) -> None:
         session = _session(config)  # first, since it refuses other platforms
         from .live.races.plugin import RacesPlugin
 
-        config.pluginmanager.register(RacesPlugin(config, session, _uses_fixture))
+        plugin = RacesPlugin(config, session, _uses_fixture)
     except UsageError as error:
         raise pytest.UsageError(str(error)) from None
+    config.pluginmanager.register(plugin)
+    return plugin
 
 
 def _is_ours(definition: pytest.FixtureDef[Any]) -> bool:

@@ -103,10 +103,10 @@ def test_a_dropped_pair_is_counted_with_its_reason():
         "POST /accounts/wishlists/<key>/lines/<pk>/add/",
         "POST /accounts/wishlists/<key>/lines/<pk>/delete/",
     )
-    result = report([record("POST /a"), RaceRecord("key", "test.py::test", names, reason="it is odd")])
+    result = report([record("POST /a"), RaceRecord("key", "test.py::test", names, reason="a is odd")])
     assert [*result.lines()][:4] == [
         "Not raced:",
-        "  It is odd:",
+        "  a is odd:",
         f"    {names[0]} +",
         f"      {names[1]}  (test)",
     ]

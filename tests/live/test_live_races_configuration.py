@@ -10,7 +10,7 @@ from test_live_processes import compile_c
 
 from everyway.live.races.environment import choose_database_url
 from everyway.live.races.project import Project
-from everyway.live.races.sqlite.dialect import enables_foreign_keys
+from everyway.live.races.sqlite.dialect import find_foreign_keys_pragma
 
 PRIVATE = "postgresql://postgres@127.0.0.1:40000/postgres"
 
@@ -44,10 +44,14 @@ def choose(tmp_path, monkeypatch):
         'class Settings(BaseSettings):\n  database_url: str = "sqlite+aiosqlite://"',
         'class Settings(BaseSettings):\n  DATABASE_URL: str = Field(default="sqlite://")',
         'class Settings(BaseSettings):\n  url: str = Field("sqlite://", alias="DATABASE_URL")',
+        'URL = os.getenv("DATABASE_URL")\nif not URL:\n  URL = "postgres://db/a"',
+        'URL = environ["DATABASE_URL"] if "DATABASE_URL" in environ else "sqlite:///a.db"',
+        'try:\n  URL = environ["DATABASE_URL"]\nexcept KeyError:\n  URL = "sqlite:///a.db"',
+        'class Settings(BaseSettings):\n  database_url: str | None = None\nOWN = f"postgresql://{user}@db/a"',
     ],
 )
 def test_a_default_stays_in_force(choose, code):
-    assert choose({"app/core/anything.py": code}) is None
+    assert choose({"app/core/anything.py": code, "main.py": "from app.core import (\n  anything,\n)"}) is None
 
 
 @pytest.mark.parametrize(
@@ -61,11 +65,35 @@ def test_a_default_stays_in_force(choose, code):
         "class Settings(BaseSettings):\n  database_url: str",
         "class Settings(BaseSettings):\n  database_url: str = Field(...)",
         "DATABASE_URL = (",
+        'URL = os.getenv("DATABASE_URL").replace("postgres://", "postgresql+psycopg://")',
+        'URL = os.environ["DATABASE_URL"]\nCACHE = "sqlite:///cache.db"',
     ],
 )
 def test_a_project_without_a_value_gets_the_variable(choose, code):
     installed = {"venv/pyvenv.cfg": "", "venv/library.py": 'getenv("DATABASE_URL", "sqlite://")'}
-    assert choose({"app.py": code, ".env": "TEST_DATABASE_URL=sqlite://", **installed}) == PRIVATE
+    others = {
+        "test_app.py": 'import app\nif os.getenv("DATABASE_URL"): create_engine("sqlite:///a.db")',
+        "scripts/seed.py": 'URL = os.getenv("DATABASE_URL", "postgres://db/a")',
+        ".env": "TEST_DATABASE_URL=sqlite://",
+    }
+    assert choose({"app.py": code, **others, **installed}) == PRIVATE
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("file", "code", "words"),
+    [
+        ("conftest.py", 'assert "DATABASE_URL" not in os.environ', "set DATABASE_URL to its private server"),
+        (
+            "test_a.py",
+            'os.getenv("DATABASE_URL", "sqlite://"), os.environ["DATABASE_URL"]',
+            "did not set DATABASE_URL, because the project has a value for it in test_a.py:2.",
+        ),
+    ],
+)
+def test_a_failed_import_is_told_about_the_variable(tmp_path, file, code, words):
+    files = {file: f"import os\n{code}"}
+    assert f"--races {words}" in " ".join(run_pytest(tmp_path, files, "--races").split())
 
 
 @pytest.mark.parametrize(
@@ -102,12 +130,18 @@ def test_a_setup_command_does_not_migrate_the_projects_sqlite_file(choose):
         ('PRAGMAS = ["journal_mode=WAL", "foreign_keys=on"]', True),
         ('# execute("PRAGMA foreign_keys=ON")', False),
         ('execute("PRAGMA foreign_keys=OFF")', False),
+        ('execute("PRAGMA journal_mode=WAL; PRAGMA foreign_keys(true);")', True),
+        ('PRAGMAS = [("foreign_keys", "ON")]', True),
+        ('"""PRAGMA foreign_keys = ON"""', False),
+        ('log("We never send PRAGMA foreign_keys = ON, so orphans are possible.")', False),
         ("owner = relationship(foreign_keys=[owner_id])", False),
     ],
 )
 def test_foreign_keys_are_on_whoever_decides_to_send_the_pragma(tmp_path, code, expected):
     (tmp_path / "pragmas.py").write_text(code)
-    assert enables_foreign_keys(Project(tmp_path)) == expected
+    (tmp_path / "conftest.py").write_text("import pragmas")
+    (tmp_path / "export.py").write_text('execute("PRAGMA foreign_keys = ON")')  # a script
+    assert find_foreign_keys_pragma(Project(tmp_path)) == ("pragmas.py:1" if expected else "")
 
 
 OWN_SERVER = """
@@ -179,3 +213,4 @@ def test_a_project_whose_default_is_sqlite_with_foreign_keys(tmp_path):
     compile_c(tmp_path, source, "-static")
     output = run_pytest(tmp_path, {"test_blog.py": BLOG}, "-q", "--races")
     assert output.splitlines()[-1].startswith("3 passed"), output
+    assert "Foreign keys were turned on for all engines, because of test_blog.py:11." in output

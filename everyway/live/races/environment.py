@@ -29,6 +29,18 @@ _URL = re.compile(
     r"(?:/(?P<database>[\w.%-]+))?"
 )
 _REQUIRES_TLS = re.compile(r"(?i)[?&]ssl(mode)?=(require|verify|true)")
+_SET_WITHOUT_DEFAULT = (
+    f"--races set {VARIABLE} to its private server, because it found no value or default in the project. If the "
+    f"tests need their own URL, export it."
+)
+_SET_INSTEAD_OF_SQLITE = (
+    f"--races set {VARIABLE} to its private server, because the project's value names SQLite, and the setup command "
+    f"or everyway_live needs PostgreSQL. To choose the driver and the role, export a postgresql:// URL."
+)
+_NOT_SET = (
+    f"--races did not set {VARIABLE}, because the project has a value for it in {{}}. If the tests need the "
+    f"variable, export {VARIABLE}=postgresql://postgres@localhost/postgres, which leads to the private server."
+)
 
 
 def redirect_to_private_servers(session: Session, *, starts_server: bool) -> None:
@@ -60,6 +72,8 @@ class UrlChoice:
     private_url: str
     """The private server, with the project's driver, role and database."""
     requires_tls: bool
+    explanation: str
+    """Whether the variable was set, and why, for a run that fails. Empty if it was exported."""
 
     def for_live_test(self) -> str:
         """Return the variable's value for a test with the fixture ``live``, which promises that it names PostgreSQL."""
@@ -79,23 +93,31 @@ def choose_database_url(session: Session, project: Project, *, needs_postgres: b
     exported = session.replaced_environment[VARIABLE]
     if exported and _names_outer_session(exported):
         exported = None
-    own = exported or project.find_own_url()
+    default = None if exported else project.find_own_url()
+    own = default.value if default else exported or None
     private = urlsplit(session.database_url)
     # Even an example in .env.example selects the driver, and tests may insist on the name of the database.
-    found = _URL.search(own or project.find_url_in(".env*") or "")
+    example = None if own else project.find_url_in(".env*")
+    found = _URL.search(example.value if example else own or "")
     parts = found.groupdict() if found else {}
     scheme = parts.get("scheme") or private.scheme
     location = f"{private.hostname}:{private.port}/{parts.get('database') or private.path[1:]}"
     os.environ[PRIVATE_VARIABLE] = f"{scheme}://{private.username}@{location}"
     private_url = f"{scheme}://{parts.get('user') or private.username}@{location}"
     session.page.project_port = int(parts.get("port") or 0)
-    if own is None or (needs_postgres and "sqlite" in own and not found):
+    explanation = ""
+    if own is None:
         os.environ[VARIABLE] = private_url
-    elif exported:
-        os.environ[VARIABLE] = exported
-    else:
+        explanation = _SET_WITHOUT_DEFAULT
+    elif needs_postgres and "sqlite" in own and not found:
+        os.environ[VARIABLE] = private_url
+        explanation = _SET_INSTEAD_OF_SQLITE
+    elif default:
         del os.environ[VARIABLE]
-    return UrlChoice(private_url, requires_tls=bool(found and _REQUIRES_TLS.search(own or "")))
+        explanation = _NOT_SET.format(default.place)
+    else:
+        os.environ[VARIABLE] = own
+    return UrlChoice(private_url, bool(found and _REQUIRES_TLS.search(own or "")), explanation)
 
 
 def _names_outer_session(url: str) -> bool:

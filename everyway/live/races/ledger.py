@@ -69,6 +69,8 @@ class RequestTally:
     """The names of the races that it could have run."""
     bypassing_roles: set[str] = field(factory=set)
     """The superusers that the tests have logged in as, if a table has row-level security."""
+    foreign_keys_pragmas: set[str] = field(factory=set)
+    """The line because of which the switch from SQLite has turned foreign keys on, if any."""
 
 
 class Ledger:

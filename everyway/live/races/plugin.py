@@ -7,6 +7,7 @@ import math
 import os
 import sys
 import tempfile
+import textwrap
 from collections.abc import Callable, Collection, Generator, Iterable
 from itertools import islice
 from pathlib import Path
@@ -29,7 +30,7 @@ from .ledger import Ledger, RaceRecord
 from .page import races_page
 from .project import VARIABLE, Project
 from .recorder import Recorder
-from .report import RaceReport, group_by_cause
+from .report import WIDTH, RaceReport, group_by_cause
 from .sqlite.rerun import find_passing_on_sqlite
 from .sqlite.switch import SqliteSwitch
 
@@ -109,7 +110,7 @@ class RacesPlugin:
         self._last_line = os.times().elapsed
         is_controller = bool(getattr(options, "numprocesses", 0)) and "PYTEST_XDIST_WORKER" not in os.environ
         set_project_folder(root)
-        project = Project(root)
+        self._project = project = Project(root)
         command = options.races_setup or config.getini("everyway_races_setup")
         needs_postgres = bool(command) or "postgres" in config.getini("everyway_live")
         self._url = choose_database_url(session, project, needs_postgres=needs_postgres)
@@ -117,6 +118,12 @@ class RacesPlugin:
         self._switch = None if options.races_keep_sqlite else SqliteSwitch(session, project)
         if command and not is_controller:
             run_setup(command, root)
+
+    def explain_variable(self) -> list[str]:
+        """Return the lines that tell a failing project what was done about ``DATABASE_URL``, if it reads that."""
+        if not self._url.explanation or not self._project.mentions_variable():
+            return []
+        return textwrap.wrap(self._url.explanation, WIDTH, break_long_words=False, break_on_hyphens=False)
 
     def pytest_sessionstart(self) -> None:
         """Open the ledger, which under pytest-xdist is the controller's."""
@@ -191,8 +198,10 @@ class RacesPlugin:
     @pytest.hookimpl(tryfirst=True)
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         """Make the report, save it, and set the exit code."""
-        self._recorder.close(has_replaced_sqlite=self._switch is not None and self._switch.is_used)
+        self._recorder.close(self._switch)
         option = self._config.option
+        if session.testsfailed and not self._is_worker:
+            self._notes += self.explain_variable()
         if self._is_worker or option.collectonly or not session.testscollected:
             return
         if self._url.requires_tls and session.testsfailed:
@@ -262,6 +271,9 @@ class RacesPlugin:
             _add_to_last_line(terminalreporter, "not raced", self._report.failures)
             terminalreporter.section("races", red=bool(self._report.new or self._report.error))
             terminalreporter.line(printable_lines("\n".join([*self._report.lines(), *self._notes])))
+        elif self._notes:  # no test was collected
+            terminalreporter.section("races")
+            terminalreporter.line(printable_lines("\n".join(self._notes)))
 
 
 def _add_to_last_line(terminal: Any, category: str, records: Iterable[RaceRecord]) -> None:

@@ -8,7 +8,9 @@ import re
 import warnings
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import cached_property
 from pathlib import Path
+from typing import NamedTuple
 
 VARIABLE = "DATABASE_URL"
 ENV_FILES = (".env.test", ".env.testing", ".env.local", ".env", ".flaskenv")
@@ -17,16 +19,30 @@ _ENV_LINE = re.compile(rf"""(?im)^[ \t]*(?:export )?{VARIABLE}[ \t]*=[ \t]*["']?
 _MENTION = re.compile(r"(?i)database_url|env\.db")
 _IMPLICIT_READERS = ("dj_database_url.config", "env.db", "env.db_url")
 """They read the variable if they are given no name."""
+_DATABASE_URL = re.compile(r"""f?['"](postg\w+|sqlite)(\+\w+)?://+[^/'"]""")
+"""The code of a string that has more than the scheme."""
+_IMPORT = re.compile(r"(?m)^[ \t]*(?:from[ \t]+\S+[ \t]+)?import\b(?:[ \t]*\([^)]*|(?:\\\n|.)*)")
+_TESTS = re.compile(r"(?:\b|_|conf)tests?(?:\b|_)")
+"""Occurs in the paths of test modules."""
+
+
+class Setting(NamedTuple):
+    """A value in a project's files."""
+
+    value: str
+    place: str
+    """The file and the line, as in ``app/config.py:3``."""
 
 
 class Project:
     """The Python and ``.env`` files below a folder, without those of installed packages."""
 
     def __init__(self, root: Path) -> None:
+        self._root = root
         self._paths = [*_list_files(root), root.parent / ".env"]
 
-    def parse_modules(self, pattern: re.Pattern[str]) -> Iterator[ast.Module]:
-        """Yield the modules whose text contains a pattern."""
+    def parse_modules(self, pattern: re.Pattern[str]) -> Iterator[tuple[str, ast.Module]]:
+        """Yield the modules whose text contains a pattern, each with its relative path. Scripts are left out."""
         for path in self._paths:
             if path.suffix == ".py" and pattern.search(source := _read(path)):
                 try:
@@ -34,27 +50,46 @@ class Project:
                         module = ast.parse(source)
                 except (SyntaxError, ValueError):
                     continue
-                yield module
+                if _is_test(self._name(path), module) or not self._is_script(path):
+                    yield self._name(path), module
 
-    def find_own_url(self) -> str | None:
+    def _name(self, path: Path) -> str:
+        return os.path.relpath(path, self._root)
+
+    def _is_script(self, path: Path) -> bool:
+        """Return whether nothing imports a module outside a package. Django loads settings by their name."""
+        if "settings" in self._name(path) or path.with_name("__init__.py").exists():
+            return False
+        return path.stem not in self._imported_names
+
+    @cached_property
+    def _imported_names(self) -> set[str]:
+        sources = (_read(path) for path in self._paths if path.suffix == ".py")
+        statements = [statement for source in sources for statement in _IMPORT.findall(source)]
+        return set(re.findall(r"\w+", " ".join(statements)))
+
+    def mentions_variable(self) -> bool:
+        """Return whether any module may read ``DATABASE_URL``."""
+        return any(self.parse_modules(_MENTION))
+
+    def find_own_url(self) -> Setting | None:
         """Return the value or the default that the project gives ``DATABASE_URL``; its code if it is computed."""
         for name in ENV_FILES:
             if url := self.find_url_in(name):
                 return url
-        for module in self.parse_modules(_MENTION):
-            for node in ast.walk(module):
-                for default in _find_defaults(node):
-                    if not isinstance(default, ast.Constant):
-                        return ast.unparse(default)
-                    if isinstance(default.value, str) and default.value:
-                        return default.value
+        for name, module in self.parse_modules(_MENTION):
+            for default in _find_module_defaults(module, is_test=_is_test(name, module)):
+                value = default.value if isinstance(default, ast.Constant) else ast.unparse(default)
+                if isinstance(value, str) and value:
+                    return Setting(value, f"{name}:{default.lineno}")
         return None
 
-    def find_url_in(self, pattern: str) -> str | None:
+    def find_url_in(self, pattern: str) -> Setting | None:
         """Return the first value of ``DATABASE_URL`` in the ``.env`` files whose names match a glob pattern."""
         for path in self._paths:
             if path.match(pattern) and (line := _ENV_LINE.search(_read(path))):
-                return line[1]
+                number = line.string.count("\n", 0, line.start()) + 1
+                return Setting(line[1], f"{self._name(path)}:{number}")
         return None
 
 
@@ -77,6 +112,40 @@ def _read(path: Path) -> str:
         if path.is_file():  # a secret manager's .env may be a pipe
             return path.read_text(encoding="utf-8-sig", errors="replace")
     return ""
+
+
+def _is_test(name: str, module: ast.Module) -> bool:
+    functions = (
+        node for node in ast.walk(module) if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef))
+    )
+    return bool(_TESTS.search(name)) or any(function.name.startswith("test_") for function in functions)
+
+
+def _find_module_defaults(module: ast.Module, *, is_test: bool) -> Iterator[ast.expr]:
+    """Yield the explicit defaults. If the module can do without the variable, also yield its database URLs."""
+    nodes = list(ast.walk(module))
+    defaults = [default for node in nodes for default in _find_defaults(node)]
+    yield from defaults
+    # The URLs in a test are often those of its own engines, while the application needs the variable.
+    if not is_test and (any(map(_is_empty, defaults)) or any(map(_allows_absence, nodes))):
+        strings = (node for node in nodes if isinstance(node, (ast.Constant, ast.JoinedStr)))
+        yield from (string for string in strings if _DATABASE_URL.match(ast.unparse(string)))
+
+
+def _is_empty(default: ast.expr) -> bool:
+    return isinstance(default, ast.Constant) and not default.value
+
+
+def _allows_absence(node: ast.AST) -> bool:
+    """Return whether a piece of code goes on if the variable is not set."""
+    match node:
+        case ast.Call(func=ast.Attribute(attr="get" | "getenv") | ast.Name("getenv"), args=[name, *_]):
+            return _is_name(name)
+        case ast.Compare(left=name, ops=[ast.In() | ast.NotIn()]):
+            return _is_name(name)
+        case ast.Try(body=[statement], handlers=[_, *_]):
+            return _is_read(statement)
+    return False
 
 
 def _find_defaults(node: ast.AST) -> Iterator[ast.expr]:
@@ -118,8 +187,8 @@ def _default_arguments(call: ast.Call, positional: list[ast.expr]) -> list[ast.e
     return named or positional[:1]
 
 
-def _is_read(expression: ast.expr) -> bool:
-    return any(map(_is_name, ast.walk(expression)))
+def _is_read(code: ast.AST) -> bool:
+    return any(map(_is_name, ast.walk(code)))
 
 
 def _is_name(node: ast.AST) -> bool:

@@ -31,6 +31,7 @@ from .planning import (
     may_have_reached_limit,
 )
 from .sqlite.dialect import OWN_STATEMENT
+from .sqlite.switch import SqliteSwitch
 from .twin import Twin
 
 MAX_RACE_SECONDS = 120
@@ -384,9 +385,12 @@ class Recorder:
             return record.failed(f"its race does not end within {MAX_RACE_SECONDS} s")
         return record
 
-    def close(self, *, has_replaced_sqlite: bool) -> None:
+    def close(self, switch: SqliteSwitch | None) -> None:
         """Publish the counts, and stop the twin."""
-        self._tally.counts["switched"] = int(has_replaced_sqlite)
+        if switch is not None and switch.is_used:
+            self._tally.counts["switched"] = 1
+            if switch.foreign_keys_pragma:
+                self._tally.foreign_keys_pragmas.add(switch.foreign_keys_pragma)
         loaded = [name for name, modules in _DRIVERS.items() if sys.modules.keys() & modules]
         self._tally.other_databases.update(loaded or ["SQLite"] * ("sqlite3" in sys.modules))
         for record in self._failures.values():

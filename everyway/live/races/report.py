@@ -119,6 +119,7 @@ class RaceReport:
         self.has_replaced_sqlite = self._counts["switched"] > 0
         self._other_databases = sorted({name for one in tallies for name in one.other_databases})
         self._bypassing_roles = sorted({name for tally in tallies for name in tally.bypassing_roles})
+        self._pragmas = sorted({line for tally in tallies for line in tally.foreign_keys_pragmas})
         found = [(finding, record) for record in records for finding in record.findings]
         by_reason = defaultdict(list)
         for finding, record in found:
@@ -192,7 +193,9 @@ class RaceReport:
             for one in self.not_raced:
                 by_reason[one.reason].append(one)
             for reason, records in by_reason.items():
-                yield from _fill(f"{reason[0].upper()}{reason[1:]}:", "  ", "  ")
+                yield from _fill(
+                    f"{reason}:", "  ", "  "
+                )  # not capitalised: it may begin with an actor's name
                 for one in records:
                     yield from _fill(f"{one.name}  ({one.test.rpartition('::')[2]})", " " * 4, " " * 6)
             yield ""
@@ -215,6 +218,8 @@ class RaceReport:
         """Yield how the private servers differ from the project's, as far as that has mattered."""
         if self.has_replaced_sqlite:
             yield from _fill(_SWITCHED)
+            for line in self._pragmas:
+                yield from _fill(f"Foreign keys were turned on for all engines, because of {line}.")
             if self.passing_on_sqlite:
                 tests = counted(len(self.passing_on_sqlite), "test fails", "tests fail")
                 yield from _fill(f"{tests} only because of this switch, as a second run on SQLite has shown:")

@@ -22,6 +22,8 @@ class StandIns:
         self._files: dict[Path, str] = {}
         self._in_memory: list[str] = []
         self._discarded: list[str] = []
+        self.foreign_keys_pragma = ""
+        """The line because of which SQLAlchemy's engines check foreign keys, if any."""
         self.is_used = False
         """Whether some configuration for SQLite has been replaced."""
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from typing import Any
 from weakref import WeakSet
@@ -25,8 +25,11 @@ WHERE attrelid = to_regclass('{{table}}') AND NOT attisdropped AND (atthasdef OR
 END LOOP; END $$"""
 _PRAGMA = re.compile(r"(?i)\s*PRAGMA\b")
 _SETS_FOREIGN_KEYS = re.compile(r"(?i)PRAGMA\s+(\w+\.)?foreign_keys\s*[=(]")
-_ENABLES_FOREIGN_KEYS = re.compile(r"""(?i)\bforeign_keys['"]?\s*[=(:,]\s*['"]?(ON|1|TRUE|YES)\b""")
-"""In a statement, or in a table of pragmas such as ``{"foreign_keys": "ON"}``."""
+_ON = r"""['"]?(ON|1|TRUE|YES)\b['"]?"""
+_ENABLES_FOREIGN_KEYS = re.compile(
+    rf"(?i)(^|;)\s*(PRAGMA\s+(\w+\.)?)?foreign_keys\s*[=(]\s*{_ON}\s*\)?\s*($|;|--)"
+)
+"""A whole statement, or an item of a list of pragmas. A sentence that quotes one does not match."""
 _IDLE = 0
 """The transaction status of libpq."""
 WITHOUT_FOREIGN_KEYS = "-c session_replication_role=replica"
@@ -89,17 +92,37 @@ def translate_pragma(statement: Any, connection: Any) -> Any:
     if connection.info.transaction_status == _IDLE:
         _only_pragmas.add(connection)
     # In a transaction, SQLite ignores this pragma too.
-    if _SETS_FOREIGN_KEYS.search(statement) and connection in _only_pragmas:
-        role = "origin" if _ENABLES_FOREIGN_KEYS.search(statement) else "replica"
+    if (setting := _SETS_FOREIGN_KEYS.search(statement)) and connection in _only_pragmas:
+        role = "origin" if re.match(rf"(?i)\s*{_ON}", statement[setting.end() :]) else "replica"
         return f"SET session_replication_role = {role}; COMMIT"
     return "SELECT 1"
 
 
-def enables_foreign_keys(project: Project) -> bool:
-    """Return whether any code of a project turns foreign keys on.
+def find_foreign_keys_pragma(project: Project) -> str:
+    """Return the file and the line at which a project turns foreign keys on, or "".
 
     After the switch that code may never run: projects send pragmas only to SQLite, and rely on any other database to
     check foreign keys.
     """
-    without_comments = map(ast.unparse, project.parse_modules(_ENABLES_FOREIGN_KEYS))
-    return any(map(_ENABLES_FOREIGN_KEYS.search, without_comments))
+    for name, module in project.parse_modules(re.compile("(?i)foreign_keys")):
+        docstrings = {node.value for node in ast.walk(module) if isinstance(node, ast.Expr)}
+        for node in ast.walk(module):
+            for source, pragma in _read_as_pragmas(node):
+                if source not in docstrings and _ENABLES_FOREIGN_KEYS.search(pragma):
+                    return f"{name}:{source.lineno}"
+    return ""
+
+
+def _read_as_pragmas(node: ast.AST) -> Iterator[tuple[ast.expr, str]]:
+    """Yield a string, or the entries of a table such as ``{"foreign_keys": "ON"}``, each with its expression."""
+    match node:
+        case ast.Constant(str(text)):
+            yield node, text
+        case ast.keyword(str(name), value):
+            yield value, f"{name}={ast.unparse(value)}"
+        case ast.Tuple([ast.Constant(str(name)), value]) | ast.Call(args=[ast.Constant(str(name)), value]):
+            yield value, f"{name}={ast.unparse(value)}"
+        case ast.Dict(keys, values):
+            for key, value in zip(keys, values, strict=True):
+                if isinstance(key, ast.Constant):
+                    yield value, f"{key.value!s}={ast.unparse(value)}"

@@ -15,7 +15,7 @@ from typing import Any
 from ...actors import child
 from ..project import Project
 from .databases import StandIns
-from .dialect import WITHOUT_FOREIGN_KEYS, RowIds, enables_foreign_keys, translate_pragma
+from .dialect import WITHOUT_FOREIGN_KEYS, RowIds, find_foreign_keys_pragma, translate_pragma
 
 LOCK_TIMEOUT = "10s"
 """A test that waits this long for one of its own connections fails, as it would with "database is locked"."""
@@ -32,7 +32,8 @@ def switch(module: Any, stand_ins: StandIns, ids: RowIds, project: Project) -> N
     """Patch ``create_engine``, which ``module`` defines."""
     create = module.create_engine
     in_use: dict[int, Any] = {}
-    settings = "" if enables_foreign_keys(project) else WITHOUT_FOREIGN_KEYS
+    pragma = find_foreign_keys_pragma(project)
+    settings = "" if pragma else WITHOUT_FOREIGN_KEYS
 
     @functools.wraps(create)
     def create_engine(url: Any, **options: Any) -> Any:
@@ -57,6 +58,7 @@ def switch(module: Any, stand_ins: StandIns, ids: RowIds, project: Project) -> N
         _accept_on_conflict()
         _Listeners(stand_ins, ids, path, in_use, settings).attach(engine)
         stand_ins.is_used = True
+        stand_ins.foreign_keys_pragma = pragma
         return engine
 
     for name, attribute in _IMPORTERS.items():

@@ -32,6 +32,11 @@ class SqliteSwitch:
         """Whether the project has named SQLite."""
         return self._stand_ins.is_used
 
+    @property
+    def foreign_keys_pragma(self) -> str:
+        """The line because of which SQLAlchemy's engines check foreign keys, if any."""
+        return self._stand_ins.foreign_keys_pragma
+
     def end_test(self, temporary_folder: Path | None) -> None:
         """Call this after each test, with its ``tmp_path``."""
         self._django_ids.forget()
