@@ -107,7 +107,7 @@ static char library[PATH_MAX], page_variable[PATH_MAX], role_variable[64]; /* fo
 static char hash_seed_variable[32]; /* each life of an actor has its own, as a new interpreter would */
 static int log_descriptor = -1;
 static struct { int32_t route; int64_t inode; } routed[MAX_DESCRIPTORS]; /* the last routed socket of each descriptor */
-static void (*on_connect)(int route), (*on_send)(int descriptor);
+static void (*on_connect)(int route), (*on_send)(int descriptor), (*on_sleep)(int64_t end);
 
 int64_t everyway_source(void) { return SOURCE; }
 void everyway_patch(void);
@@ -306,7 +306,15 @@ static int hook_clock_nanosleep(clockid_t id, int flags, const struct timespec *
     /* Whole milliseconds, so that the time spent since the caller read the clock does not show. */
     int64_t ms = (NANOSECONDS(t) - NANOSECONDS(&start) + 999999) / 1000000;
     if (ms <= 0) return 0;
-    page->now += ms * 1000000;
+    int64_t end = page->now + ms * 1000000;
+    if (on_sleep) { /* an exception from a signal handler, as after Ctrl-C, would be lost in the callback */
+      sigset_t all, before;
+      sigfillset(&all);
+      pthread_sigmask(SIG_BLOCK, &all, &before);
+      on_sleep(end);
+      pthread_sigmask(SIG_SETMASK, &before, NULL);
+    }
+    page->now = end;
     /* The test may be polling for something that a thread or a program does in real time. */
     struct timespec wait = as_timespec(ms * 1000000 < HELPER_WAIT ? ms * 1000000 : HELPER_WAIT);
     if (page->has_helpers) REAL(clock_nanosleep)(CLOCK_MONOTONIC, 0, &wait, NULL);
@@ -1534,6 +1542,7 @@ void everyway_virtualize_pid(void) {
 }
 
 void everyway_watch_sends(void (*callback)(int)) { on_send = callback; }
+void everyway_watch_sleeps(void (*callback)(int64_t)) { on_sleep = callback; }
 void everyway_watch_connections(void (*callback)(int), int log) { on_connect = callback, log_descriptor = log; }
 
 __attribute__((constructor)) static void attach_from_environment(void) {

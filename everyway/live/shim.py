@@ -23,6 +23,7 @@ LIBRARY_PATH = Path(__file__).with_name("_shim.so")
 TGKILL = {"x86_64": 234, "aarch64": 131}
 """The number of the system call that signals one thread, for each supported processor."""
 Callback = ctypes.CFUNCTYPE(None, ctypes.c_int)
+SleepCallback = ctypes.CFUNCTYPE(None, ctypes.c_int64)
 
 
 class Role(IntEnum):

@@ -254,7 +254,9 @@ def test_expired_fields_of_a_hash_are_gone(live):
     client.hset("sessions", mapping={"ann": 1, "bob": 1, "cat": 1})
     client.hexpire("sessions", 1, "cat")
     client.hexpire("sessions", 5, "bob")
+    client.set("token", 1, ex=1)
     time.sleep(2)
+    assert (client.hlen("sessions"), client.dbsize()) == (2, 1)
 
     def count_fields():
         client.hexpire("sessions", 1, "ann")

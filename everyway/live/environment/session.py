@@ -21,6 +21,7 @@ from everyway.live.connection_log import ConnectionLog
 from everyway.live.postgres import server as postgres
 from everyway.live.postgres.server import PostgresServer
 from everyway.live.redis import server as redis
+from everyway.live.redis.expiry import advance_clock
 from everyway.live.redis.server import RedisServer
 from everyway.live.refusals import explain_refusal
 from everyway.live.shim import (
@@ -30,6 +31,7 @@ from everyway.live.shim import (
     Callback,
     Guard,
     Role,
+    SleepCallback,
     attach,
     load_shim,
     map_page,
@@ -94,6 +96,8 @@ class Session:
         attach(self.page_path, Role.TEST)
         self._callback = Callback(self._start_for_route)
         shim.everyway_watch_connections(self._callback, self.log.descriptor)
+        self._sleep_callback = SleepCallback(self._sleep_until)
+        shim.everyway_watch_sleeps(self._sleep_callback)
         self.replaced_environment = self._set_environment()
         """The variables that were set or removed, with their earlier values."""
         atexit.register(self._exit)
@@ -199,6 +203,14 @@ class Session:
         except BaseException as error:  # C code is calling
             self.start_error = error
 
+    def _sleep_until(self, end: int) -> None:
+        """Delete what expires in Redis while the test sleeps. The test's own requests pass no proxy that could."""
+        try:
+            if self.redis is not None and self.is_owner:
+                advance_clock(self.redis.admin, self.page, end)
+        except BaseException as error:  # C code is calling
+            self.start_error = error
+
     def _publish(self, path: Path, port_route: int, socket_route: int) -> None:
         for index in (port_route, socket_route):
             self.page.routes[index].path = bytes(path)
@@ -242,6 +254,7 @@ class Session:
             return
         self._is_closed = True
         load_shim().everyway_watch_connections(None, -1)
+        load_shim().everyway_watch_sleeps(None)
         self.page.now = self.page.route_count = 0
         for route in self.page.routes:
             route.path = b""

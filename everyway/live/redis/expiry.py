@@ -81,6 +81,14 @@ def expire(admin: Connection, expiries: list[Expiry], clock: Page) -> None:
                 clock.now = now
 
 
+def advance_clock(admin: Connection, clock: Page, end: int) -> None:
+    """Move the clock forward, and make the server delete the keys and fields that expire meanwhile."""
+    fields = list_field_expiries(admin, clock.now)
+    clock.now = end
+    expire(admin, sorted(fields), clock)
+    remove_expired_keys(admin)
+
+
 def remove_expired_fields(admin: Connection, clock: Page, until: int) -> None:
     """Make the server delete the fields that expire before a time, including those that it already hides."""
     now = clock.now
