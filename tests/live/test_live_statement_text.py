@@ -30,6 +30,14 @@ from everyway.live.explanation.statements import table_uses
         ),
         ("INSERT INTO t VALUES (1), (2), (3), (4)", "INSERT INTO t VALUES (1), (2), (3), …"),
         ("SELECT DISTINCT a, b, c, d, e FROM t", "SELECT DISTINCT a, d, … FROM t"),
+        ("WITH s AS (SELECT 1 AS a) MERGE INTO t USING s ON a = s.a WHEN MATCHED THEN DELETE", None),
+        (
+            "MERGE INTO t USING s ON true WHEN MATCHED THEN UPDATE SET a = 1, b = 2, c = 3, d = 4, e = 5 "
+            "WHEN NOT MATCHED THEN DO NOTHING",
+            None,
+        ),
+        ("UPDATE t SET a = v.a FROM (VALUES (1, 2)) v (id, a) WHERE t.id = v.id", None),
+        ("SELECT 1 FROM t, unnest(ARRAY[1]) u (a) WHERE t.a = u.a", None),
         ("CREATE TABLE t (a int, b int, c int, e int, f int)", None),
         (
             f"SELECT 1 FROM t WHERE a IN (1, 2, 3, 4, 5, 6) AND b = '{'x' * 200}' OR c IS DISTINCT FROM d",

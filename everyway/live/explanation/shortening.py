@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from itertools import pairwise
 
 from attrs import evolve
 
@@ -10,8 +11,19 @@ from everyway.support.naming import counted
 
 from ..events import QueryResult
 from .operations import brief
-from .statements import column_of
-from .syntax import Token, Tokens, all_tables, clauses, is_query, render, split, tokenize, without_qualifier
+from .statements import column_of, merge_target
+from .syntax import (
+    Token,
+    Tokens,
+    all_tables,
+    clauses,
+    is_query,
+    render,
+    split,
+    tokenize,
+    walk,
+    without_qualifier,
+)
 
 MAX_COLUMNS = 4
 """Longer lists are shortened to about this length."""
@@ -33,9 +45,20 @@ def shorten_statement(sql: str, important: Collection[str], others: Collection[s
     'SELECT a FROM shop.t WHERE b = 1'
     """
     tokens = tokenize(sql)
-    if len(tables := all_tables(tokens)) == 1:
-        tokens = without_qualifier(tokens, [tables[0][0]])
-    return render(_shorten(tokens, important, others))
+    if merge_target(tokens):  # its conditions stand between its lists
+        return render(tokens)
+    return render(_shorten(_without_needless_qualifier(tokens), important, others))
+
+
+def _without_needless_qualifier(tokens: Tokens) -> Tokens:
+    """Remove the qualifier of the only table, unless a column has another one, such as that of a subquery."""
+    if len(tables := all_tables(tokens)) != 1:
+        return tokens
+    [(alias, table)] = tables
+    bare = without_qualifier(tokens, [alias])
+    qualifiers = {name.name for name, sign in pairwise(walk(bare)) if name.is_name and sign.text == "."}
+    schemas = {"public", "pg_catalog", table.partition(".")[0]}
+    return bare if qualifiers <= schemas else tokens
 
 
 def _shorten(tokens: Tokens, important: Collection[str], others: Collection[str]) -> list[Token]:

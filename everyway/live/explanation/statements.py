@@ -56,7 +56,7 @@ def _uses(tokens: Tokens) -> Iterator[TableUse]:
     found = clauses(tokens)
     parts = {head.keyword: body for head, body in reversed(found)}
     verb = next((head.keyword for head, _ in found if head.keyword != "WITH"), "")
-    if target := _merge_target(tokens):
+    if target := merge_target(tokens):
         yield from _opaque_uses(tokens, "MERGE", parts | {"MERGE": target})
         return
     if verb not in ("SELECT", "INSERT", "UPDATE", "DELETE"):
@@ -85,7 +85,7 @@ def _uses(tokens: Tokens) -> Iterator[TableUse]:
         yield from (evolve(one, outputs=()) for one in _uses(query))
 
 
-def _merge_target(tokens: Tokens) -> list[Token]:
+def merge_target(tokens: Tokens) -> list[Token]:
     """Return the ``INTO table`` of a MERGE; empty for another statement. ``merge`` alone may be a column."""
     for index, (first, second) in enumerate(pairwise(tokens)):
         if (first.keyword, second.keyword) == ("MERGE", "INTO") and tokens[0].keyword in ("MERGE", "WITH"):
