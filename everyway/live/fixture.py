@@ -181,12 +181,12 @@ class Live:
         __tracebackhide__ = True
         from .serial.search import search_for_anomaly
 
-        with self._reporting_errors():
+        def search() -> LiveReport:
             scenario = Scenario.of(actors, None, self._services, options)
             on_progress = options.get("on_progress", self.on_progress)
-            report = search_for_anomaly(self._session, scenario, ignore_columns, on_progress)
-        self.reports.append(report)
-        return _assert_passes(report, hunt=hunt)
+            return search_for_anomaly(self._session, scenario, ignore_columns, on_progress)
+
+        return _assert_passes(self._run(search), hunt=hunt)
 
     def replay(
         self,
@@ -224,25 +224,27 @@ class Live:
         from .exploration import Exploration  # it needs the extra
         from .runner import Runner
 
-        with self._reporting_errors():
+        def search() -> LiveReport:
             scenario = Scenario.of(actors, check, self._services, options, saved or ())
             with Runner(self._session, scenario, scenario.on or cores()) as runner:
                 exploration = Exploration(
                     runner, options.get("on_progress", self.on_progress), collects=collects
                 )
-                report = exploration.explore() if saved is None else exploration.replay(saved)
-        self.reports.append(report)
-        return report
+                return exploration.explore() if saved is None else exploration.replay(saved)
 
-    @contextmanager
-    def _reporting_errors(self) -> Iterator[None]:
+        return self._run(search)
+
+    def _run(self, search: Callable[[], LiveReport]) -> LiveReport:
+        """Run a search and keep its report. This is no context manager, since ``contextlib`` restores tracebacks."""
         __tracebackhide__ = True
         if self._session.page.refused and self._session.page.refused_role == Role.TEST:
             raise UsageError(self._session.take_refusal()[0])
         try:
-            yield
+            report = search()
         except EverywayError as error:
             raise error.with_traceback(None) from None  # the frames inside everyway would only hide the cause
+        self.reports.append(report)
+        return report
 
 
 def _reject_hidden_failure(value: Any) -> None:

@@ -327,14 +327,35 @@ def test_a_lock_of_multiprocessing_may_be_held_between_requests(live):
 
 
 def test_other_waits_in_the_system_are_refused(live):
-    done = multiprocessing.get_context("fork").Semaphore(0)
+    barrier = multiprocessing.get_context("fork").Barrier(2)
+
+    def late():
+        increment()
+        barrier.wait()
+
+    def early():
+        barrier.wait()
+        increment()
+
+    with pytest.raises(UnsupportedError, match="b waits for another actor through the operating system"):
+        live.explore({"a": late, "b": early}, on=1)
+
+
+def test_an_event_of_multiprocessing_is_refused_by_name_and_without_internal_frames(live):
+    done = multiprocessing.get_context("fork").Event()
 
     def first():
         increment()
-        done.release()
+        done.set()
 
-    with pytest.raises(UnsupportedError, match="b waits for another actor through the operating system"):
-        live.explore({"a": first, "b": done.acquire}, on=1)
+    def poll():
+        while not done.is_set():
+            time.sleep(1)
+        increment()
+
+    with pytest.raises(UnsupportedError, match="a signals through an Event") as raised:
+        live.explore({"a": first, "b": poll}, on=1)
+    assert {entry.path.name for entry in raised.traceback} == {"test_live_differences.py", "fixture.py"}
 
 
 def test_a_socket_that_the_test_has_dropped_does_not_disturb_the_actors(live, monkeypatch):

@@ -287,6 +287,13 @@ class Child:
             threading._shutdown()  # type: ignore[attr-defined]  # waits for its threads, as the interpreter would
         if forgotten and ending.exit is Exit.RETURNED:
             ending = forgotten[0]
+        if self._semaphores.has_signalled():
+            reason = (
+                f"{self._launch.name} signals through an Event, Semaphore or Queue of multiprocessing that the test "
+                f"has created. Such signals cannot be scheduled, and would reach later schedules. Use a key in Redis "
+                f"or a row in PostgreSQL."
+            )
+            return Ending(Exit.UNSUPPORTED, reason)
         return self._shared_memory_misuse() or ending
 
     def _name_inherited_exit_handlers(self) -> None:
