@@ -13,6 +13,8 @@ from typing import Any
 
 from attrs import evolve, frozen
 
+from everyway.explorer.searching import add_schedule_to_error
+from everyway.explorer.verdict import Visit
 from everyway.language import Faults, Kind, ModelError, Protocol, System
 from everyway.language.boundary import boundary_of
 
@@ -106,17 +108,21 @@ class ExceptionSearch:
         self._on_progress(f"looking for an exception in {instance.protocol}")
         budgets: Any = self._budgets if trial.has_faults else {}
         system = System(instance.protocol, Faults(**budgets))
+        path: list[Visit] = []
         try:
-            self._walk(system, trial)
+            self._walk(system, trial, path)
         except ModelError as error:
+            if path:
+                add_schedule_to_error(error, system, tuple(path))
             return RaisingRun(error, instance.protocol, budgets)
         return None
 
-    def _walk(self, system: System, trial: _Trial) -> None:
-        """Take a random run that visits no state twice. Raises the ``ModelError`` of a handler."""
+    def _walk(self, system: System, trial: _Trial, path: list[Visit]) -> None:
+        """Append to ``path`` a random run that visits no state twice. Raises the ``ModelError`` of a handler."""
         chance, is_within_boundary = random.Random(trial.size), boundary_of(system)
         world = chance.choice(list(system.initial()))
         visited = {world}
+        path.append(Visit(None, world))
         limit = self._work_done + trial.work
         while is_within_boundary is None or is_within_boundary(world):
             steps = []
@@ -131,7 +137,8 @@ class ExceptionSearch:
             if not steps:
                 return
             weights = [_WEIGHT_OF_A_FAULT if action.is_fault else 1 for action, _ in steps]
-            ((_, world),) = chance.choices(steps, weights)
+            ((action, world),) = chance.choices(steps, weights)
+            path.append(Visit(action, world))
             visited.add(world)
 
 

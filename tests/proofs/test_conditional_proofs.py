@@ -74,9 +74,12 @@ def test_an_exception_that_prevents_a_proof_is_shown_with_its_run(tmp_path, monk
     monkeypatch.setattr(
         api, "find_violation", lambda *_: None
     )  # as in a model that is too large for small checks
+    monkeypatch.setattr(api, "_check", lambda *_: None)
     path = tmp_path / "log.py"
     path.write_text(MODEL.format(index="len(self.log) // 35", segments=1, more=""))
-    with pytest.raises(ModelError, match=r"(?s)IndexError.* in a check of log, 36 entries"):
+    with pytest.raises(
+        ModelError, match=r"(?s)IndexError.*\n 35\. writer: write\n.* in a check of log, 36 entries"
+    ):
         api.prove_protocol(find_target(str(path))(), settings=prover.Settings(work=work))
 
 
