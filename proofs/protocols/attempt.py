@@ -61,6 +61,8 @@ class Attempt:
     """The lemmas as they are saved."""
     is_repeated: bool = False
     """Whether saved lemmas sufficed."""
+    has_timed_out: bool = False
+    """Whether the time limit has ended a query, which may be the only cause of the obstacle."""
     compared_lines: int = 0
     action: str = ""
     step: tuple[tuple[str, str, str], ...] = ()

@@ -64,11 +64,17 @@ class Settings:
     """The bytes that the process may use during a search; by default a share of what is available."""
 
 
-def read(protocol: Protocol, promises: Promises, coverage: Coverage, settings: Settings) -> Translation:
+def read(
+    protocol: Protocol,
+    promises: Promises,
+    coverage: Coverage,
+    settings: Settings,
+    solver: Solver | None = None,
+) -> Translation:
     """Translate a protocol. Raises ``Refusal`` if it cannot be read, or if nothing is left of the first promise."""
     names = [promise.name if is_listed(promise, protocol) else promise for promise in promises]
     try:
-        solver = Solver(settings.timeout)
+        solver = solver or Solver(settings.timeout)
         found = Translation(names, protocol, coverage, settings.fixed, solver, settings.work)
     except (*UNFORESEEN, RecursionError) as error:
         raise Refusal(f"this model, which gave a {type(error).__name__} in the translation", "") from error
@@ -82,11 +88,16 @@ def attempt(
 ) -> Attempt:
     """Try to prove a promise together with its hints. ``saved`` is an entry of a file of lemmas, or None."""
     settings.on_progress("reading the model")
+    solver = Solver(settings.timeout)
     try:
-        return _Prover(read(protocol, promises, faults, settings), promises, settings).run(saved)
+        result = _Prover(read(protocol, promises, faults, settings, solver), promises, settings).run(saved)
     except Refusal as refusal:
         what, source = refusal.args
-        return Attempt("unreadable", f"The prover cannot read {what}.", source)
+        result = Attempt("unreadable", f"The prover cannot read {what}.", source)
+    if result.obstacle and solver.has_timed_out:
+        reason = f"z3 reached the timeout in a query, which may explain this: {result.reason}"
+        return evolve(result, reason=reason, has_timed_out=True)
+    return result
 
 
 class _Prover:
@@ -261,8 +272,8 @@ class _Prover:
         if found.is_reached:
             obstacle = "reachable"
             reason = (
-                f"In the prover's approximation of the model, it is false that {statement}. No small check found a "
-                f"real run for that."
+                f"The prover cannot show that {statement}, because its approximation of the model has a "
+                f"counterexample. No small check found a real one."
             )
         elif found.action is None:
             obstacle = "undecided"

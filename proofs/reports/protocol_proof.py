@@ -146,6 +146,8 @@ def advice(protocol: Protocol, result: PromiseProof) -> list[str]:
             for kind in faults_in(result.violation)
             if kind != "restarts"
         ]
+    if result.attempt.has_timed_out:
+        return ["Raise --timeout. If that does not help, write why the promise holds as a --hint."]
     match result.attempt.obstacle:
         case "" | "interrupt" | "audit":
             return []

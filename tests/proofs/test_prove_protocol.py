@@ -8,8 +8,11 @@ import pytest
 import z3
 
 from everyway.cli.target import find_target
+from everyway.proofs.api import prove_protocol
 from everyway.proofs.cli.protocol import proof_suggestion
 from everyway.proofs.protocols import prover
+from everyway.proofs.protocols.trusted import smt
+from everyway.proofs.solver import Answer
 
 MODEL = """
 from attrs import frozen
@@ -164,6 +167,32 @@ def test_the_search_stops_at_the_memory_limit(everyway, model):
     result = everyway("prove", model(), "--memory", "1M")
     assert result.exit_code == 3
     assert "The search for lemmas reached the memory limit of" in squeezed(result.stdout)
+
+
+@pytest.mark.parametrize(("timeout", "is_blamed"), [("0.0001", True), ("600", False)])
+def test_a_timeout_is_named_if_it_has_ended_a_query(everyway, model, monkeypatch, timeout, is_blamed):
+    monkeypatch.setattr(smt, "answer_of", lambda _: Answer.UNKNOWN)
+    monkeypatch.setattr(prover.LemmaSearch, "run", lambda *_: {})
+    monkeypatch.setattr("everyway.proofs.api.find_violation", lambda *_, **__: None)
+    result = everyway("prove", model(), "-p", "honest", "--timeout", timeout)
+    assert result.exit_code == 3
+    assert ("z3 reached the timeout" in result.output, "Raise --timeout" in result.output) == (
+        is_blamed,
+        is_blamed,
+    )
+
+
+def test_progress_counts_the_work_of_sampling(model):
+    shown = []
+
+    def stop_at_first_share(words):
+        if "of its work" in words:
+            shown.append(words)
+            raise KeyboardInterrupt
+
+    settings = prover.Settings(effort=1e-6, on_progress=stop_at_first_share)
+    prove_protocol(find_target(str(model()))(), ["honest"], settings=settings, checks_first=False)
+    assert shown == ["honest: search 1 of 3: 0 lemmas, 100% of its work"]
 
 
 def test_ctrl_c_proves_nothing(everyway, model, monkeypatch):

@@ -80,7 +80,6 @@ class Clauses:
     def __init__(self, atoms: Atoms, work: float, on_progress: Callable[[], None]) -> None:
         self.atoms, self._limit, self._on_progress = atoms, work, on_progress
         self.samples: list[Samples] = []
-        self.share_of_work = 0.0
         self._work = 0
 
     def cheapest(self, found: Counterexample, vocabulary: Set[str], most: int) -> Term | None:
@@ -117,11 +116,15 @@ class Clauses:
                     best, limit = clause.formula, clause.cost + cost_of_variables - _CHEAPER
         return best
 
-    def _check_work(self) -> None:
+    @property
+    def share_of_work(self) -> float:
+        """The work so far, divided by the limit. Only the choice of a clause stops at the limit."""
         work = self._work + sum(samples.checker.work + samples.instance.work for samples in self.samples)
-        if work > self._limit:
+        return work / self._limit
+
+    def _check_work(self) -> None:
+        if self.share_of_work > 1:
             raise OutOfWork
-        self.share_of_work = work / self._limit
         self._on_progress()
 
     def _clause(

@@ -106,7 +106,8 @@ class LemmaSearch:
 
     def _report(self) -> None:
         count = len(set(self._lemmas).difference(self._system.goals))
-        self._on_progress(f"{count} lemmas, {self._clauses.share_of_work:.0%} of its work")
+        share = min(self._clauses.share_of_work, 1)
+        self._on_progress(f"{count} lemmas, {share:.0%} of its work")
 
     def _holds_in_samples(self, lemma: Term) -> bool:
         return all(samples.instance.holds(lemma, samples.states).all() for samples in self._clauses.samples)

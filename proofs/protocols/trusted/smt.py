@@ -7,6 +7,7 @@ satisfies those facts, so "unsat" is always right. They are not complete, so z3 
 from __future__ import annotations
 
 import itertools
+import time
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cache
 from typing import Any, NamedTuple
@@ -18,6 +19,7 @@ from .terms import BOOL, INT, Term, at_least, equal, exists
 
 _HEADS = {"eq": "=", "lt": "<", "ite": "ite", "and": "and", "or": "or", "not": "not"}
 _MAX_SETS_COMPARED_PAIRWISE = 7
+_TIMER_STEP_SECONDS = 0.001
 
 
 class _Set(NamedTuple):
@@ -167,6 +169,8 @@ class Solver:
 
     def __init__(self, timeout: float = 60.0) -> None:
         self._context, self._timeout = new_context(), timeout
+        self.has_timed_out = False
+        """Whether the time limit has ended a query. z3 does not tell which of its limits was reached."""
 
     def load(self, query: str, effort: int, attempt: int = 0) -> Any:
         """Return a z3 solver with a query. Each attempt uses other heuristics."""
@@ -177,5 +181,9 @@ class Solver:
 
     def refutes(self, query: str, effort: int, attempt: int = 0) -> bool | None:
         """Return whether a query is unsatisfiable; None if z3 cannot tell."""
-        answer = answer_of(self.load(query, effort, attempt))
+        solver = self.load(query, effort, attempt)
+        started = time.perf_counter()
+        answer = answer_of(solver)
+        if answer is Answer.UNKNOWN and time.perf_counter() - started >= self._timeout - _TIMER_STEP_SECONDS:
+            self.has_timed_out = True
         return None if answer is Answer.UNKNOWN else answer is Answer.UNSAT
