@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import sys
 import threading
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from concurrent.futures import Future, wait
 from enum import Enum
 from typing import Any
 
 from attrs import evolve, field, frozen
 
+from everyway.explorer.control.interrupts import is_interrupted, raise_unless_deferred
 from everyway.support.quantity import Duration, parse_duration
 
 DEFAULT_TIMEOUT = 10.0
@@ -72,10 +74,25 @@ class Engine(Enum):
     OPTIMIZER = "a solver that also minimizes an objective"
 
 
+@frozen
+class _FinalizerHook:
+    """Keeps Python from printing the errors that Ctrl-C causes in the ``__del__`` methods of z3's objects."""
+
+    previous: Callable[[Any], object]
+
+    def __call__(self, unraisable: Any) -> None:
+        is_of_z3 = getattr(unraisable.object, "__module__", None) == "z3.z3"
+        lacks_attribute = unraisable.exc_type is AttributeError  # its __init__ was interrupted
+        if not (is_of_z3 and (lacks_attribute or is_interrupted())):
+            self.previous(unraisable)
+
+
 def new_context() -> Any:
     """Return a private z3 context, in which answers do not depend on the earlier queries of other contexts."""
     import z3  # imported lazily because it is slow to load
 
+    if not isinstance(sys.unraisablehook, _FinalizerHook):
+        sys.unraisablehook = _FinalizerHook(sys.unraisablehook)
     return z3.Context()
 
 
@@ -151,6 +168,7 @@ def _interruptible_check(solver: Any, assumptions: Sequence[Any]) -> Any:
     """
     if threading.current_thread() is not threading.main_thread():
         return solver.check(*assumptions)
+    raise_unless_deferred()  # a finalizer may have swallowed the exception
     # On Python 3.11, an interrupted Thread.join() marks a running thread as stopped. A future stays accurate.
     answer: Future[Any] = Future()
 

@@ -19,11 +19,11 @@ from everyway.language import Model, UsageError, did_you_mean
 from everyway.models.catalogue import library_name
 from everyway.proofs.catalogue import THEOREMS, theorem, theory_variant
 from everyway.proofs.cli.induction import prove_by_induction
+from everyway.proofs.cli.interrupts import announcing_interrupt
 from everyway.proofs.cli.invariant import find_lemmas
 from everyway.proofs.cli.options import ProofOptions
 from everyway.proofs.language import Theory
 from everyway.proofs.reports.picture import validate_suffix
-from everyway.reports.exit_codes import INTERRUPTED
 from everyway.support.spelling import is_python_file, match_case
 
 
@@ -89,6 +89,7 @@ def _complete_variant(context: typer.Context, incomplete: str) -> list[str]:
         "interrupted by Ctrl-C.",
     ],
 )
+@announcing_interrupt()
 def prove(
     *,
     context: typer.Context,
@@ -140,15 +141,11 @@ def prove(
         known = options_of(context.command)
         raise UsageError(f"there is no option '{word}' for {name}.{did_you_mean(word, known)}")
     _validate_options(options)
-    try:
-        found, model = _find_theory(name, module)
-        theory = theory_variant(found, variant, name)
-        if options.find_invariant:
-            return find_lemmas(theory, name, options)
-        return prove_by_induction(theory, name, model, options)
-    except KeyboardInterrupt:
-        typer.echo("interrupted: nothing is proved.", err=True)
-        return INTERRUPTED
+    found, model = _find_theory(name, module)
+    theory = theory_variant(found, variant, name)
+    if options.find_invariant:
+        return find_lemmas(theory, name, options)
+    return prove_by_induction(theory, name, model, options)
 
 
 def _validate_options(options: ProofOptions) -> None:

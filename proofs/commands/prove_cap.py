@@ -11,6 +11,7 @@ from everyway.cli.command import command
 from everyway.cli.options import FormatOptions
 from everyway.cli.terminal import TO_ASCII, console, print_json, say, supports_unicode
 from everyway.language import UsageError
+from everyway.proofs.cli.interrupts import announcing_interrupt
 from everyway.proofs.reports.cap_json import cap_as_json, covered
 from everyway.proofs.synthesis import CapReport, TableAnswer, as_python
 from everyway.proofs.synthesis import prove_cap as decide_cap
@@ -30,6 +31,7 @@ _MARKS = {"proved": ("✓", "+", "green"), "refuted": ("✗", "x", "bold red"), 
     hidden=True,
     notes=["Exit codes: 0 proved, 1 refuted, 2 bad input, 3 unknown (a limit was reached)."],
 )
+@announcing_interrupt()
 def prove_cap(
     *,
     nodes: Annotated[int, typer.Option(help="Number of replicas: 2 or 3.")] = 2,

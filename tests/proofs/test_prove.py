@@ -238,6 +238,21 @@ def test_ctrl_c_interrupts_a_query_that_does_not_terminate(everyway, endless):
     assert result.stderr == "interrupted: nothing is proved.\n"
 
 
+@pytest.mark.parametrize(
+    ("theorem", "work"), [("cap", "prove_cap.decide_cap"), ("2pc", "prove.prove_by_induction")]
+)
+def test_ctrl_c_is_reported_even_if_it_becomes_another_exception(everyway, monkeypatch, theorem, work):
+    def interrupt(*_, **__):
+        try:
+            signal.raise_signal(signal.SIGINT)
+        except KeyboardInterrupt:
+            raise TypeError("as from ctypes") from None
+
+    monkeypatch.setattr(f"everyway.proofs.commands.{work}", interrupt)
+    result = everyway("prove", theorem)
+    assert (result.exit_code, result.output) == (130, "interrupted: nothing is proved.\n")
+
+
 def test_a_theorem_of_another_kind_is_delegated_to_its_command(everyway, monkeypatch):
     other = Theorem("construction", "everyway:check", "Something is found.", command="list")
     monkeypatch.setitem(THEOREMS, "other", other)

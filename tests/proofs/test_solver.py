@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import signal
+import sys
 import threading
 import time
 from types import SimpleNamespace
@@ -54,6 +55,20 @@ def test_every_engine_words_the_limit_on_effort_alike(engine):
     solver = new_solver(context, SolverLimits(effort=1), engine)
     solver.add(z3.Distinct([z3.BitVec(f"pigeon{number}", 3, context) for number in range(8)]))
     assert check(solver).why == "a limit was reached"
+
+
+def test_an_object_whose_construction_was_interrupted_is_destroyed_silently(monkeypatch):
+    reported = []
+    monkeypatch.setattr(sys, "unraisablehook", lambda unraisable: reported.append(unraisable.exc_type))
+
+    class Other:
+        def __del__(self):
+            raise AttributeError
+
+    new_context()
+    for kind in (z3.Context, z3.Solver, z3.AstRef, Other):
+        kind.__new__(kind)
+    assert reported == [AttributeError]
 
 
 def test_an_interrupt_stops_the_query():
