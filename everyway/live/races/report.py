@@ -193,9 +193,8 @@ class RaceReport:
             for one in self.not_raced:
                 by_reason[one.reason].append(one)
             for reason, records in by_reason.items():
-                yield from _fill(
-                    f"{reason}:", "  ", "  "
-                )  # not capitalised: it may begin with an actor's name
+                # The reason is not capitalised, because it may begin with an actor's name.
+                yield from _fill(f"{reason}:", "  ", "  ")
                 for one in records:
                     yield from _fill(f"{one.name}  ({one.test.rpartition('::')[2]})", " " * 4, " " * 6)
             yield ""
