@@ -11,7 +11,7 @@ import sys
 import tempfile
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import Executor, Future
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -120,7 +120,8 @@ def sources_of(kind: type) -> Mapping[str, str]:
         place = Path(getattr(module, "__file__", None) or "")
         if place.suffix == ".py" and folder in place.parents and owner_of(vars(module)) is Owner.USER:
             inside = "/__init__.py" if place.name == "__init__.py" else ".py"
-            found[name.replace(".", "/") + inside] = place.read_text(encoding="utf-8")
+            with suppress(FileNotFoundError):  # deleted since its import; a worker that needs it says so
+                found[name.replace(".", "/") + inside] = place.read_text(encoding="utf-8")
     # Replacing the main program would break the worker.
     return {
         place: source for place, source in found.items() if place not in ("__main__.py", "__mp_main__.py")

@@ -166,3 +166,12 @@ def test_everyway_and_the_standard_library_are_never_sent(monkeypatch, above):
     sent = sources_of(type("Model", (), {"__module__": "a_model"}))
     packages = {name.partition("/")[0].removesuffix(".py") for name in sent}
     assert packages.isdisjoint({"everyway", *sys.stdlib_module_names})
+
+
+def test_a_module_whose_file_was_deleted_is_not_sent(monkeypatch, tmp_path):
+    (tmp_path / "kept.py").write_text("SIZE = 2\n")
+    for name in ("kept", "deleted"):
+        module = types.ModuleType(name)
+        module.__file__ = str(tmp_path / f"{name}.py")
+        monkeypatch.setitem(sys.modules, name, module)
+    assert sources_of(type("Model", (), {"__module__": "kept"})) == {"kept.py": "SIZE = 2\n"}
