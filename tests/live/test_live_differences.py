@@ -327,18 +327,14 @@ def test_a_lock_of_multiprocessing_may_be_held_between_requests(live):
 
 
 def test_other_waits_in_the_system_are_refused(live):
-    barrier = multiprocessing.get_context("fork").Barrier(2)
+    reader, writer = multiprocessing.Pipe(duplex=False)
 
-    def late():
+    def first():
         increment()
-        barrier.wait()
-
-    def early():
-        barrier.wait()
-        increment()
+        writer.send("done")
 
     with pytest.raises(UnsupportedError, match="b waits for another actor through the operating system"):
-        live.explore({"a": late, "b": early}, on=1)
+        live.explore({"a": first, "b": reader.recv}, on=1)
 
 
 def test_an_event_of_multiprocessing_is_refused_by_name_and_without_internal_frames(live):
@@ -356,6 +352,24 @@ def test_an_event_of_multiprocessing_is_refused_by_name_and_without_internal_fra
     with pytest.raises(UnsupportedError, match="a signals through an Event") as raised:
         live.explore({"a": first, "b": poll}, on=1)
     assert {entry.path.name for entry in raised.traceback} == {"test_live_differences.py", "fixture.py"}
+
+
+def test_an_inherited_value_of_multiprocessing_may_be_read_but_not_written(live):
+    is_sent = multiprocessing.get_context("fork").Value("b", 0)
+
+    def read():
+        increment()
+        return is_sent.value
+
+    def send_once():
+        increment()
+        if not is_sent.value:
+            increment()
+            is_sent.value = 1
+
+    live.verify({"a": read, "b": read}, lambda: None, on=1)
+    with pytest.raises(UnsupportedError, match="sees a write to a Value"):
+        live.explore({"a": send_once, "b": send_once}, on=1)
 
 
 def test_a_socket_that_the_test_has_dropped_does_not_disturb_the_actors(live, monkeypatch):

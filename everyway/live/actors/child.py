@@ -33,6 +33,7 @@ from .probes import OUTPUT_NAME
 from .semaphores import InheritedSemaphores
 from .set_usage import watch_sets
 from .shared_memory import SharedMemoryGuard
+from .shared_values import InheritedValues
 from .threads import MissingThread
 from .user_globals import find_user_globals
 
@@ -91,6 +92,7 @@ class Child:
         )
         self._pools = find_open_pools()
         self._semaphores = InheritedSemaphores()
+        self._values = InheritedValues()
         self._open_files = OpenFiles()
         self._on_send = Callback(self._note_request)
         self._foreign, self._sources, self._has_ended = foreign, -1, False
@@ -143,7 +145,10 @@ class Child:
         else:
             self._sources = os.open(launch.sources, os.O_WRONLY | os.O_APPEND)
             source_lines.start_tracing()
-        if is_actor and (launch.sources or self._guard.is_needed or self._nondeterminism or self._semaphores):
+        if is_actor:
+            self._values.remember()
+        shares_objects = self._semaphores or self._values
+        if is_actor and (launch.sources or self._guard.is_needed or self._nondeterminism or shares_objects):
             shim.everyway_watch_sends(self._on_send)
         self._files = FileObserver(
             launch.page.parent, launch.name if is_actor else "the check", is_actor=is_actor
@@ -215,7 +220,7 @@ class Child:
 
     def _shared_memory_misuse(self) -> Ending | None:
         if (change := self._guard.find_change()) is None:
-            return None
+            return self._shared_value_misuse()
         if change.reader not in (CHECK, ""):
             return self._describe_handover(change.reader, f" through '{change.place}'")
         memory, exemption = "a SQLite database that the test has opened", ""
@@ -231,6 +236,16 @@ class Child:
             f"check cannot see that. Return the value or pass it to live.record(), and read it in check(run)."
             f"{exemption}",
         )
+
+    def _shared_value_misuse(self) -> Ending | None:
+        if not self._values.has_changed():
+            return None
+        reason = (
+            f"{self._launch.name} sees a write to a Value, Barrier or other shared memory of multiprocessing that the "
+            f"test has created. Such writes cannot be scheduled, and would reach later schedules. Use a key in Redis "
+            f"or a row in PostgreSQL, or pass the value to live.record()."
+        )
+        return Ending(Exit.UNSUPPORTED, reason)
 
     def _refuse(self, action: str) -> None:
         subject = self._launch.name if is_actor else "the check or a fake"
