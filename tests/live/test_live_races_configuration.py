@@ -48,10 +48,16 @@ def choose(tmp_path, monkeypatch):
         'URL = environ["DATABASE_URL"] if "DATABASE_URL" in environ else "sqlite:///a.db"',
         'try:\n  URL = environ["DATABASE_URL"]\nexcept KeyError:\n  URL = "sqlite:///a.db"',
         'class Settings(BaseSettings):\n  database_url: str | None = None\nOWN = f"postgresql://{user}@db/a"',
+        'class Settings(BaseSettings):\n  database_url: str | None = None\nOWN = URL.create("postgresql+asyncpg")',
     ],
 )
 def test_a_default_stays_in_force(choose, code):
     assert choose({"app/core/anything.py": code, "main.py": "from app.core import (\n  anything,\n)"}) is None
+
+
+def test_a_default_in_a_configuration_file_of_flask_stays_in_force(choose):
+    files = {"app.cfg": 'URL = getenv("DATABASE_URL", "sqlite://")', "setup.cfg": "[env]\nDATABASE_URL: x y"}
+    assert choose(files) is None
 
 
 @pytest.mark.parametrize(

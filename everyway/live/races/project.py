@@ -19,8 +19,10 @@ _ENV_LINE = re.compile(rf"""(?im)^[ \t]*(?:export )?{VARIABLE}[ \t]*=[ \t]*["']?
 _MENTION = re.compile(r"(?i)database_url|env\.db")
 _IMPLICIT_READERS = ("dj_database_url.config", "env.db", "env.db_url")
 """They read the variable if they are given no name."""
-_DATABASE_URL = re.compile(r"""f?['"](postg\w+|sqlite)(\+\w+)?://+[^/'"]""")
-"""The code of a string that has more than the scheme."""
+_DATABASE_URL = re.compile(r"""f?['"](postg\w+|sqlite)((\+\w+)?://+[^/'"]|\+\w+['"])""")
+"""The code of a string that has more than the scheme, or names a driver as for ``URL.create``."""
+_SOURCE_SUFFIXES = (".py", ".cfg")
+"""Flask executes its ``.cfg`` files as Python."""
 _IMPORT = re.compile(r"(?m)^[ \t]*(?:from[ \t]+\S+[ \t]+)?import\b(?:[ \t]*\([^)]*|(?:\\\n|.)*)")
 _TESTS = re.compile(r"(?:\b|_|conf)tests?(?:\b|_)")
 """Occurs in the paths of test modules."""
@@ -44,7 +46,7 @@ class Project:
     def parse_modules(self, pattern: re.Pattern[str]) -> Iterator[tuple[str, ast.Module]]:
         """Yield the modules whose text contains a pattern, each with its relative path. Scripts are left out."""
         for path in self._paths:
-            if path.suffix == ".py" and pattern.search(source := _read(path)):
+            if path.suffix in _SOURCE_SUFFIXES and pattern.search(source := _read(path)):
                 try:
                     with warnings.catch_warnings(action="ignore"):
                         module = ast.parse(source)
@@ -58,7 +60,7 @@ class Project:
 
     def _is_script(self, path: Path) -> bool:
         """Return whether nothing imports a module outside a package. Django loads settings by their name."""
-        if "settings" in self._name(path) or path.with_name("__init__.py").exists():
+        if path.suffix != ".py" or "settings" in self._name(path) or path.with_name("__init__.py").exists():
             return False
         return path.stem not in self._imported_names
 
@@ -97,7 +99,7 @@ def _list_files(root: Path) -> Iterator[Path]:
     for folder, children, names in os.walk(root):
         children[:] = sorted(child for child in children if _may_have_sources(Path(folder, child)))
         for name in sorted(names):
-            if name.endswith(".py") or name.startswith(".env") or name in ENV_FILES:
+            if name.endswith(_SOURCE_SUFFIXES) or name.startswith(".env") or name in ENV_FILES:
                 yield Path(folder, name)
 
 
