@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Sequence
 from typing import Any
 
 from everyway.invariants.property import Broken, Property, PropertyKind, claim_of
@@ -131,17 +131,22 @@ def _describe_lasso(violation: Broken | None, end: Any, loop: int, steps: int, c
     return _full_stop(f"{capitalized(when)}{rest}")
 
 
-def describe_withheld_relay(system: TransitionSystem, recording: Recording) -> Iterator[str]:
-    """Yield a note if a step does not pass a message on, because the analysis of polls may have misjudged it."""
+def describe_doubtful_withholding(system: TransitionSystem, recording: Recording) -> str:
+    """Return a note about the first withheld copy that may be no retry, and so may be the only cause; else "".
+
+    The analysis of polls may have misjudged a relay. After a restart, the copy in a queue may be an older request.
+    """
     if not isinstance(system, System) or system.protocol.merges_copies:
-        return
+        return ""
+    has_queues = any(network.is_ordered for network in system.networks)
+    kinds = (Kind.DELIVERY, Kind.RESTART) if has_queues else (Kind.DELIVERY,)
     for step in recording.steps:
-        if step.kind is Kind.DELIVERY and step.action.is_repeated:
-            yield (
+        if step.kind in kinds and step.action.is_repeated:
+            return (
                 f"Step {step.number} withholds a copy, because it takes the message for a retry. If it is a separate "
                 f"request, this run is not real: number the requests."
             )
-            return
+    return ""
 
 
 def format_steps(first: int, last: int) -> str:
@@ -161,7 +166,7 @@ def promise(prop: Property, steps: int, is_violation: bool, remark: str, loop: i
     else:
         when = f"First violated by step {steps}." if steps else "Violated in the initial state."
     words = f"{_full_stop(prop.promise)} {when}" if prop.promise else when[0].lower() + when[1:]
-    return f"{capitalized(prop.name)}: {words}"
+    return f"{capitalized(claim_of(prop))}: {words}"
 
 
 def _describe(state: Any) -> str:

@@ -39,8 +39,8 @@ from .evidence import Evidence, find_evidence
 from .folding import unrelated_steps
 from .labels import is_built_in, with_edits
 from .narration import (
+    describe_doubtful_withholding,
     describe_variant,
-    describe_withheld_relay,
     headline,
     lead,
     promise,
@@ -124,6 +124,7 @@ def replayed(
             causes(prop, violation, states, recording.steps), evidence.writes, recording.steps
         )
     story = recording.steps[-1].story if recording.steps else ""
+    doubt = describe_doubtful_withholding(fresh, recording)
     trace = Trace(
         headline=headline(prop, is_violation),
         subject=subject(fresh),
@@ -155,11 +156,11 @@ def replayed(
         is_violation=is_violation,
         is_stuck=prop.kind in PROGRESS_KINDS,
         start=distinguishing_parts(states[0], fresh.initial()),
-        evidence=(*evidence.notes, *describe_withheld_relay(fresh, recording)),
+        evidence=(*evidence.notes, doubt) if doubt else evidence.notes,
         read=frozenset(name for _, name in evidence.read),
         lead=lead(prop, violation, blame, evidence.headline),
     )
-    if is_violation:
+    if is_violation and not doubt:  # the experiments would blame whatever makes the copies meet
         experiments = Experiments(fresh, prop, run, loop)
         bounds = Bounds(fresh, timing) if timing is not None and isinstance(fresh, System) else None
         found = diagnose(

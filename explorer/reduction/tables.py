@@ -18,6 +18,7 @@ from everyway.language.observer import Event
 from everyway.language.semantics.behaviour import Answer
 from everyway.language.semantics.fault_steps import as_wipes
 from everyway.language.semantics.handler_outcome import HandlerOutcome
+from everyway.language.semantics.polls import MAX_COPIES
 from everyway.language.semantics.resending import copy_limit
 from everyway.language.system import System
 from everyway.language.world import World
@@ -374,6 +375,8 @@ class Tables:
         limit = copy_limit(system, action) if outcome.only_resends else None
         if limit is None:
             return None
+        if limit > MAX_COPIES:
+            raise NotReducibleError(f"{action.node} passes on more than {MAX_COPIES} equal messages")
         if len(set(action.sent)) < len(action.sent):
             # At the limit it sends none, so more messages would lead to fewer.
             raise NotReducibleError(f"{action.node} resends two copies of a message in one step")

@@ -18,7 +18,7 @@ from typing import TypeVar
 
 from attrs import define, field
 
-from everyway.language.action import Action
+from everyway.language.action import Action, Kind
 from everyway.language.copying import with_fields
 from everyway.language.message import Call, Envelope, NodeId
 from everyway.language.node import Node, Process
@@ -107,7 +107,10 @@ class Polls:
             # Messages that multiply by themselves would fill any room at once, so they get none.
             if poll is not None and all(source.envelope is None for source in poll.sources):
                 needed = max(copies[envelope] for envelope in sent)
-                poll.copies = max(poll.copies, min(needed, MAX_COPIES))
+                # Each restart takes a fault, so restarts do not fill the room.
+                if any(source.kind is not Kind.RESTART for source in poll.sources):
+                    needed = min(needed, MAX_COPIES)
+                poll.copies = max(poll.copies, needed)
         return polls
 
     def _sources(self) -> Iterator[tuple[Action, Sequence[Envelope]]]:

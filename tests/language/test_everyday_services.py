@@ -22,7 +22,9 @@ from everyway import (
     durable,
     eventually,
     on,
+    possible,
     probability,
+    restart,
     simulate,
     timeout,
 )
@@ -320,7 +322,23 @@ def test_a_request_that_could_be_retried_reaches_a_collector_on_each_path(engine
 def test_a_run_in_which_a_relay_withholds_a_copy_says_what_to_change():
     protocol = service(Proxy(), a=Retrying(("buy",) * 5))
     report = check(protocol, receives(5), timeouts="never")
-    assert report.trace(report["all arrive"]).notes[-1] == (
+    trace = report.trace(report["all arrive"])
+    assert (trace.root_causes, trace.obstacles) == ((), ())
+    assert trace.notes[-1] == (
         "Step 10 withholds a copy, because it takes the message for a retry. If it is a separate request, this run "
         "is not real: number the requests."
     )
+
+
+class Recovering(Client):
+    @restart
+    def resend(self):
+        if self.sent:
+            return self.send("in", Put(self.values[self.sent - 1]))
+
+
+@pytest.mark.parametrize("engine", ENGINES, ids=str)
+def test_a_resend_after_a_restart_leaves_room_for_every_request(engine):
+    protocol = service(Proxy(), a=Recovering(("buy",) * 5))
+    promises = [receives(5), possible(lambda world: len(world["store"].log) == 5, name="five")]
+    assert [result(protocol, promise, **engine)[0] for promise in promises] == ["holds", "holds"]
