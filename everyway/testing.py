@@ -11,6 +11,7 @@ saves its diagram.
 
 from __future__ import annotations
 
+import math
 import sys
 import warnings
 from collections.abc import Callable, Sequence
@@ -19,8 +20,6 @@ from importlib import import_module
 from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, Unpack
-
-from attrs import evolve
 
 from everyway.api.check import run
 from everyway.api.report import Report, is_safety
@@ -32,7 +31,7 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.vacuity import assumptions, notices
 from everyway.inspection.places import forbid_exit
-from everyway.invariants.property import PropertyKind
+from everyway.invariants.property import PropertyKind, claim_of
 from everyway.language import Budget, EverywayError, Faults, UsageError
 from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.support.naming import counted
@@ -61,6 +60,9 @@ else:
 
 _NOTE_COLUMNS = 72
 """Leaves room for pytest's prefix in 80 columns."""
+_MAX_STATES_WITH_VIOLATION = 10_000
+"""A bug often makes the state space infinite, so ``assert_holds`` fails at this size. A smaller search is completed,
+so that the failure shows the first promise that is violated."""
 _IN_PARTS = {
     "assert_explained": "everyway.recorded.testing",
     **dict.fromkeys(["NotProved", "PromiseViolated", "assert_proved"], "everyway.proofs.testing"),
@@ -148,7 +150,7 @@ def assert_holds(subject: Any, properties: Properties = None, **options: Unpack[
         EverywayError: if the model or an argument is invalid.
     """
     __tracebackhide__ = True
-    report = _run_check(subject, properties, options, stops_at_failure="stop_when_decided" not in options)
+    report = _run_check(subject, properties, options, _MAX_STATES_WITH_VIOLATION)
     # If no requested property has a counterexample, report implicit violations first: a programming error is the likely
     # cause of the other failures.
     has_run = any(one.outcome is Outcome.VIOLATED and one.path for one in _requested_verdicts(report))
@@ -261,7 +263,7 @@ def assert_survives(
     ):
         trace, steps = trace_of(one), counted(one.length, "step")
         reason = _reason(one.verdict)
-        name = one.verdict.property.name
+        name = claim_of(one.verdict.property)
         cause = f"by {one.combination.describe()}".replace("by no faults", "without faults", 1)
         raise CounterexampleFound(f"{name} is broken {cause} in {steps}{reason}", trace)
     if not found.is_done:
@@ -354,15 +356,13 @@ def load_module(path: Path | str) -> ModuleType:
 
 
 def _run_check(
-    subject: Any, properties: Properties, options: CheckOptions, *, stops_at_failure: bool = False
+    subject: Any, properties: Properties, options: CheckOptions, max_states_with_violation: float = math.inf
 ) -> Report:
     __tracebackhide__ = True
     try:
         with forbid_exit():
             check = Check.of(subject, properties, **options)
-            if stops_at_failure and _ends_early_only_on_failure(check):
-                check = evolve(check, stop_when_decided=True)
-            report = run(check)
+            report = run(check, max_states_with_violation=max_states_with_violation)
     except EverywayError as error:
         # The error is in the test or its model, so hide everyway's own frames.
         raise error.with_traceback(None)  # noqa: B904
@@ -371,16 +371,6 @@ def _run_check(
             f"{report.system} promises nothing, and no property was given: there is nothing to assert."
         )
     return report
-
-
-def _ends_early_only_on_failure(check: Check) -> bool:
-    """Return whether ``stop_when_decided`` leaves a passing check complete, and a failing one with the same runs.
-
-    A bug often makes the state space infinite, so a failing assertion should not wait for the end of the search.
-    """
-    kinds = {prop.kind for prop in check.properties if not is_implicit(prop)}
-    # Goals alone are decided by a success. A lasso in a partial graph need not be the shortest.
-    return bool(kinds - {PropertyKind.POSSIBLE}) and PropertyKind.TEMPORAL not in kinds
 
 
 def _requested_verdicts(report: Report) -> list[Verdict]:
@@ -422,7 +412,7 @@ def _describe(report: Report, verdict: Verdict, remark: str = "") -> str:
 
 
 def _describe_verdict(verdict: Verdict) -> str:
-    name = verdict.property.name
+    name = claim_of(verdict.property)
     if verdict.outcome is Outcome.UNKNOWN:
         return f"{name} is unknown: {verdict.why}"
     if verdict.property.kind is PropertyKind.POSSIBLE:

@@ -110,6 +110,9 @@ class Allowance:
     spent_seconds: float = 0.0
     """The part of the check's time limit that is used up already."""
     on_progress: ProgressCallback | None = None
+    max_states_with_violation: float = math.inf
+    """A search of at least this many states ends once it has a counterexample. Only the engines that store each state
+    obey this."""
 
 
 UNLIMITED = Allowance()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Sequence
 from typing import Any, Self
@@ -73,14 +74,16 @@ class BoundedSearch(Explored):
         """The violation or witness of each property that is decided."""
         self.time_limit = TimeLimit(self.limits.max_seconds, on_progress, self.statistics)
         self._stop_when_decided = stop_when_decided
+        self._max_states_with_violation = math.inf
         numbered = list(enumerate(self.properties))
         self._awaited = [(at, prop) for at, prop in numbered if not is_implicit(prop)] or numbered
         """The properties, with their positions, that must be decided before the search may stop early."""
         self.started = self._memory_checked = time.monotonic()
         self.memory = MemoryBudget(self.limits.max_memory)
 
-    def run(self, spent_seconds: float = 0.0) -> Self:
-        """Run the search, with some of its time limit used up. Ctrl-C stops it and keeps the results so far."""
+    def run(self, spent_seconds: float = 0.0, max_states_with_violation: float = math.inf) -> Self:
+        """Run the search; the arguments are as in ``Allowance``. Ctrl-C stops it and keeps the results so far."""
+        self._max_states_with_violation = max_states_with_violation
         self.time_limit.spent = spent_seconds
         self.time_limit.seconds_before = time.monotonic() - self.started
         with self.time_limit.running():
@@ -109,6 +112,9 @@ class BoundedSearch(Explored):
             frontier: the number of states still to expand.
         """
         if not self.stopped_by and self._stop_when_decided and self._is_decided():
+            self.stopped_by = StopReason.DECIDED
+        is_large = self.statistics.states >= self._max_states_with_violation
+        if not self.stopped_by and is_large and self._has_counterexample():
             self.stopped_by = StopReason.DECIDED
         if not self.stopped_by:
             self.time_limit.stop_for_reserve(self._has_counterexample)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
@@ -98,15 +99,21 @@ def run(
     request: Mapping[str, Any] | None = None,
     ranks: Ranks | None = None,
     spent_seconds: float = 0.0,
+    max_states_with_violation: float = math.inf,
 ) -> Report:
     """Run a ``Check``, whose building has used ``spent_seconds`` of its time limit.
 
-    ``ranks`` is as for ``explorer.explore``; the other arguments are as for ``check``.
+    ``ranks`` is as for ``explorer.explore``, and ``max_states_with_violation`` as in ``Allowance``. The other arguments
+    are as for ``check``.
     """
     began = time.monotonic() - spent_seconds
     searched = check.with_implicit_promises()
     engine = engine_for(searched, checkpoints=checkpoints, resumes=resumes, request=request, ranks=ranks)
-    allowance = Allowance(spent_seconds=spent_seconds, on_progress=on_progress)
+    allowance = Allowance(
+        spent_seconds=spent_seconds,
+        on_progress=on_progress,
+        max_states_with_violation=max_states_with_violation,
+    )
     decision = decide(searched, engine, allowance, finds_growth=True)
     exploration, audited = decision.search, decision.audit
     statistics = exploration.statistics

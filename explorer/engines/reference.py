@@ -22,7 +22,7 @@ class ReferenceEngine(SearchEngine[Exploration]):
             on_progress=allowance.on_progress,
             stop_when_decided=check.stop_when_decided,
         )
-        return search.run(allowance.spent_seconds)
+        return search.run(allowance.spent_seconds, allowance.max_states_with_violation)
 
 
 REFERENCE = ReferenceEngine()

@@ -81,7 +81,7 @@ class TableEngine(SearchEngine["TableSearch"]):
                     keeper.save(search)  # so that even an immediate kill leaves a checkpoint
                 if search.symmetry is not None and is_partial:
                     search.symmetry.assume_for_properties()
-                search.run(spent_seconds)
+                search.run(spent_seconds, allowance.max_states_with_violation)
                 search.verdicts()  # raises if a property is not symmetric
             except NotSymmetricError as error:
                 if not symmetry:

@@ -61,7 +61,7 @@ def _run(kind: type[TimedSearch], check: Check, allowance: Allowance, *, simulat
         simulates=simulates,
         max_transitions=allowance.max_work / WORK_PER_TRANSITION,
     )
-    return search.run(allowance.spent_seconds)
+    return search.run(allowance.spent_seconds, allowance.max_states_with_violation)
 
 
 ZONES = ZoneEngine()

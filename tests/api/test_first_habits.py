@@ -115,7 +115,7 @@ class Counter(Node):
 
     @choice
     def increment(self):
-        if self.count == 1_000:
+        if self.count == 50_000:
             raise RuntimeError("the search went on")
         return self.become(count=self.count + 1)
 
@@ -125,12 +125,16 @@ class Counting(Protocol):
         return {"counter": Counter()}
 
 
-def test_a_failing_assertion_does_not_wait_for_the_end_of_an_infinite_search():
-    def is_small(world):
-        return world["counter"].count < 3
+@pytest.mark.parametrize("engine", ["auto", "reference"])
+def test_a_failing_assertion_does_not_wait_for_the_end_of_an_infinite_search(engine):
+    def is_natural(world):
+        return world["counter"].count >= 0
 
-    with pytest.raises(AssertionError, match="is small violated in 3 steps") as failure:
-        assert_holds(Counting(), always(is_small))
+    def large(world):
+        return world["counter"].count >= 3
+
+    with pytest.raises(AssertionError, match="never large violated in 3 steps") as failure:
+        assert_holds(Counting(), [always(is_natural), never(large)], engine=engine)
     assert str(failure.value.trace.states[-1]["counter"]) == "count 3"
 
 
