@@ -230,12 +230,18 @@ class Model:
         return ", ".join([self.title(), *(value for value in values if value)])
 
 
+def is_internal_field(model: Model, name: str) -> bool:
+    """Return whether a field of a model is private, and not declared with ``parameter``."""
+    return name.startswith("_") and _BOUNDS not in attrs.fields_dict(type(model))[name].metadata
+
+
 def without_idle_parameters(title: str, model: object) -> str:
     """Remove from the text of a model the parameters that are 0 or off, as they are by default."""
     fields = attrs.fields(type(model)) if isinstance(model, Model) else ()
     names = [field.name.replace("_", " ") for field in fields if field.default == 0]
     idle = {f"{none} {name}" for name in names for none in ("0", "no")}
-    return ", ".join(part for part in title.split(", ") if part not in idle)
+    # A private name leaves a space in the place of its underscore.
+    return ", ".join(" ".join(part.split()) for part in title.split(", ") if part not in idle)
 
 
 def _advising_parameters(constructor: Callable[..., None]) -> Callable[..., None]:

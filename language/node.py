@@ -93,8 +93,9 @@ class Node(Watchable):
         aliases = constructor_fields(kind)
         for name in changes:
             if name not in aliases:
+                candidates = [f"_{name}"] if f"_{name}" in aliases else aliases
                 raise ModelError(
-                    f"{kind.__name__} has no field '{name}'.{did_you_mean(name, aliases)} "
+                    f"{kind.__name__} has no field '{name}'.{did_you_mean(name, candidates)} "
                     f"Its fields are {', '.join(aliases)}.",
                     code="unknown-field",
                 )

@@ -56,6 +56,8 @@ def build(kind: type, words: Sequence[str], pairs: Iterable[str], known_options:
         if name not in parameters and f"_{name}" in parameters:
             name = f"_{name}"  # attrs drops the underscore of a private field too
         negated = name.removeprefix("no_")
+        if negated not in parameters:
+            negated = f"_{negated}"
         if name not in parameters and negated in parameters and parameters[negated].kind is bool:
             name, value = negated, "no"
         elif name not in parameters:

@@ -151,7 +151,7 @@ def _covered_sizes(frontier: Frontier) -> Iterator[str]:
     for sizes, some in names.items():
         by_faults: dict[str, list[str]] = {}
         for size in sorted(sizes, key=lambda size: (not size.is_unlimited, -len(size.single))):
-            value = f"{size.parameter.replace('_', ' ')} = {size.value}"
+            value = f"{size.parameter.lstrip('_').replace('_', ' ')} = {size.value}"
             by_faults.setdefault(_faults_at(size, _occurring(frontier)), []).append(value)
         text = "; ".join(f"{enumerated(values, 'or')} {faults}" for faults, values in by_faults.items())
         if text:
@@ -474,7 +474,7 @@ def visited_lines(frontier: Frontier) -> Iterator[str]:
     checks, states = counted(frontier.checks, "check"), counted(frontier.states, "state")
     yield f"{checks}, {states} in all, in {frontier.seconds:.1f} s"
     if frontier.grown and frontier.mistakes:  # otherwise the sizes are listed as covered
-        sizes = [f"{name.replace('_', ' ')} = {value}" for name, value in frontier.grown.items()]
+        sizes = [f"{name.lstrip('_').replace('_', ' ')} = {value}" for name, value in frontier.grown.items()]
         yield f"also searched completely, without faults: {enumerated(sizes, 'and')}"
     yield from obstacle_lines(frontier)
     if frontier.is_interrupted:
@@ -604,9 +604,9 @@ def _parameter_arguments(parameters: Mapping[str, Any]) -> Iterator[str]:
         if name in FAULT_KINDS:
             yield from ("--param", f"{name}={value}")
         elif isinstance(value, bool):
-            yield f"--{'' if value else 'no-'}{name.replace('_', '-')}"
+            yield f"--{'' if value else 'no-'}{name.lstrip('_').replace('_', '-')}"
         else:
-            yield from (f"--{name.replace('_', '-')}", str(value))
+            yield from (f"--{name.lstrip('_').replace('_', '-')}", str(value))
 
 
 def _check_arguments(found: Break) -> Iterator[str]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from attrs import field, frozen
 
-from everyway import Node, Protocol, always
+from everyway import Node, Protocol, always, parameter
 
 
 def test_help_lists_the_parameters_of_the_model(everyway):
@@ -90,7 +90,7 @@ def test_no_deadlock_is_a_promise_that_can_be_asked_for(everyway, clash):
 
 @frozen
 class Quorum(Protocol):
-    _voters: int = 3
+    _voters: int = parameter(3, at_least=3)
     quorum: int = field(init=False)
 
     def __attrs_post_init__(self):
@@ -111,3 +111,9 @@ def test_a_computed_field_is_no_option_and_a_private_one_has_no_underscore(every
     assert everyway("check", model, "--crashes", 0).exit_code == 0
     assert everyway("check", model, "--voters", 5).exit_code == 1
     assert "Parameters of this model: --voters." in everyway.complaint("check", model, "--size", 5)
+
+
+def test_the_automatic_search_raises_a_private_parameter(everyway):
+    lines = everyway("check", f"{__file__}:Quorum", "--on", 1).stdout.splitlines()
+    assert lines[0] == "quorum, 3 voters, 2 quorum"
+    assert lines[-1] == "bug found: “two suffice” is broken without faults (voters = 4)"

@@ -14,6 +14,7 @@ from everyway.language import Budget, Faults, Model, Network, Parameter, System,
 from everyway.language.copying import independent_parameters, with_parameters
 from everyway.language.faults import FAULTS, UNLIMITED
 from everyway.language.handler import Occasion, handlers_for
+from everyway.language.model import is_internal_field
 from everyway.language.node import Process
 from everyway.language.transition_system import TransitionSystem
 
@@ -85,8 +86,8 @@ def _require_numbers(faults: Faults) -> None:
 def _parameter_axes(model: Model) -> Iterator[Axis]:
     independent = independent_parameters(model)
     for parameter in model.parameters():
-        if parameter.name.startswith("_") or parameter.name not in independent:
-            continue  # a private or a computed field
+        if parameter.name not in independent or is_internal_field(model, parameter.name):
+            continue
         least, most = parameter.bounds
         if least is not None and least == most:
             continue  # a single value, as for a deprecated parameter

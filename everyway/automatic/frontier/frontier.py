@@ -100,7 +100,7 @@ class Combination:
 
     def _with_parameters(self, faults: list[str]) -> str:
         parameters = ", ".join(
-            f"{name.replace('_', ' ')} = {value}" for name, value in self.parameters.items()
+            f"{name.lstrip('_').replace('_', ' ')} = {value}" for name, value in self.parameters.items()
         )
         return f"{' + '.join(faults)}{f' ({parameters})' if parameters else ''}"
 
