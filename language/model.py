@@ -241,7 +241,7 @@ def without_idle_parameters(title: str, model: object) -> str:
     names = [field.name.replace("_", " ") for field in fields if field.default == 0]
     idle = {f"{none} {name}" for name in names for none in ("0", "no")}
     # A private name leaves a space in the place of its underscore.
-    return ", ".join(" ".join(part.split()) for part in title.split(", ") if part not in idle)
+    return ", ".join(part.lstrip(" ").replace("  ", " ") for part in title.split(", ") if part not in idle)
 
 
 def _advising_parameters(constructor: Callable[..., None]) -> Callable[..., None]:
