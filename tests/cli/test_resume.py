@@ -222,7 +222,8 @@ def test_a_module_that_the_model_imports_counts_as_its_source(counting):
     counting.write_text(source.replace("return self", "from small.steps import width\n\n        return self"))
     stopped = run(package.parent, "-m", "everyway", "check", counting, STATES, 50, "--checkpoint", "kept")
     assert stopped.returncode == 3, stopped.stderr
-    (package / "sizes.py").write_text("WIDTH = 2\n")
+    # Python reuses the bytecode of a file that has kept its size and the second of its last change.
+    (package / "sizes.py").write_text("WIDTH = 20\n")
     refused = run(package.parent, "-m", "everyway", "resume", "kept", counting)
     assert refused.returncode == 2
     assert "the model has changed since" in refused.stderr

@@ -159,7 +159,14 @@ def test_a_check_that_kills_every_worker_is_a_usage_error() -> None:
 
 
 @pytest.mark.parametrize("above", [everyway.__file__, json.__file__])
-def test_everyway_and_the_standard_library_are_never_sent(monkeypatch, above):
+def test_everyway_and_the_standard_library_are_never_sent(monkeypatch, tmp_path_factory, above):
+    # Other tests leave modules with the names of the standard library, and their folder may be below ``above``.
+    for name, loaded in list(sys.modules.items()):
+        if (
+            tmp_path_factory.getbasetemp()
+            in Path(getattr(loaded, "__dict__", {}).get("__file__") or "").parents
+        ):
+            monkeypatch.delitem(sys.modules, name)
     module = types.ModuleType("a_model")
     module.__file__ = str(Path(above).parents[2] / "a_model.pyx")
     monkeypatch.setitem(sys.modules, "a_model", module)
