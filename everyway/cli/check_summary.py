@@ -62,9 +62,8 @@ def printing_report(
     if options.brief or options.json:
         from everyway.reports.brief_json import report_in_brief
 
-        print_json(
-            report_in_brief(report, model) if options.brief else as_json(report), ascii_only=options.ascii
-        )
+        values = report_in_brief(report, model, caveat) if options.brief else as_json(report)
+        print_json(values, ascii_only=options.ascii)
         yield
         return
     out = console(ascii_only=options.ascii)

@@ -29,8 +29,14 @@ MAX_WIDTH = 120
 """Maximum characters per line."""
 
 
-def report_in_brief(report: Report, model: Sequence[str]) -> dict[str, Any]:
-    """Return a report as brief JSON. ``model`` holds the arguments to repeat in suggested commands."""
+def report_in_brief(report: Report, model: Sequence[str], caveat: str = "") -> dict[str, Any]:
+    """Return a report as brief JSON.
+
+    Args:
+        report: the report.
+        model: the arguments to repeat in suggested commands.
+        caveat: an addition to the verdict.
+    """
     drawn = violations(report)
     drawn_names = {name for _, names in drawn for name in names}
     broken = [
@@ -61,6 +67,7 @@ def report_in_brief(report: Report, model: Sequence[str]) -> dict[str, Any]:
             "unknown": [one.property.name for one in report.verdicts if one.outcome is Outcome.UNKNOWN],
             "holds": [one.property.name for one in report.verdicts if one.outcome is Outcome.HOLDS],
             "never_happened": _never_happened(report.findings),
+            "notices": [caveat] if caveat else None,
             "next": list(_next_steps(report, model)),
         }
     )

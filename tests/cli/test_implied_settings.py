@@ -1,5 +1,7 @@
 """An option changes only what it names, or else the verdict says what more it has changed."""
 
+import json
+
 import pytest
 
 from everyway import Fairness, check
@@ -70,7 +72,17 @@ def test_the_verdict_says_that_no_fault_was_tried(everyway, options, outcome, ca
     assert output.endswith(advice)
 
 
-@pytest.mark.parametrize("words", ["2pc --crashes 0", "2pc --losses 1", "2pc --brief", "job-table"])
+def test_brief_json_says_so_too(everyway):
+    values = json.loads(everyway("check", "2pc", "--max-seconds", "60", "--brief").stdout)
+    assert values["notices"] == [
+        "no fault was tried: --max-seconds selects one check. "
+        "To search for faults, use --within in place of --max-seconds"
+    ]
+
+
+@pytest.mark.parametrize(
+    "words", ["2pc --crashes 0", "2pc --losses 1", "2pc --crashes 0 --brief", "job-table"]
+)
 def test_it_does_not_if_faults_were_chosen_or_cannot_occur(everyway, words):
     result = everyway("check", *words.split(), "--max-seconds", "60")
     assert result.exit_code == 0
