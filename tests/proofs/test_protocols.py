@@ -428,10 +428,12 @@ def test_wrong_variants_are_not_proved(variant):
 def test_rafts_election_safety_is_proved_from_saved_lemmas(monkeypatch):
     monkeypatch.setattr(prover, "STAGES", ())
     with pytest.warns(
-        AssumptionWarning, match=r"saved lemmas, unless line [\d, ]+ or \d+ raises \(raft_server.py\)"
+        AssumptionWarning, match=r"saved lemmas, unless .*line [\d, ]+ or \d+ raises \(raft_server.py\)"
     ):
         proof = assert_proved(find_target("raft"), "election safety", lemmas=HERE / "raft_lemmas.json")
-    assert proof.promises[0].attempt.is_repeated
+    attempt = proof.promises[0].attempt
+    assert attempt.is_repeated
+    assert {Path(file).name for file, _ in attempt.unchecked} == {"raft.py", "raft_server.py"}
 
 
 @pytest.mark.slow

@@ -17,6 +17,7 @@ from everyway.language.node import is_exempt, survives
 from everyway.language.semantics.behaviour import KINDS
 from everyway.proofs.protocols.trusted.cells import GHOST, NETWORK, UP, Updates
 from everyway.proofs.protocols.trusted.faults import Coverage
+from everyway.proofs.protocols.trusted.interpreter import prelude
 from everyway.proofs.protocols.trusted.interpreter.interpreter import Interpreter
 from everyway.proofs.protocols.trusted.paths import NO_LINE, Infeasible
 from everyway.proofs.protocols.trusted.values import Record, Stored, Unknown, Value, expect
@@ -237,6 +238,8 @@ class Steps:
     def _observe(self, owner: str, event: Record) -> Updates:
         old = self._state.record(owner, ())
         self._paths.point_to(getattr(old.cls, "observe", None))
+        if old.cls is prelude.Seen:  # the model's part of an ``EverSeen`` is its function
+            self._paths.point_to(self._interpreter.objects.attribute(old, "of"))
         new = self._interpreter.call_method(old, "observe", event)
         if not isinstance(new, Record) or new.cls is not old.cls:
             self._paths.refuse(f"an observer whose next state is {self._paths.why('of another class', new)}")
