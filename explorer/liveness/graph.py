@@ -19,9 +19,10 @@ MAX_INT16_CLASSES = 1 << 15
 
 @define(eq=False)
 class StateGraph:
-    """The explored states and the steps between them, without self-loops, in compressed sparse row format.
+    """The explored states and the steps between them, in compressed sparse row format.
 
-    A state that was not expanded has no steps here, but may have some in the system.
+    Steps that change nothing are left out, so only a reduced graph has self-loops. A state that was not expanded has no
+    steps here, but may have some in the system.
     """
 
     begins: Any

@@ -135,8 +135,10 @@ class _LoopSearch:
         while True:
             source = int(np.searchsorted(self.arena.begins, step, side="right")) - 1
             target = int(self.arena.targets[step])
-            stays = self.arena.states(source) == self.arena.states(target)
-            path.append((STAYS if stays else int(self.arena.classes[step]), target))
+            cls = int(self.arena.classes[step])
+            # In a reduced graph a real step may lead to the same state, and fairness may require it.
+            stays = cls == NO_CLASS and self.arena.states(source) == self.arena.states(target)
+            path.append((STAYS if stays else cls, target))
             if source == start:
                 return path[::-1]
             step = int(self._arrivals[source])

@@ -43,6 +43,10 @@ def test_a_lasso_is_kept_when_a_livelock_restarts_the_search():
     assert compare_seed(1030)["with a lasso"] == 1
 
 
+def test_a_fair_step_may_lead_to_the_same_reduced_state():
+    assert compare_seed(278767754)["with a lasso"] == 1
+
+
 @pytest.mark.parametrize("seed", [1768, 2041])
 def test_a_run_is_shortest_in_a_system_with_cycles(seed):
     assert compare_seed(seed)["with dead messages"] == 1
