@@ -205,6 +205,8 @@ def _exemptions_as_fields(system: System) -> Iterator[Finding]:
 
 def _faults(system: System, statistics: Statistics, *, is_complete: bool) -> Iterator[Finding]:
     for kind, reason in faults_that_never_struck(system, statistics).items():
+        if kind == "premature" and statistics.engine == "reduced" and statistics.taken(Kind.TIMEOUT):
+            continue  # that engine lets timeouts fire at any time, and does not tell which of them are early
         if is_complete:
             text = cannot_occur([kind], reason)
         else:

@@ -219,6 +219,20 @@ def test_a_fault_that_never_struck_cannot_occur_and_the_reason_is_given(kind, op
     assert words(kind, engine=engine, **options) == [("fault-never-spent", text)]
 
 
+class Impatient(Actor):
+    @timeout
+    def give_up(self):
+        if self.id == "B" and not self.heard and not self.done:
+            return self.become(done=1)
+
+
+@pytest.mark.parametrize(("kind", "codes"), [(Impatient, []), (Actor, ["fault-never-spent"])])
+def test_the_reduced_search_denies_premature_timeouts_only_if_no_timeout_fires(kind, codes):
+    report = check(Pair(kind), premature=1, reduce=True)
+    assert report.statistics.engine == "reduced"
+    assert [finding.code for finding in report.findings] == codes
+
+
 def test_an_incomplete_search_does_not_claim_that_a_fault_cannot_occur():
     found = words(crashes=1, restarts=1, limits=Limits(max_depth=1))
     assert ("fault-never-spent", "restarts ≤ 1 was allowed, but none has struck") in found
