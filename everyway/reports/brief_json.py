@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
 from everyway.api.report import Report
+from everyway.counterexamples.explanation import cause_sections
 from everyway.explorer import Finding, Outcome
 from everyway.explorer.vacuity import notices
 from everyway.support.naming import shown, truncate
@@ -74,7 +75,7 @@ def report_in_brief(report: Report, model: Sequence[str], caveat: str = "") -> d
 
 
 def run_in_brief(trace: Trace, with_steps: bool) -> dict[str, Any]:
-    """Return the reason for a violation and, if ``with_steps``, the steps of its counterexample."""
+    """Return the reason for a violation and, if ``with_steps``, the steps and causes of its counterexample."""
     steps = [f"{step.number} {brief_text(_describe_step(step))}" for step in trace.steps]
     if len(steps) > MAX_STEPS:
         steps[MAX_STEPS // 3 : MAX_STEPS // 3 - MAX_STEPS] = [
@@ -87,7 +88,17 @@ def run_in_brief(trace: Trace, with_steps: bool) -> dict[str, Any]:
         "repeats_from_step": trace.loop + 1
         if trace.loop is not None and trace.loop < len(trace.steps)
         else None,
+        "what_broke_it": _causes(trace) if with_steps else None,
     }
+
+
+def _causes(trace: Trace) -> list[str]:
+    causes = [
+        f"at the start: {line}" if name == "initial values" else line
+        for name, lines in cause_sections(trace)
+        for line in lines
+    ]
+    return first_lines(causes, 2 * MAX_WIDTH)
 
 
 def _describe_step(step: TraceStep) -> str:
@@ -103,12 +114,9 @@ def _explanation(report: Report, verdict: Any, number: int) -> dict[str, Any]:
     if number >= MAX_RUNS:
         return {}
     trace = report.trace(verdict)
-    facts = dict(report.explanation(verdict, trace).facts(trace))
-    names = ("what broke it", "what blocks it", "where it entered", "last writes", "observed steps")
-    causes = [line for name in names for line in facts.pop(name, ())]
-    causes += [f"at the start: {line}" for line in facts.pop("initial values", ())]
-    found = {lead.replace(" ", "_"): first_lines(lines) for lead, lines in facts.items()}
-    return {"what_broke_it": first_lines(causes, 2 * MAX_WIDTH), **found}
+    facts = report.explanation(verdict, trace).facts(trace)
+    listed = dict(cause_sections(trace))
+    return {lead.replace(" ", "_"): first_lines(lines) for lead, lines in facts if lead not in listed}
 
 
 def _next_steps(report: Report, model: Sequence[str]) -> Iterator[str]:

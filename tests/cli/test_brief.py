@@ -44,6 +44,7 @@ def test_the_automatic_search_lists_what_each_promise_survives(everyway):
     told = json.loads(everyway("check", "2pc", "--max-work", "0.6", "--on", "1", "--brief").stdout)
     assert "known limit: broken by 1 crash, 2 steps" in told["promises"]["non-blocking"]
     assert any(command.startswith("everyway check 2pc --crashes 1") for command in told["next"])
+    assert told["known_limits"][0]["what_broke_it"][0].startswith("step 1: the crash of C")
 
 
 def test_the_suggested_commands_repeat_the_fairness(everyway):
