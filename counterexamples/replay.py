@@ -143,6 +143,7 @@ def replayed(
         promise=promise(prop, len(recording.steps), is_violation, remark, loop),
         property=prop.name,
         description=prop.promise,
+        is_forbidden=prop.kind is PropertyKind.NEVER,
         variant=describe_variant(model_of(fresh))[0],
         lifelines=recording.lifelines,
         initial=recording.initial,

@@ -389,8 +389,8 @@ class _Painter:
             yield from self._lines_of(f"{mark} {caption.title}", style)
         if self.is_verbose:
             yield from self._lines_of(self.trace.promise, "", "  ")
-        elif self.trace.description:
-            yield from self._lines_of(f"Expected: {self.trace.description}", "", "  ")
+        elif self.trace.expectation:
+            yield from self._lines_of(self.trace.expectation, "", "  ")
         for note in self.trace.notes:
             yield from self._lines_of(note, "", "  ")
         if self.is_verbose:

@@ -310,12 +310,21 @@ class Trace:
     """If ``sentence`` only lists values: the words that make it a sentence, e.g. "Agreement is violated"."""
     description: str | None = field(default=None, kw_only=True)
     """The property's own description, which may be empty; None if the run was not made from a property."""
+    is_forbidden: bool = field(default=False, kw_only=True)
+    """Whether the property is a ``never``, whose description may be that of the forbidden state."""
     variant: str = field(default="", kw_only=True)
     """If the model is a variant: how it differs from its protocol, from its docstring."""
     requests: Any = field(default=None, kw_only=True)
     """For a run against real servers: what each step read and wrote there, as a ``RequestLog`` of ``everyway.live``."""
     painter: Callable[[Trace, Any], str] | None = field(default=None, kw_only=True, eq=False, repr=False)
     """Returns the SVG document of this trace in a theme, where a space-time diagram does not suit the run."""
+
+    @builtins.property
+    def expectation(self) -> str:
+        """The property's description as it stands below a violation; empty if there is none."""
+        if not self.description:
+            return ""
+        return self.description if self.is_forbidden else f"Expected: {self.description}"
 
     @builtins.property
     def notes(self) -> tuple[str, ...]:

@@ -70,6 +70,10 @@ class Dataflow:
         actual, other = self._outcomes(number), self._outcomes(number, location, value)
         return _without(actual, location) != _without(other, location)
 
+    def disables(self, writer: int, reader: int, location: Location) -> bool:
+        """Return whether a step could not have been taken with the value that a later one left in a location."""
+        return not self.results(reader, None, location, self.values[writer].get(location))
+
     def overwrites(self, number: int, location: Location, value: Any) -> bool:
         """Return whether a step would have replaced this value by the one that it left in the location."""
         left = self.values[number][location]

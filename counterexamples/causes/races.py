@@ -18,6 +18,7 @@ from everyway.counterexamples.labels import describe_change, describe_values
 from everyway.counterexamples.parts import Location
 from everyway.counterexamples.story import name_event
 from everyway.counterexamples.trace import RootCause, TraceMessage, TraceStep
+from everyway.language.action import Kind
 
 from .experiments import Avoidance, delivery_of, is_handled
 from .run import Run, name_of
@@ -61,7 +62,10 @@ def _move_before(run: Run, first: int, second: int) -> Avoidance | None:
         *(number for number in needed if number > first and first not in run.flow.sources(number)),
     }
     order = sorted(run.after(first - 1), key=lambda number: number not in early)
-    return run.experiments.avoidance(first - 1, run.actions(order), required=run.step(second).action)
+    moved = run.step(second)
+    # A timer may fire again. If the violation then returns, the experiment has only used up the timeout.
+    again = moved.action if moved.kind is Kind.TIMEOUT else None
+    return run.experiments.avoidance(first - 1, run.actions(order), required=moved.action, last=again)
 
 
 def _is_cured_by_reading_later(run: Run, location: Location, reader: int, writer: int, actor: int) -> bool:
@@ -75,9 +79,8 @@ def _is_cured_by_reading_later(run: Run, location: Location, reader: int, writer
     found = _swap(run, reader, writer)
     if found is None or run.step(reader).action not in found.missed:
         return found is not None
-    is_guard = not run.flow.results(reader, None, location, run.flow.values[writer].get(location))
     nodes = {run.step(number).node for number in (reader, writer, actor)}
-    return is_guard and (len(nodes) > 1 or None in nodes)
+    return run.flow.disables(writer, reader, location) and (len(nodes) > 1 or None in nodes)
 
 
 # Lost updates.
@@ -141,6 +144,8 @@ def _stale_read_or_overtaking(run: Run, *, has_faults: bool) -> list[RootCause]:
         ):
             read, act = _describe_stale_read(run, race)
             if pair and pair[0].delivered_by == act.step:
+                if run.flow.disables(race.writer, race.reader, race.location):
+                    return overtaken  # the value only allowed the sending, so the receiver never saw it
                 newer = f"the newer {name_of(pair[1])} (step {pair[1].delivered_by})"
                 return [read, evolve(act, text=f"after {newer}, {act.text}")]
             return [read, act, *overtaken]

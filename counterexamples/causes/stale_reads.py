@@ -50,9 +50,7 @@ def stale_reads(
 
 def _is_history(flow: Dataflow, race: StaleRead) -> bool:
     """Return whether the old value only enabled the reader, and the actor depends on its change, as with an epoch."""
-    new = flow.values[race.writer].get(race.location)
-    is_guard = not flow.results(race.reader, None, race.location, new)
-    return is_guard and race.writer in flow.sources(race.actor)
+    return flow.disables(race.writer, race.reader, race.location) and race.writer in flow.sources(race.actor)
 
 
 def _overwritten(

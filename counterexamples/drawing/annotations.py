@@ -44,8 +44,8 @@ def frame_of(trace: Trace) -> Frame:
             ending = trace.sentence  # it describes the loop too
     if not headline.lstrip("“").startswith((name, f"Never {trace.property}")):
         promise = f"{name}: {promise}" if promise else f"Promise: {trace.property}"
-    elif promise and trace.is_violation:
-        promise = f"Expected: {promise}"
+    elif trace.is_violation:
+        promise = trace.expectation
     if trace.variant:
         notes += (f"This variant — {trace.variant}",)
     if not trace.is_violation:

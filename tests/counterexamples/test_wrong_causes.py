@@ -12,11 +12,13 @@ from everyway import (
     always_eventually,
     choice,
     durable,
+    never,
     on,
     timeout,
     volatile,
 )
-from everyway.counterexamples.explanation import cause_sections
+from everyway.counterexamples.drawing.annotations import frame_of
+from everyway.counterexamples.explanation import cause_sections, describe_cause
 
 
 class Order(Message):
@@ -207,3 +209,112 @@ def test_a_duplicate_and_the_step_that_handles_the_copy_are_marked():
     trace = counterexample(Bank(), "once", duplicates=1)
     [copy] = [message for message in trace.messages if message.copy_of is not None]
     assert trace.marked == (copy.copied_by, copy.delivered_by)
+
+
+@frozen
+class Controller(Node):
+    number: int = durable(0)
+    acknowledged: int = durable(0)
+
+    @choice
+    def publish(self):
+        if self.number == self.acknowledged < 2:
+            return self.become(number=self.number + 1).send("agent", Order(self.number + 1))
+
+    @timeout
+    def resend(self):
+        if self.acknowledged < self.number:
+            return self.send("agent", Order(self.number))
+
+    @on(Receipt)
+    def note(self, receipt):
+        if receipt.number == self.number:
+            return self.become(acknowledged=receipt.number)
+
+
+@frozen
+class Agent(Node):
+    number: int = durable(0)
+
+    @on(Order)
+    def apply(self, order):
+        return self.become(number=order.number).send("controller", Receipt(order.number))
+
+
+class Rollout(Protocol):
+    def nodes(self):
+        return {"controller": Controller(), "agent": Agent()}
+
+    def promises(self):
+        return [always(lambda world: world["agent"].number >= world["controller"].acknowledged, name="true")]
+
+
+def test_the_guard_of_an_overtaken_retry_is_no_stale_read():
+    assert describe_cause(counterexample(Rollout(), premature=1)) == (
+        "the early timeout of controller in step 3: "
+        "agent receives order number=1 after order number=2 has overtaken it"
+    )
+
+
+class Failure(Message): ...
+
+
+@frozen
+class Broker(Node):
+    state: str = durable("ready")
+    attempts: int = durable(0)
+
+    @choice
+    def deliver(self):
+        if self.state == "ready":
+            return self.become(state="out", attempts=self.attempts + 1).send("worker", Order(1))
+
+    @on(Failure)
+    def reject(self):
+        return self.expire()
+
+    @timeout
+    def expire(self):
+        if self.state == "out":
+            return self.become(state="dead" if self.attempts == 2 else "ready")
+
+    @on(Receipt)
+    def finish(self):
+        if self.state != "dead":
+            return self.become(state="done")
+
+
+@frozen
+class Worker(Node):
+    is_done: bool = durable(False)
+
+    @on(Order)
+    def work(self):
+        yield self.become(is_done=True).send("broker", Receipt(1))
+        if not self.is_done:
+            yield self.send("broker", Failure())
+
+
+@never
+def done_but_dead(world):
+    """A finished job is a dead letter."""
+    return world["broker"].state == "dead" and world["worker"].is_done
+
+
+class DeadLetters(Protocol):
+    def nodes(self):
+        return {"broker": Broker(), "worker": Worker()}
+
+    def promises(self):
+        return [done_but_dead]
+
+
+def test_a_timeout_does_not_race_with_the_reply_to_an_earlier_attempt():
+    trace = counterexample(DeadLetters(), losses=1)
+    assert describe_cause(trace) == "the loss of receipt number=1 from worker to broker in step 6"
+
+
+def test_a_forbidden_state_is_not_called_expected():
+    trace = counterexample(DeadLetters(), losses=1)
+    assert frame_of(trace).promise == "A finished job is a dead letter."
+    assert trace.expectation == "A finished job is a dead letter."
