@@ -14,7 +14,7 @@ from typing import Any, Literal, Unpack, get_args
 import attrs
 from attrs import field, frozen
 
-from everyway.invariants.property import Property, PropertyKind, no_deadlock
+from everyway.invariants.property import Property, PropertyKind, claim_of, no_deadlock
 from everyway.invariants.state_constraint import apply_constraints
 from everyway.language import (
     FAULT_KINDS,
@@ -401,7 +401,9 @@ def find_property(name: str, properties: Sequence[Property]) -> Property:
 
     Raises ``UsageError``, with the closest name, if there is none.
     """
-    by_name = {normalize_name(prop.name): prop for prop in properties}
+    # Reports put "never" before some names. A property's own name takes precedence over that form.
+    by_name = {normalize_name(claim_of(prop)): prop for prop in properties}
+    by_name |= {normalize_name(prop.name): prop for prop in properties}
     if normalize_name(name) not in by_name:
         known = [prop.name for prop in properties]
         raise UsageError(

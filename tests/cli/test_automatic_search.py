@@ -370,6 +370,11 @@ def test_a_forbidden_state_is_not_shown_as_the_promise(everyway):
     assert "\n✗ never 故障: violated in 1 step" in everyway("check", model, "--crashes", 1).stdout
 
 
+def test_a_never_promise_can_be_selected_by_its_printed_name(everyway):
+    result = everyway("check", f"{__file__}:Forbidding", "--crashes", 1, "-p", "never-故障")
+    assert "\n✗ never 故障: violated in 1 step" in result.stdout
+
+
 def test_the_table_aligns_wide_characters_and_no_line_repeats_its_cells(everyway):
     lines = everyway("check", f"{__file__}:Forbidding", "--on", 1).stdout.splitlines()
     heading = next(number for number, line in enumerate(lines) if line.endswith("partition"))
