@@ -73,7 +73,8 @@ def frontier_in_brief(frontier: Frontier, model: Sequence[str], strength: Streng
             ),
             "notices": first_lines(frontier.notices, 3 * MAX_WIDTH),
             "next": [
-                f"{one} --brief" for one in (*deciding_commands(frontier, model), *commands(frontier, model))
+                *(f"{one} --brief" for one in deciding_commands(frontier, model)),
+                *commands(frontier, model, ["--brief"]),
             ],
         }
     )

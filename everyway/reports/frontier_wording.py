@@ -552,20 +552,23 @@ def deciding_commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]
     yield command_line(["everyway", "check", *words, *options])
 
 
-def commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]:
-    """Yield commands that show other counterexamples, the timing condition and the undetected mutants."""
+def commands(frontier: Frontier, words: Sequence[str], output: Sequence[str] = ()) -> Iterator[str]:
+    """Yield commands that show other counterexamples, the timing condition and the undetected mutants.
+
+    ``output`` has options for the output of ``check`` and ``strength``; ``timing`` does not take them.
+    """
     network, timeouts = _environment_arguments(frontier.check.system)
     words, environment = [*words, *network], [*timeouts, *fairness_arguments(frontier.check.system)]
     shown = frontier.mistakes[:1]
     others = [one for standing in frontier.standings for one in standing.breaks if one not in shown]
     for one in others[: MAX_LISTED - 1]:
-        yield command_line(["everyway", "check", *words, *environment, *_check_arguments(one)])
+        yield command_line(["everyway", "check", *words, *environment, *_check_arguments(one), *output])
     timed = timing_break(frontier)
     if timed is not None:
         promise = timed.verdict.property.name.replace(" ", "-")
         yield command_line(["everyway", "timing", *words, "-p", promise])
     if not frontier.mistakes and frontier.standings:  # promises that hold may be too weak
-        yield command_line(["everyway", "strength", *words, *environment])
+        yield command_line(["everyway", "strength", *words, *environment, *output])
 
 
 def _environment_arguments(system: TransitionSystem) -> tuple[list[str], list[str]]:

@@ -53,3 +53,12 @@ def test_the_suggested_commands_repeat_the_fairness(everyway):
     for suggested in (check, strength):
         fairness = suggested[suggested.index("--fairness") + 1]
         assert Fairness.parsed(fairness) == Fairness.parsed("strong,restarts=none")
+
+
+@pytest.mark.slow
+def test_brief_is_suggested_only_for_commands_that_have_it(everyway):
+    words = ["3pc", "-p", "agreement", "--max-work", "2", "--on", "1", "--brief"]
+    suggested = [shlex.split(command)[1:] for command in json.loads(everyway("check", *words).stdout)["next"]]
+    assert {command[0] for command in suggested} == {"check", "timing", "strength"}
+    assert ["timing", "3pc", "-p", "agreement"] in suggested
+    assert all(command[-1] == "--brief" for command in suggested if command[0] != "timing")
