@@ -145,7 +145,7 @@ def _stale_read_or_overtaking(run: Run, *, has_faults: bool) -> list[RootCause]:
             read, act = _describe_stale_read(run, race)
             if pair and pair[0].delivered_by == act.step:
                 if run.flow.disables(race.writer, race.reader, race.location):
-                    return overtaken  # the value only allowed the sending, so the receiver never saw it
+                    return overtaken  # the read was the sender's guard, so the order says more
                 newer = f"the newer {name_of(pair[1])} (step {pair[1].delivered_by})"
                 return [read, evolve(act, text=f"after {newer}, {act.text}")]
             return [read, act, *overtaken]

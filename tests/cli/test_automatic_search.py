@@ -381,3 +381,18 @@ def test_the_table_aligns_wide_characters_and_no_line_repeats_its_cells(everyway
     assert lines[heading + 1].split()[-2:] == ["✗", "1"]
     assert cell_len(lines[heading + 1]) == len(lines[heading])
     assert not any("also broken" in line for line in lines)
+
+
+@never
+def outage(world):
+    """Ann is down."""
+    return not world.is_up("ann")
+
+
+class Described(accounts.Transfer):
+    def promises(self):
+        return [outage]
+
+
+def test_the_description_of_a_forbidden_state_is_not_called_expected(everyway):
+    assert "  Ann is down." in everyway("check", f"{__file__}:Described", "--crashes", 1).stdout.splitlines()

@@ -428,7 +428,8 @@ def test_wrong_variants_are_not_proved(variant):
 def test_rafts_election_safety_is_proved_from_saved_lemmas(monkeypatch):
     monkeypatch.setattr(prover, "STAGES", ())
     with pytest.warns(
-        AssumptionWarning, match=r"saved lemmas, unless .*line [\d, ]+ or \d+ raises \(raft_server.py\)"
+        AssumptionWarning,
+        match=r"saved lemmas, unless line \d+ raises \(raft.py\) or line [\d, ]+ or \d+ raises \(raft_server.py\)",
     ):
         proof = assert_proved(find_target("raft"), "election safety", lemmas=HERE / "raft_lemmas.json")
     attempt = proof.promises[0].attempt
