@@ -165,6 +165,7 @@ def test_leaders_of_different_terms_may_coexist():
     safety = leader_election.election_safety
     assert answer(safety, is_leader=[True, False, True], term=[1, 2, 2]) is True
     assert answer(safety, is_leader=[True, False, True], term=[2, 2, 2]) == "A and C both lead term 2"
+    assert answer(safety, is_leader=[True, True], term=[0, (1, "B")]) is True
 
 
 @pytest.mark.parametrize("end", [{"is_leader": False}, {"term": 2}, {"kind": Kind.CRASH}])
