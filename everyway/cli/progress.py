@@ -59,7 +59,7 @@ def progress(is_wanted: bool = True) -> Iterator[ProgressCallback | None]:
 
 
 def print_growth(growth: Growth, scope: str = "", *, is_wanted: bool = True) -> None:
-    """Say on stderr, while the search goes on, that a counter seems to have no bound."""
+    """Say on stderr that a counter seems to have no bound."""
     if is_wanted:
         print_section(console(sys.stderr), "so far", [scope + describe_growth(growth)], "yellow")
 

@@ -138,3 +138,13 @@ def test_a_class_without_a_docstring_does_not_inherit_that_of_the_base_class(eve
 def test_a_protocol_with_is_final_promises_no_deadlock(everyway, odd):
     assert "no deadlock" in everyway("show", f"{odd}:Odd").stdout
     assert "no deadlock" not in everyway("show", f"{odd}:Silent").stdout
+
+
+@pytest.mark.parametrize(("guard", "is_named"), [("True", True), ("self.step < 30", False)])
+def test_an_incomplete_role_diagram_names_an_unbounded_counter(everyway, tmp_path, guard, is_named):
+    draft = tmp_path / "draft.py"
+    source = ODD.replace("self.step < 1", guard).replace("step=1", "step=self.step + 1")
+    draft.write_text(source, encoding="utf-8")
+    result = everyway("show", f"{draft}:Silent", "--diagram", str(tmp_path / "roles.gv"), "--max-states", "9")
+    assert ("field step kept growing" in result.stderr) is is_named
+    assert ("raise --max-states" in result.stdout) is not is_named

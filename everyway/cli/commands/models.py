@@ -55,17 +55,23 @@ def show(
         return
     from everyway.api.roles import role_diagram
     from everyway.cli.pictures import validate_picture_paths
+    from everyway.cli.progress import print_growth
+    from everyway.explorer.check import as_system
+    from everyway.explorer.growth_probe import GrowthWatch
 
     validate_picture_paths(PictureOptions(diagram))
     subject = subject_of(context, model)
-    roles = role_diagram(
-        subject, state_field=state_field, max_states=max_states, **environment_of(context, environment)
-    )
+    options = environment_of(context, environment)
+    roles = role_diagram(subject, state_field=state_field, max_states=max_states, **options)
     theme_name: Any = theme  # validate_options has checked it
     roles.save(diagram, theme_name)
     say(console(), f"saved {diagram}: {enumerated([machine.role for machine in roles.machines])}")
     say(console(), roles.scope, "dim")
-    if not roles.is_complete:
+    if roles.is_complete:
+        return
+    if growth := GrowthWatch().probe(as_system(subject, **options)):
+        print_growth(growth)
+    else:
         say(console(), "To search further, raise --max-states.", "dim")
 
 
