@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Mapping, MappingView, Sequence
+from collections.abc import Hashable, Mapping, MappingView, Sequence
 from enum import Enum
 from typing import Any
 
@@ -98,9 +98,17 @@ def contrast(left: Any, right: Any) -> tuple[str, str] | None:
 
     >>> contrast("1", 1), contrast([1], (1,)), contrast(1, 2)
     (("'1'", '1'), ('[1]', '(1,)'), None)
+    >>> import numpy
+    >>> contrast(numpy.int64(1), 1), contrast(numpy.zeros(2), numpy.zeros(2))
+    (None, None)
     """
     one, other = format_in_full(left), format_in_full(right)
-    if shorten_value(one) != shorten_value(other) or (left == right) is True:
+    if shorten_value(one) != shorten_value(other):
+        return None
+    equality = left == right
+    if (
+        isinstance(equality, Hashable) and equality
+    ):  # an array of answers has neither a hash nor a truth value
         return None
     if one == other:
         one, other = _format_exactly(left), _format_exactly(right)

@@ -196,7 +196,7 @@ def _handlers(
                 yield expected[0] if is_for_unused else handler.name, Finding("handler-never-ran", text)
     if has_timeouts and not timeouts_fired and system.timeouts is not Timeouts.NEVER:
         late = (
-            ": late timeouts fire only when nothing else can happen"
+            ": late timeouts fire only when nothing else can happen and their guard holds"
             if system.timeouts is Timeouts.LATE
             else ""
         )

@@ -223,7 +223,7 @@ def _conclusion(report: Report) -> str:
         report.statistics.states, f"reduced {unit}" if report.statistics.engine == "reduced" else unit
     )
     if report.is_complete:
-        states = f"all {states}"
+        states = f"only {states}" if report.statistics.states == 1 else f"all {states}"
     if report.statistics.pruned:
         states += " within the model's boundary"
     seconds = max(report.statistics.seconds, time.monotonic() - report.began)

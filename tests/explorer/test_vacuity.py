@@ -156,7 +156,7 @@ def test_timeouts_that_never_fired_are_reported():
         def tire(self):
             return None
 
-    late = "no timeout ever fired: late timeouts fire only when nothing else can happen"
+    late = "no timeout ever fired: late timeouts fire only when nothing else can happen and their guard holds"
     assert words(Patient) == [("timeouts-never-fired", late)]
     assert words(Patient, timeouts="early") == [("timeouts-never-fired", "no timeout ever fired")]
     assert words(Patient, timeouts="never") == []
