@@ -15,12 +15,13 @@ from typing import Any
 
 from attrs import evolve
 
+from everyway.inspection.places import definition_place
 from everyway.invariants.machinery.needs import Attribute, Need, Probe, has_attribute, needs_of, vacuous_if
 from everyway.invariants.machinery.property import Property, PropertyKind, always, never
 from everyway.invariants.machinery.state_constraint import apply_constraints
 from everyway.language.finding import Finding
 from everyway.language.semantics.livelocks import LookaheadLimitError
-from everyway.language.transition_system import SearchedSystem, TransitionSystem, model_of
+from everyway.language.transition_system import SearchedSystem, TransitionSystem, initial_nodes, model_of
 from everyway.language.world import World
 from everyway.support.errors import ModelError
 from everyway.support.naming import enumerated
@@ -88,16 +89,17 @@ def _probes_of(system: TransitionSystem, promises: Iterable[Property]) -> dict[P
         if promise.kind is PropertyKind.POSSIBLE or promise.predicate in exempt:
             continue
         for need in needs_of(promise):
-            for probe in _probes_for(need):
+            for probe in _probes_for(need, system):
                 if any(map(probe.applies_to, system.initial())):
                     readers.setdefault(probe, {})[promise.name] = None
     return readers
 
 
-def _probes_for(need: Need) -> list[Probe]:
+def _probes_for(need: Need, system: TransitionSystem) -> list[Probe]:
     if not isinstance(need, Attribute):
         return [need] if isinstance(need, Probe) else []
-    return [_misspelt(need.name), _never_set(evolve(need, beside=None))]
+    places = dict.fromkeys(map(definition_place, need.getters(initial_nodes(system).values())))
+    return [_misspelt(need.name), _never_set(evolve(need, beside=None), "; ".join(places))]
 
 
 @cache
@@ -122,7 +124,7 @@ def _misspelt(name: str) -> Probe:
 
 
 @cache
-def _never_set(attribute: Attribute) -> Probe:
+def _never_set(attribute: Attribute, places: str) -> Probe:
     """Return the probe that an attribute is always None, False or empty. The number 0 is a value."""
 
     def is_set(world: World) -> bool:
@@ -133,7 +135,8 @@ def _never_set(attribute: Attribute) -> Probe:
 
     blanks: dict[tuple[type, ...], str] = {(bool,): "False", (tuple,): "empty"}
     blank = blanks.get(attribute.types, "None")
-    return vacuous_if(never(is_set, name=f"`{attribute.name}` is always {blank}, on every node"))
+    claim = f"`{attribute.name}` is always {blank}, on every node"
+    return vacuous_if(never(is_set, name=f"{claim} ({places})" if places else claim))
 
 
 def _unrefuted_by_walks(system: TransitionSystem, probes: list[Probe]) -> list[Probe]:

@@ -16,6 +16,7 @@ from typing import Any
 from attrs import define, field, fields_dict
 
 from everyway.invariants.machinery.fair_runs import properties_to_evaluate
+from everyway.invariants.machinery.needs import getters_of
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.purity.determinism import PURITY_RULE, SetOrder, rebuild, set_order_was_used
 from everyway.language.purity.model_code import ModelCode
@@ -122,7 +123,8 @@ class Purity:
         self._properties = properties_to_evaluate(self._promises)
         self._slips: tuple[Finding, ...] = ()
         evaluated = [prop.predicate for prop in self._properties] + [prop.when for prop in properties]
-        self._code = ModelCode(evaluated)
+        nodes = initial_nodes(system)
+        self._code = ModelCode([*evaluated, *getters_of(self._promises, nodes.values())])
         self._system_code = system.code if isinstance(system, System) else ModelCode([type(system), system])
         watched = (
             [type(observer).observe for observer in system.initial_observers]
@@ -133,7 +135,6 @@ class Purity:
             one in self._system_code.functions for one in watched
         )
         """Whether steps depend on model code besides handlers, whose calls are all repeated anyway."""
-        nodes = initial_nodes(system)
         self._verifiers = [
             make(nodes) for make in dict.fromkeys(type(node)._verifier for node in nodes.values())
         ]

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
+from inspect import unwrap
 from pathlib import Path
 from traceback import walk_tb
 from types import FrameType
+from typing import Any
 
 from everyway.support.errors import ModelError
 
@@ -60,6 +62,12 @@ def _frames_with_source(error: BaseException) -> list[tuple[FrameType, int]]:
 def place_of(frame: FrameType, line: int | None = None) -> str:
     """Return a frame's file and line as text."""
     return f"{Path(frame.f_code.co_filename).name}, line {line or frame.f_lineno}"
+
+
+def definition_place(function: Any) -> str:
+    """Return the file and line where a function is defined, as text; empty if it is not written in Python."""
+    code = getattr(unwrap(function), "__code__", None)
+    return "" if code is None else f"{Path(code.co_filename).name}, line {code.co_firstlineno}"
 
 
 def calling_place(frame: FrameType | None) -> str:

@@ -8,7 +8,7 @@ from typing import TypeVar
 
 from attrs import fields
 
-from everyway.inspection.places import origin
+from everyway.inspection.places import definition_place, origin
 from everyway.language.node import Node, is_managed_field
 from everyway.language.observer import Observer
 from everyway.language.system import System
@@ -73,6 +73,8 @@ def _describe_absence(attribute: Attribute, nodes: list[Node]) -> str:
 
 def _describe_fields(kind: type[Node]) -> str:
     names = [field.name for field in fields(kind) if field.name != "id" and not is_managed_field(field)]
+    properties = inspect.getmembers(kind, lambda member: isinstance(member, property))
+    names += [name for name, _ in properties if not name.startswith("_") and not hasattr(Node, name)]
     return f"{kind.__name__} has {', '.join(names) or 'no fields'}"
 
 
@@ -80,13 +82,16 @@ def _require_readable(attribute: Attribute, node: Node, promise: str) -> None:
     member = getattr(type(node), attribute.name, None)
     place = f"'{promise}' cannot read {type(node).__name__}.{attribute.name}"
     if inspect.isfunction(member):
-        raise ModelError(f"{place}, which is a method. Decorate it with @property.")
+        raise ModelError(
+            f"{place}, which is a method ({definition_place(member)}). Decorate it with @property."
+        )
     try:
         if isinstance(member, property):
             member.__get__(node)  # getattr would replace an AttributeError by one about the property itself
         attribute.of(node)
     except ModelError as error:
-        raise ModelError(f"property '{promise}': {error}") from None
+        line = f" ({definition_place(member.fget)})" if isinstance(member, property) else ""
+        raise ModelError(f"property '{promise}'{line}: {error}") from None
     except Exception as error:
         raise ModelError(
             f"{place}: {type(error).__name__}: {error} ({origin(error)}).", code="raised"

@@ -7,7 +7,7 @@ probes. The prover interprets the methods of ``Attribute``, so they keep to the 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from typing import Any, TypeVar
 
 from attrs import frozen
@@ -49,6 +49,11 @@ class Attribute:
         if self.types and not isinstance(value, self.types):
             raise ModelError(f"{node.id}.{self.name} is {value!r}, but it must be {self.values}.")
         return value
+
+    def getters(self, nodes: Iterable[Node]) -> list[Callable[..., Any]]:
+        """Return the functions that compute the attribute, for those nodes in which it is a property."""
+        members = [getattr(kind, self.name, None) for kind in dict.fromkeys(map(type, nodes))]
+        return [member.fget for member in members if isinstance(member, property) and member.fget]
 
 
 @frozen
@@ -116,3 +121,11 @@ def needs_of(promise: Property) -> Iterator[Need]:
     atoms = promise.formula.atoms() if promise.kind is PropertyKind.TEMPORAL else [promise]
     for part in (*(atom.predicate for atom in atoms), promise.when, promise.refines):
         yield from getattr(part, "_needs", ())
+
+
+def getters_of(promises: Iterable[Property], nodes: Collection[Node]) -> Iterator[Callable[..., Any]]:
+    """Yield the properties of nodes through which promises read a model. They are part of the promises' code."""
+    for promise in promises:
+        for need in needs_of(promise):
+            if isinstance(need, Attribute):
+                yield from need.getters(nodes)

@@ -12,12 +12,11 @@ import re
 from collections.abc import Callable
 from enum import Enum
 from functools import lru_cache, partial
-from pathlib import Path
 from typing import Any, NoReturn, overload
 
 from attrs import field, frozen
 
-from everyway.inspection.places import origin, place_in_model
+from everyway.inspection.places import definition_place, origin, place_in_model
 from everyway.inspection.source import function_name
 from everyway.language.node import Node
 from everyway.language.purity.asserts import DiscardTest, consists_of_asserts, may_assert
@@ -277,8 +276,8 @@ def _advice(answer: Any, is_premise: bool) -> str:
 
 def _where(predicate: Predicate) -> str:
     """Return the file and line of a predicate for error messages; nothing if it has none."""
-    code = getattr(predicate, "__code__", None)
-    return f" ({Path(code.co_filename).name}, line {code.co_firstlineno})" if code is not None else ""
+    place = definition_place(predicate)
+    return f" ({place})" if place else ""
 
 
 def _as_broken(answer: Any) -> Broken:

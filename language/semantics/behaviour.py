@@ -12,14 +12,13 @@ from contextlib import contextmanager
 from enum import Enum
 from fractions import Fraction
 from functools import partial
-from pathlib import Path
 from typing import Any, NamedTuple, cast
 
 import attrs
 from attrs import evolve, frozen
 from attrs.exceptions import FrozenInstanceError
 
-from everyway.inspection.places import origin
+from everyway.inspection.places import definition_place, origin
 from everyway.language.action import Action, Kind
 from everyway.language.calls import after_step, received
 from everyway.language.code_timers import Wait
@@ -717,17 +716,14 @@ def _collect_steps(generator: Generator[object, None, object]) -> tuple[Any, ...
 
 
 def _place(invocation: Invocation, handler: Handler) -> str:
-    """Return the location for error messages: file, method and occasion."""
+    """Return the location for error messages: file, line, method and occasion."""
     occasion = invocation.occasion.value
     if invocation.envelope:
         occasion = type(invocation.envelope.message).__name__
     if invocation.state._runs():  # the handler belongs to everyway.code, not to the model
         return f"node {invocation.state.id} (on {occasion})"
-    try:
-        source = inspect.getsourcefile(type(invocation.state))
-    except (TypeError, OSError):  # a class defined in an interactive session
-        source = None
-    prefix = f"{Path(source).name}: " if source else ""
+    source = definition_place(getattr(type(invocation.state), handler.name, None))
+    prefix = f"{source}: " if source else ""
     return f"{prefix}{handler.full_name} (on {occasion}, at node {invocation.state.id})"
 
 

@@ -132,9 +132,32 @@ def test_an_attribute_that_never_has_a_value():
     lock = mutual_exclusion.HOLDS_LOCK
     promise = always(needs(lock)(lambda world: True), name="mutual exclusion")
     assert notices(store(holds_lock=property(lambda node: node.value == 1)), promise) == []
-    assert notices(store(holds_lock=property(lambda node: node.value == 2)), promise) == [
-        "'mutual exclusion' saw nothing: `holds_lock` is always False, on every node"
+    never_true = property(lambda node: node.value == 2)
+    place = f"test_needs.py, line {never_true.fget.__code__.co_firstlineno}"
+    assert notices(store(holds_lock=never_true), promise) == [
+        f"'mutual exclusion' saw nothing: `holds_lock` is always False, on every node ({place})"
     ]
+
+
+def test_a_connecting_property_is_checked_for_slips():
+    def holds_lock(node):
+        return node.value == "1"
+
+    found = notices(store(holds_lock=property(holds_lock)), mutual_exclusion.mutual_exclusion)
+    assert any("`node.value == '1'` is never true" in notice for notice in found)
+
+
+def test_a_connecting_property_must_not_depend_on_the_order_of_a_set():
+    def is_leader(node):
+        return next(iter({"primary", "backup"})) == node.id
+
+    with pytest.raises(ModelError, match="iteration over a set"):
+        check(store(is_leader=property(is_leader)), leader_election.a_leader_is_elected)
+
+
+def test_a_refusal_lists_the_properties_that_the_nodes_have():
+    with pytest.raises(ModelError, match=r"Backup has value, leads\."):
+        check(store(leads=property(bool)), leader_election.one_leader)
 
 
 def test_a_record_of_deliveries_that_a_crash_erases():

@@ -1,5 +1,6 @@
 """Every model error is reported with its location, its cause and a fix."""
 
+import re
 from enum import Enum, Flag
 
 import pytest
@@ -89,7 +90,7 @@ def complaint(method=None, kind=None, name="cast"):
 )
 def test_an_invalid_handler_result_is_reported_with_the_valid_kinds(answer, got):
     text = complaint(answer)
-    assert "test_errors.py: Odd.cast (on choice, at node P1)" in text
+    assert re.search(r"test_errors.py, line \d+: Odd.cast \(on choice, at node P1\)", text)
     assert f"{got}, but a handler returns a Step, None or an iterable of Steps" in text
     assert "self.become(" in text
 
