@@ -21,7 +21,12 @@ from everyway.language.transition_system import TransitionSystem
 from everyway.support.naming import counted, enumerated, hyphenated, spaced
 
 from .implicit import is_implicit
-from .slips import misspelt_declarations, unknown_promises_in_assumptions, unread_settings
+from .slips import (
+    misspelt_declarations,
+    undecorated_handlers,
+    unknown_promises_in_assumptions,
+    unread_settings,
+)
 from .statistics import Statistics
 from .unused_names import declared_unused
 
@@ -78,6 +83,7 @@ def vacuity(
         *_assumptions(system, statistics, applied_rules),
         *unused_promises(system, properties),
         *misspelt_declarations(system),
+        *undecorated_handlers(system),
         *unread_settings(system),
         *unknown_promises_in_assumptions(system, properties),
         *_premises(statistics, properties),

@@ -205,6 +205,10 @@ def _require_property(given: Any) -> Property:
         name = getattr(given, "__name__", repr(given))
         if isinstance(given, ModuleType):
             raise UsageError(f"{name} is a module. List its promises: *{name.rpartition('.')[2]}.promises.")
+        if isinstance(given, list | tuple) and any(isinstance(item, Property) for item in given):
+            raise UsageError(
+                "the list of promises contains another list. Unpack it with *, as in [*module.promises]."
+            )
         if (maker := getattr(given, "__qualname__", "").partition(".<")[0]) in ("leads_to", "until"):
             raise UsageError(f"{maker} lacks its second predicate. Write {maker}(p, q).")
         raise UsageError(

@@ -9,11 +9,13 @@ expression (``expressions.py``), a field's annotation, or what the model's code 
 
 from .assumptions import SLIP, unknown_promises_in_assumptions
 from .misspellings import misspelt_declarations
+from .undecorated import undecorated_handlers
 from .unread_settings import unread_settings
 
 __all__ = [
     "SLIP",
     "misspelt_declarations",
+    "undecorated_handlers",
     "unknown_promises_in_assumptions",
     "unread_settings",
 ]

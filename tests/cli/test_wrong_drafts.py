@@ -177,3 +177,58 @@ def test_a_reason_with_a_large_value_is_abbreviated(report):
 def test_a_field_that_is_not_reset_shows_in_the_choice_that_it_disables(report):
     source = DRAFT.replace("return all(", "return world['lock'].token > 42 and all(")
     assert 'ask ends disabled: self.state == "idle" is false: done == idle' in report(source)
+
+
+UNDECORATED = DRAFT.replace(
+    "@possible", "    def expire(self):\n        return self.become(holder=None)\n\n@possible"
+)
+
+
+def test_a_handler_without_its_decorator_is_named(report):
+    assert "draft.py, line 39: expire builds a step, but never runs" in report(UNDECORATED, "--strict")
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        UNDECORATED.replace("expire", "_expire"),
+        UNDECORATED.replace("self.become(holder=None)", "self.expire()", 1),
+        UNDECORATED.replace("self.become(holder=None)", "getattr(self, 'EXPIRE'.lower())()", 1),
+        UNDECORATED + "class Lease(Lock):\n    run_out = timeout(lambda self: self.expire())\n",
+    ],
+    ids=["private", "called", "looked up", "used by a variant"],
+)
+def test_a_helper_that_builds_a_step_is_no_handler(report, source):
+    assert "notice" not in report(source, "--strict", exit_code=0)
+
+
+def test_a_nested_list_of_promises_gets_the_remedy(tmp_path, everyway):
+    (tmp_path / "draft.py").write_text(DRAFT.replace("[served]", "[(served,)]"))
+    result = everyway("check", str(tmp_path / "draft.py"))
+    assert result.exit_code == 2
+    assert "contains another list. Unpack it with *" in result.stderr
+
+
+LAMP = """\
+from everyway import *
+
+class Lamp(Shared):
+    def variables(self):
+        return {"level": 0}
+
+    @action
+    def dim(self, now):
+        now.level = 0
+
+    def brighten(self, now):
+        now.level += 1
+
+    def promises(self):
+        return [always(lambda now: now.level < 2, name="dark")]
+"""
+
+
+def test_an_action_without_its_decorator_is_named(tmp_path):
+    (tmp_path / "lamp.py").write_text(LAMP)
+    with pytest.warns(NoticeWarning, match=r"line 11: brighten builds a step, but never runs.*@action"):
+        assert_holds(load_module(tmp_path / "lamp.py").Lamp())
