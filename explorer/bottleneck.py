@@ -1,7 +1,7 @@
 """Explains a slow search: names the part of the state that takes very many values, and says what to do.
 
 The table engine calls the model for each value of a part, and looks up everything else. So it is slow when a part has
-nearly as many values as there are states. The same holds for the values that a promise reads.
+nearly as many values as there are states. The same holds for the values that a promise or an action reads.
 """
 
 from __future__ import annotations
@@ -32,6 +32,7 @@ SPLIT_VARIABLE = "declare one variable for each element or key, as in each(keys,
 RESET_FIELDS = "reset fields that are no longer needed, or use smaller parameters"
 BOUND_MESSAGES = "limit the messages in flight with within_boundary, or send fewer kinds of them"
 READ_LESS = "test fields with few values first, use @every for one node at a time, or select others with -p"
+PICK_FIRST = "read fewer variables in one step; pick from all options first, and then test the one picked"
 RESTRICT_PARTITIONS = "name the nodes that may be cut off, as in --partitions 1:NAME"
 
 
@@ -67,6 +68,13 @@ def diagnose_promise(name: str, evaluations: int, states: int, entries: int) -> 
     if evaluations < max(MIN_VALUES, states / MAX_STATES_PER_EVALUATION, MIN_EVALUATIONS_PER_ENTRY * entries):
         return None
     return Bottleneck(f"what '{name}' reads", evaluations, (), READ_LESS)
+
+
+def diagnose_action(name: str, calls: int, states: int) -> Bottleneck | None:
+    """Return an action as the bottleneck, if it reads so much that few states share a call."""
+    if calls < max(MIN_VALUES, states / MAX_STATES_PER_EVALUATION):
+        return None
+    return Bottleneck(f"what the action {name} reads", calls, (), PICK_FIRST)
 
 
 def diagnose(part: str, count: int, sample: Sequence[Any], *, is_variable: bool) -> Bottleneck:

@@ -113,8 +113,9 @@ class BoundedSearch(Explored):
         """
         if not self.stopped_by and self._stop_when_decided and self._is_decided():
             self.stopped_by = StopReason.DECIDED
+        self.statistics.has_violation = bool(self.found) and self._has_counterexample()
         is_large = self.statistics.states >= self._max_states_with_violation
-        if not self.stopped_by and is_large and self._has_counterexample():
+        if not self.stopped_by and is_large and self.statistics.has_violation:
             self.stopped_by = StopReason.DECIDED
         if not self.stopped_by:
             self.time_limit.stop_for_reserve(self._has_counterexample)

@@ -113,6 +113,8 @@ class Statistics:
     """The part of the state whose many values make the search slow, if there is one and the engine knows."""
     attempts: tuple[EngineAttempt, ...] = field(default=(), eq=False, repr=False)
     """The engines that the portfolio tried, in order."""
+    has_violation: bool = field(default=False, eq=False, repr=False)
+    """For progress reports: whether the running search has found a violation, which is not yet confirmed."""
 
     def count(self, action: Any, times: int = 1) -> None:
         """Count a step taken ``times`` times."""

@@ -19,7 +19,7 @@ from .summary import print_section
 from .terminal import console
 
 ADVICE_SECONDS = 2.0
-"""A search that has run this long also shows its bottleneck."""
+"""A search that has run this long also shows that it has a violation, or else its bottleneck."""
 
 
 class ShowStatus(Protocol):
@@ -73,5 +73,12 @@ def _show_search(show: ShowStatus, statistics: Statistics, frontier: int) -> Non
         counts, where = f"at least {counted(statistics.states, 'state')}", "decision diagrams"
     if statistics.memory:
         where += f" · {format_size(statistics.memory)}"
-    has_advice = statistics.bottleneck and statistics.seconds >= ADVICE_SECONDS
-    show(f"{counts} · {where}", advice=str(statistics.bottleneck) if has_advice else "")
+    show(f"{counts} · {where}", advice=_advice(statistics))
+
+
+def _advice(statistics: Statistics) -> str:
+    if statistics.seconds < ADVICE_SECONDS:
+        return ""
+    if statistics.has_violation and not statistics.engine:  # the other engines need time to produce a run
+        return "a violation has been found; Ctrl-C ends the search and shows its run"
+    return str(statistics.bottleneck or "")

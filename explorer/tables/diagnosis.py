@@ -6,7 +6,14 @@ from typing import TYPE_CHECKING
 
 from attrs import evolve
 
-from everyway.explorer.bottleneck import MIN_VALUES, Bottleneck, diagnose, diagnose_promise, is_bottleneck
+from everyway.explorer.bottleneck import (
+    MIN_VALUES,
+    Bottleneck,
+    diagnose,
+    diagnose_action,
+    diagnose_promise,
+    is_bottleneck,
+)
 
 from .parts import NodeValue
 from .properties import PropertyTables
@@ -17,7 +24,7 @@ if TYPE_CHECKING:
 
 
 class BottleneckFinder:
-    """Finds the promise with the most evaluations, or the part with the most values."""
+    """Finds the promise or action with the most calls, or the part with the most values."""
 
     def __init__(self, tables: ProtocolTables | SharedTables, properties: PropertyTables) -> None:
         self._properties = properties
@@ -26,7 +33,13 @@ class BottleneckFinder:
 
     def find(self, states: int) -> Bottleneck | None:
         """Return the bottleneck of the search, if it has one after this many states."""
-        return self._slow_promise(states) or self._large_part(states)
+        return self._slow_promise(states) or self._large_part(states) or self._slow_action(states)
+
+    def _slow_action(self, states: int) -> Bottleneck | None:
+        if isinstance(self._tables, ProtocolTables) or not self._tables.calls:
+            return None
+        [(name, calls)] = self._tables.calls.most_common(1)
+        return diagnose_action(name, calls, states)
 
     def _slow_promise(self, states: int) -> Bottleneck | None:
         cached = self._properties.most_evaluated()

@@ -8,8 +8,8 @@ import pytest
 from attrs import evolve, frozen
 from counters import Counter, Number, Pair
 
-from everyway import Limits, Map, Node, Protocol, System, check, choice
-from everyway.cli.progress import ADVICE_SECONDS, progress
+from everyway import Limits, Map, Node, Protocol, Shared, System, action, always, check, choice, each
+from everyway.cli.progress import ADVICE_SECONDS, _advice, progress
 from everyway.explorer import Statistics, bottleneck
 from everyway.explorer.bottleneck import Bottleneck, diagnose
 from everyway.explorer.tables.search import TableSearch
@@ -123,3 +123,37 @@ def test_progress_shows_the_bottleneck_after_a_while(monkeypatch, seconds, is_sh
     with progress() as show:
         show(evolve(statistics, seconds=seconds), 1)
     assert shown[1:] == ["the search is slow because of 5,000 distinct values of log: limit it"] * is_shown
+
+
+class Lamps(Shared):
+    def variables(self):
+        return {"level": each(range(7), 0)}
+
+    @action
+    def brighten(self, now):
+        now.level[now.pick(lamp for lamp in range(7) if now.level[lamp] < 2)] += 1
+
+
+class PickedLamps(Lamps):
+    @action
+    def brighten(self, now):
+        lamp = now.pick(range(7))
+        if now.level[lamp] < 2:
+            now.level[lamp] += 1
+
+
+def test_an_action_that_reads_everything_is_named_and_the_advice_helps():
+    slow, fast = (TableSearch(model, []).run().statistics for model in (Lamps(), PickedLamps()))
+    assert slow.states == fast.states == 3**7
+    assert (slow.bottleneck.part, slow.bottleneck.advice) == (
+        "what the action brighten reads",
+        bottleneck.PICK_FIRST,
+    )
+    assert fast.bottleneck is None
+
+
+@pytest.mark.parametrize(("limit", "is_violated"), [(1, True), (2, False)])
+def test_the_progress_line_tells_of_a_violation(limit, is_violated):
+    dim = always(lambda now: now.level[0] <= limit, name="dim")
+    statistics = TableSearch(PickedLamps(), [dim]).run().statistics
+    assert ("Ctrl-C" in _advice(evolve(statistics, seconds=ADVICE_SECONDS))) is is_violated
