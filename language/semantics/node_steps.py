@@ -70,7 +70,9 @@ def _drops(system: Configuration, world: World) -> Iterator[tuple[Action, World]
         if is_up or not system.may_strike("restarts", name):
             continue
         for envelope in world.mailboxes[system.roster.position[name]].deliverable():
-            if world.can_reach(envelope.sender, name) and not system.is_kept(envelope):
+            # An answer travels on the link of its request, so this mailbox also holds answers to other nodes.
+            is_here = envelope.to == name and world.can_reach(envelope.sender, name)
+            if is_here and not system.is_kept(envelope):
                 rest = system.link(world, *envelope.ends).lost(envelope)[0]
                 action = Action(Kind.DROP, envelope=envelope)
                 yield with_observation(system, world, action, with_link(system, world, *envelope.ends, rest))

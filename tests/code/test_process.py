@@ -27,6 +27,7 @@ from everyway import (
 )
 from everyway.code import client, no_mistakes, process, service, worker
 from everyway.explorer import Exploration
+from everyway.language.action import Kind
 
 
 async def order(agent):
@@ -134,6 +135,12 @@ def test_the_engines_agree_on_code(faults):
     )
     assert (fast.states, fast.action_counts) == (plain.states, plain.action_counts)
     assert fast.states > 100
+
+
+def test_an_answer_in_flight_is_not_dropped_when_its_sender_crashes():
+    system = System(Trade((order,), (sell_one,)), Faults(crashes=at_most(1, "agent"), restarts=1))
+    actions = [action for world in Exploration(system, []).run().states for action, _ in system.steps(world)]
+    assert {action.envelope.to for action in actions if action.kind is Kind.DROP} == {"agent"}
 
 
 def test_gather_makes_concurrent_calls_and_matches_their_answers():
