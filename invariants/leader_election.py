@@ -13,7 +13,7 @@ from typing import Any
 from everyway.language.action import Kind
 from everyway.language.observer import Event
 from everyway.language.world import World
-from everyway.support.naming import enumerated, order_key
+from everyway.support.naming import enumerated
 
 from .consistency.observers import EverSeen
 from .machinery.needs import Attribute, Observed, has_attribute, needs, two_nodes_with
@@ -54,12 +54,10 @@ def one_leader_per_term(elected: Iterable[tuple[Any, str]], verb: str = "led") -
     by_term: dict[Any, set[str]] = {}
     for term, leader in elected:
         by_term.setdefault(term, set()).add(leader)
-    contested = [term for term, names in by_term.items() if len(names) > 1]
-    if not contested:
-        return True
-    term = min(contested, key=order_key)  # terms may have different types
-    names = sorted(by_term[term])
-    return broken(f"{' and '.join(names)} both {verb} term {term}", names)
+    for term, names in sorted(by_term.items(), key=str):  # terms may have different types
+        if len(names) > 1:
+            return broken(f"{' and '.join(sorted(names))} both {verb} term {term}", sorted(names))
+    return True
 
 
 @always
