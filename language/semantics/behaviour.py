@@ -673,16 +673,16 @@ def _steps_of(
     except PlacedError:
         raise
     except EverywayError as error:
-        raise ModelError(f"{_place(invocation, handler)}: {error}", code=error.code) from error
+        raise ModelError(f"{_place(invocation, handler, error)}: {error}", code=error.code) from error
     except FrozenInstanceError as error:
         raise ModelError(
-            f"{_place(invocation, handler)} assigns to a field of a frozen object.\n"
+            f"{_place(invocation, handler, error)} assigns to a field of a frozen object.\n"
             f"States and messages never change: return self.become(field=value) instead of self.field = value.",
             code="assignment",
         ) from error
     except Exception as error:
         raise ModelError(
-            f"{_place(invocation, handler)} raised {describe_exception(error)} ({origin(error)}), "
+            f"{_describe_call(invocation, handler)} raised {describe_exception(error)} ({origin(error)}), "
             f"in the state {invocation.state!r}.",
             code="raised",
         ) from error
@@ -715,16 +715,22 @@ def _collect_steps(generator: Generator[object, None, object]) -> tuple[Any, ...
             return tuple(steps)
 
 
-def _place(invocation: Invocation, handler: Handler) -> str:
-    """Return the location for error messages: file, line, method and occasion."""
+def _place(invocation: Invocation, handler: Handler, error: Exception | None = None) -> str:
+    """Return the location for error messages, with the line of an exception, or else that of the handler."""
+    call = _describe_call(invocation, handler)
+    if invocation.state._runs():
+        return call
+    line = origin(error) if error else definition_place(getattr(type(invocation.state), handler.name, None))
+    return f"{line}: {call}" if line else call
+
+
+def _describe_call(invocation: Invocation, handler: Handler) -> str:
     occasion = invocation.occasion.value
     if invocation.envelope:
         occasion = type(invocation.envelope.message).__name__
     if invocation.state._runs():  # the handler belongs to everyway.code, not to the model
         return f"node {invocation.state.id} (on {occasion})"
-    source = definition_place(getattr(type(invocation.state), handler.name, None))
-    prefix = f"{source}: " if source else ""
-    return f"{prefix}{handler.full_name} (on {occasion}, at node {invocation.state.id})"
+    return f"{handler.full_name} (on {occasion}, at node {invocation.state.id})"
 
 
 def check_hashable(value: Any, place: Callable[[], str]) -> None:

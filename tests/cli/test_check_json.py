@@ -31,6 +31,7 @@ FINDERS = (
     "slips/misspellings.py",
     "slips/assumptions.py",
     "slips/detection.py",
+    "slips/undecorated.py",
     "../everyway/api/check.py",
     "../invariants/machinery/unused.py",
     "../language/finding.py",

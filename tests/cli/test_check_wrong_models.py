@@ -72,10 +72,10 @@ WRONG = {
 
 CODES = {
     "raises": ("raised", 25),
-    "assigns": ("assignment", 23),
+    "assigns": ("assignment", 25),
     "returns nonsense": ("no-step", 23),
     "unhashable": ("mutable-value", 23),
-    "unknown field": ("unknown-field", 23),
+    "unknown field": ("unknown-field", 25),
     "unknown node": ("unknown-node", 23),
     "promise raises": ("unknown-node", 31),
     "promise returns nonsense": ("model", 28),
