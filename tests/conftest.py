@@ -2,14 +2,23 @@
 
 import gc
 import os
+import signal
 from pathlib import Path
 
 import pytest
-from random_cases import ignore_source_constants
+from random_cases import ignore_source_constants, mark_unsampled_cases
 
 ignore_source_constants()
 # By default, the collector scans thousands of tests and their modules again and again.
 gc.set_threshold(100_000)
+# A shell starts background jobs with SIGINT ignored. The tests of Ctrl-C, and their subprocesses, would inherit that.
+if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+
+
+@pytest.hookimpl(tryfirst=True)  # before -m selects by marks
+def pytest_collection_modifyitems(items):
+    mark_unsampled_cases(items)
 
 
 @pytest.fixture(autouse=True, scope="module")

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import random
+from collections import defaultdict
 from collections.abc import Callable
 from inspect import Parameter, Signature, signature
 from typing import Any
@@ -13,6 +15,23 @@ from hypothesis.strategies import SearchStrategy
 
 CAMPAIGN = (pytest.mark.slow, pytest.mark.campaign)
 """The marks of cases that only ``.ci/run campaigns`` runs. Leave a sample of each test without them."""
+
+
+def mark_unsampled_cases(items: list[pytest.Item]) -> None:
+    """Leave all but a seeded sample of the cases of each ``@pytest.mark.sampled(count)`` test to the campaign.
+
+    A case that is not marked ``slow`` always runs.
+    """
+    cases = defaultdict(list)
+    for item in items:
+        mark = item.get_closest_marker("sampled")
+        if mark and item.get_closest_marker("slow") and not item.get_closest_marker("campaign"):
+            cases[item.nodeid.partition("[")[0], mark.args[0]].append(item)
+    for (_, count), own in cases.items():
+        # Each case has its own rank, so a new case changes at most one member of the sample.
+        own.sort(key=lambda item: random.Random(item.name).random())
+        for item in own[count:]:
+            item.add_marker(pytest.mark.campaign)
 
 
 def ignore_source_constants() -> None:

@@ -21,7 +21,7 @@ jobs:
           - readme_check readme_test install lint workflow types documentation lowest_versions python_versions wheel
           - install manual_tests
           - install oracle_tests sanitizers
-          - install live_tests newest_servers valkey
+          - install live_tests
           - install other_tests
     runs-on: ubuntu-latest
     timeout-minutes: 30

@@ -217,6 +217,7 @@ def test_the_initial_answer_fails_and_the_solution_passes(name: str, tmp_path: P
     assert judge(exercise(name), written(name, SOLUTIONS[name], tmp_path)).is_solved
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.slow
 @pytest.mark.parametrize("name", WRONG)
 def test_wrong_answers_are_caught_with_a_hint(name: str, tmp_path: Path) -> None:

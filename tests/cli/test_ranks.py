@@ -64,6 +64,7 @@ def test_only_rank_zero_prints(run):
     assert (refused.returncode, refused.stderr.count("needs explicit bounds")) == (2, 1)
 
 
+@pytest.mark.campaign
 def test_a_search_resumes_on_any_number_of_ranks_after_one_died(run, monkeypatch):
     monkeypatch.setenv("MISHAP", "dies")
     died = run("check counters.py --crashes 0 --on mpi:2 --checkpoint kept")

@@ -213,6 +213,7 @@ def test_an_actor_that_waits_for_ever_in_psycopg_is_stuck(live, monkeypatch):
     assert_notices(live.explore({"a": lambda: listen(5)}), "holds")
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("lock", [fcntl.flock, fcntl.lockf])
 def test_file_locks_are_steps(live, tmp_path, lock):
     def locked(mode):
@@ -484,6 +485,7 @@ def test_a_random_choice_is_named_and_a_random_id_is_not(live):
     assert_notices(explore(lambda: f"{random.getrandbits(64)} {uuid.uuid4()}"), "holds")
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("make_id", "is_named"),
     [
@@ -569,6 +571,7 @@ def test_an_application_behind_a_service_is_named(live):
 UPSERT = "INSERT INTO account VALUES ({}, 7), ({}, 7) ON CONFLICT (id) DO UPDATE SET cents = 7"
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(
     ("first", "second", "is_named"),
     [

@@ -132,6 +132,7 @@ def test_binary_values_are_shown_as_text(live):
     )
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 @pytest.mark.skipif(not (shutil.which("node") and shutil.which("npm")), reason="needs node and npm")
 def test_node_postgres(live, tmp_path):

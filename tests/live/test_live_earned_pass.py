@@ -161,6 +161,7 @@ def test_an_outcome_that_never_repeats_does_not_withdraw_the_pass(live):
     assert (report.outcome, report.audited) == (Outcome.HOLDS, 1)
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_the_audit_takes_a_tenth_of_the_work(live):
     actors = dict.fromkeys("ab", lambda: [increment() for _ in range(3)])
@@ -169,6 +170,7 @@ def test_the_audit_takes_a_tenth_of_the_work(live):
     assert live.verify(actors, cache=False, reduce=False, on=1).audited == 0
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_a_poller_by_timestamp_misses_a_late_commit(live):
     sql("CREATE TABLE event (name text, at timestamptz DEFAULT now())")

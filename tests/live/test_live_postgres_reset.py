@@ -16,6 +16,7 @@ CREATE TRIGGER added AFTER INSERT OR TRUNCATE ON tenant EXECUTE FUNCTION add_sch
 HAS_SCHEMA = "SELECT to_regnamespace('new') IS NOT NULL"
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "is_changed"),

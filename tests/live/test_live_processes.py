@@ -181,6 +181,7 @@ def test_actors_can_use_an_entered_test_client(live, client, path):
     assert (visit(), balance()) == (200, 3)
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_celerys_default_worker_runs_a_task_once(live):
     celery = pytest.importorskip("celery")

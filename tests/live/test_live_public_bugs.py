@@ -9,6 +9,7 @@ import live_support  # noqa: F401  # skips this module without the servers
 import pytest
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("release", "expected"),

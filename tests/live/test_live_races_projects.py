@@ -258,6 +258,7 @@ def tickets(tmp_path_factory):
     return hunt(tmp_path_factory, "flask_tickets")
 
 
+@pytest.mark.campaign
 def test_limits_tokens_and_features_of_postgres(tickets):
     assert [found[:2] for found in findings(tickets)] == [
         ("duplicate", "POST /racy/day/<int:lock> + POST /racy/day/<int:lock>"),
@@ -280,6 +281,7 @@ def test_limits_tokens_and_features_of_postgres(tickets):
     ]
 
 
+@pytest.mark.campaign
 def test_a_race_that_everyway_cannot_run_is_counted_in_the_last_line(tickets):
     assert tickets.output.splitlines()[-1].startswith("19 passed, 10 race findings, 3 not raced in ")
     assert "10 new findings, but everyway could not run 3 races." in tickets.output
@@ -308,6 +310,7 @@ def test_a_test_that_fails_only_on_postgres_is_named_with_the_option(club):
     assert "--races-keep-sqlite turns that off.\n1 test fails only because of this switch" in club.output
 
 
+@pytest.mark.campaign
 def test_each_direct_call_of_a_view_is_raced_or_counted(tmp_path_factory):
     for module in ("pytest_django", "rest_framework"):
         pytest.importorskip(module)
@@ -359,6 +362,7 @@ def test_superusers_are_named_exactly_if_a_table_has_row_level_security(tmp_path
     assert ("superuser" in text, "log in as a superuser (owner)," in text) == (has_policy, has_policy)
 
 
+@pytest.mark.campaign
 def test_a_remedy_fits_the_rows_the_serial_orders_and_the_code(tmp_path_factory):
     pytest.importorskip("flask")
     run = hunt(tmp_path_factory, "flask_remedies")

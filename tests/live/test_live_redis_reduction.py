@@ -83,12 +83,14 @@ TRAPS = {
 }
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.slow
 @pytest.mark.parametrize("name", TRAPS)
 def test_dependencies_that_declared_keys_miss(live, name):
     assert len(compare(live, TRAPS[name])) > 1
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
 def test_random_programs(live, seed):

@@ -41,6 +41,8 @@ def is_not_counted_twice():
     return connect_redis().get("n") != b"2"
 
 
+@pytest.mark.slow
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("actor", [count, count_after_a_read])
 @pytest.mark.parametrize(
     ("faults", "repeated", "check"),

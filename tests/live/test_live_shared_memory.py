@@ -108,6 +108,8 @@ class Mailer:
         return len(self.sent)
 
 
+@pytest.mark.slow
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("is_filled", [False, True])
 @pytest.mark.parametrize("cache", [functools.cache, functools.lru_cache])
 def test_the_result_of_a_cached_function(live, cache, is_filled):

@@ -63,6 +63,8 @@ def test_sync_to_async_works_after_the_test_has_used_it(live):
     assert outcomes(live, {"a": lambda: sync_to_async(send)(), "b": send}, mails) == [2]
 
 
+@pytest.mark.slow
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("kind", [queue.Queue, queue.SimpleQueue])
 @pytest.mark.parametrize("waits", [False, True])
 def test_a_queue_that_a_thread_of_the_test_consumes_is_refused(live, kind, waits):

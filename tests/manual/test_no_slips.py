@@ -26,6 +26,7 @@ FILES = [
 ]
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.slow
 @pytest.mark.parametrize("name", [*PAGES, *FILES])
 def test_the_promises_have_no_slips(name, tmp_path, monkeypatch):

@@ -25,6 +25,7 @@ MACHINERY = tuple(
 """Modules that are not model code."""
 
 
+@pytest.mark.sampled(8)
 @pytest.mark.slow
 @pytest.mark.parametrize("name", PLACES)
 def test_a_model_and_its_variants_are_pure(name, monkeypatch):

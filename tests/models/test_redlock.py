@@ -1,6 +1,7 @@
 """Redlock's assumptions about clocks, pauses and disks, and what happens without them."""
 
 import pytest
+from random_cases import CAMPAIGN
 
 from everyway import Faults, Outcome, Timeouts, Timing, at_most, check
 from everyway.models.redlock import Redlock, mutual_exclusion, nobody_gets_it, the_lock_is_free
@@ -24,7 +25,7 @@ def test_mutual_exclusion_holds_with_accurate_clocks_and_no_crashes():
     assert report.statistics.states == 98_339
 
 
-@pytest.mark.parametrize("servers", [1, pytest.param(3, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("servers", [1, pytest.param(3, marks=CAMPAIGN)])
 def test_a_grant_that_outlasts_the_validity_time_is_not_counted(servers):
     assert length(Redlock(servers=servers), partitions=1) is None
     assert length(VARIANTS["no-elapsed-check"](servers=servers), partitions=1) == {1: 11, 3: 15}[servers]
@@ -94,6 +95,7 @@ def test_an_unchecked_delete_frees_another_clients_lock():
     assert length(VARIANTS["delete-any"](clients=2)) is None
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_three_clients_can_split_the_servers_between_them():
     assert length(Redlock(clients=3), nobody_gets_it) == 18

@@ -160,6 +160,8 @@ def test_the_effects_of_a_step_explain_how_the_world_changes(kind):
                 assert before.is_up(action.node) or effects.starts_node
 
 
+@pytest.mark.slow
+@pytest.mark.sampled(20)
 @every_fault
 @pytest.mark.parametrize(
     "options",

@@ -117,6 +117,7 @@ FAULTY_VARIANTS = [
 ]
 
 
+@pytest.mark.sampled(5)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("bridge", "model", "variant", "parameters", "faults", "length"),

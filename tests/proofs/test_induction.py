@@ -105,6 +105,7 @@ def test_every_action_is_enabled_in_some_state(name):
 FIRST_OF_EACH = dict(reversed(REFUTED))
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize(
     ("name", "variant"),
     [

@@ -401,6 +401,7 @@ def test_assert_proved_raises_with_the_counterexample():
         assert_proved(Party, false)
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "promises"),
@@ -446,6 +447,7 @@ def test_paxos_agrees_with_the_supplied_hints(monkeypatch):
     )
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_the_hints_of_paxos_do_not_prove_a_wrong_variant(monkeypatch):
     monkeypatch.setattr(prover, "STAGES", ())

@@ -134,6 +134,7 @@ def test_verdicts_and_shortest_lengths_are_those_of_the_reference(network: str) 
     assert set(outcomes) == {Outcome.HOLDS, Outcome.VIOLATED}
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_what_is_proved_holds_in_every_state() -> None:
     rng = random.Random(5)

@@ -46,6 +46,7 @@ def test_a_counterexample_is_ready_after_the_first_stage():
     assert list(dict.fromkeys(stages))[:2] == ["single faults", "all faults at once"]
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_a_cell_is_tried_after_a_smaller_one_has_needed_a_second_try(monkeypatch):
     def table_stages(self):
