@@ -23,7 +23,7 @@ from .decide import AuditLevel, Decision, decide
 from .engine import Explored
 from .portfolio import PORTFOLIO
 from .purity import Purity
-from .slips import misspelt_declarations, undecorated_handlers, unread_settings
+from .slips import ineffective_declarations
 from .verdict import Outcome
 
 MAX_STATES = 2_000
@@ -46,7 +46,7 @@ def admit(
     check = Check(
         system, [promise], limits=Limits(max_states=MAX_STATES, max_seconds=seconds), symmetry=False
     )
-    findings = [*misspelt_declarations(system), *undecorated_handlers(system), *unread_settings(system)]
+    findings = ineffective_declarations(system)
     if Purity(system, [promise]).has_user_code:
         findings += _search(check, AuditLevel.FULL).audit.findings
     if promise.when is not None:

@@ -32,6 +32,7 @@ from .disagreement import impure_property
 from .implicit import is_implicit
 from .satisfied_by_fault import find_satisfied_by_fault
 from .search import Step
+from .slips import find_ineffective_code
 from .tables.action_cache import ActionCache
 from .vacuity import Finding
 
@@ -188,13 +189,16 @@ class Purity:
                 verify()
 
     def findings(self) -> tuple[Finding, ...]:
-        """Return the slips in the promises, and a finding if some functions could not be instrumented."""
+        """Return the slips in the code, and a finding if some functions could not be instrumented."""
+        runs_production_code = any(node._runs() for node in initial_nodes(self._system).values())
+        of_model = () if runs_production_code else self._system_code.functions
+        slips = (*self._slips, *find_ineffective_code(of_model, self._code.functions))
         names = [name for code in (self._system_code, self._code) for name in code.functions_without_source()]
         if not names:
-            return self._slips
+            return slips
         shown = names if len(names) <= MAX_LISTED else [*names[:MAX_LISTED], "others"]
         return (
-            *self._slips,
+            *slips,
             Finding(
                 "source-not-found",
                 f"{enumerated(shown)} could not be checked for dependence on set order, for lack of a source file "

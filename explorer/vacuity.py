@@ -21,12 +21,7 @@ from everyway.language.transition_system import TransitionSystem
 from everyway.support.naming import counted, enumerated, hyphenated, spaced
 
 from .implicit import is_implicit
-from .slips import (
-    misspelt_declarations,
-    undecorated_handlers,
-    unknown_promises_in_assumptions,
-    unread_settings,
-)
+from .slips import ineffective_declarations, unknown_promises_in_assumptions
 from .statistics import Statistics
 from .unused_names import declared_unused
 
@@ -81,10 +76,7 @@ def vacuity(
         applied_rules = system.applied_rules if isinstance(system, System) else ()
     found = [
         *_assumptions(system, statistics, applied_rules),
-        *unused_promises(system, properties),
-        *misspelt_declarations(system),
-        *undecorated_handlers(system),
-        *unread_settings(system),
+        *static_notices(system, properties),
         *unknown_promises_in_assumptions(system, properties),
         *_premises(statistics, properties),
     ]
@@ -99,11 +91,18 @@ def vacuity(
         found += [
             *(_mark_if_unused(expected, *found) for found in _messages(system, statistics)),
             *(_mark_if_unused(expected, *found) for found in _handlers(system, statistics, expected)),
-            *_exemptions_as_fields(system),
             *_faults(system, statistics, is_complete=is_complete and not statistics.pruned),
             *dict.fromkeys(one for node in system.start.values() for one in node._findings(system.start)),
         ]
     return tuple(found)
+
+
+def static_notices(system: TransitionSystem, properties: Sequence[Property]) -> list[Finding]:
+    """Return the notices that do not depend on a search, and so hold even if none was complete."""
+    found = [*unused_promises(system, properties), *ineffective_declarations(system)]
+    if isinstance(system, System):
+        found += _exemptions_as_fields(system)
+    return found
 
 
 def _premises(statistics: Statistics, properties: Sequence[Property]) -> Iterator[Finding]:

@@ -35,7 +35,10 @@ def promised(system: TransitionSystem) -> Sequence[Property]:
     if not hasattr(owner, "promises"):
         return []
     try:
-        return [_require_property(one) for one in _as_list(call_declaration(owner, "promises"))]
+        listed = call_declaration(owner, "promises")
+        if listed is None:
+            raise UsageError("it returned None. Return the list of promises.")
+        return [_require_property(one) for one in _as_list(listed)]
     except UsageError as error:
         raise ModelError(f"{type(owner).__name__}.promises: {error}") from None
 

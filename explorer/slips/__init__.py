@@ -8,14 +8,13 @@ expression (``expressions.py``), a field's annotation, or what the model's code 
 """
 
 from .assumptions import SLIP, unknown_promises_in_assumptions
-from .misspellings import misspelt_declarations
-from .undecorated import undecorated_handlers
-from .unread_settings import unread_settings
+from .declarations import ineffective_declarations
+from .ineffective_code import INEFFECTIVE_CODE, find_ineffective_code
 
 __all__ = [
+    "INEFFECTIVE_CODE",
     "SLIP",
-    "misspelt_declarations",
-    "undecorated_handlers",
+    "find_ineffective_code",
+    "ineffective_declarations",
     "unknown_promises_in_assumptions",
-    "unread_settings",
 ]

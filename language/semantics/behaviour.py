@@ -721,7 +721,8 @@ def _place(invocation: Invocation, handler: Handler, error: Exception | None = N
     if invocation.state._runs():
         return call
     line = origin(error) if error else definition_place(getattr(type(invocation.state), handler.name, None))
-    return f"{line}: {call}" if line else call
+    is_in_message = error is not None and line in str(error)
+    return f"{line}: {call}" if line and not is_in_message else call
 
 
 def _describe_call(invocation: Invocation, handler: Handler) -> str:

@@ -31,6 +31,7 @@ FINDERS = (
     "slips/misspellings.py",
     "slips/assumptions.py",
     "slips/detection.py",
+    "slips/ineffective_code.py",
     "slips/undecorated.py",
     "../everyway/api/check.py",
     "../invariants/machinery/unused.py",
@@ -42,6 +43,7 @@ def test_every_code_of_a_finding_is_documented():
     explorer = DOCUMENT.parents[2] / "explorer"
     source = "".join((explorer / name).read_text(encoding="utf-8") for name in FINDERS)
     constants = "DEAD_ACTION|ENGINE_FAULT|FAIR_REPAIRS|SATISFIED_BY_FAULT|SLIP|SEARCH_PRUNED|SAW_NOTHING|TIMEOUT_WAITED"
+    constants += "|INEFFECTIVE_CODE"
     codes = set(re.findall(rf'(?:Finding\(\s*|(?:{constants}) = )"([a-z-]+)"', source))
     assert codes
     assert codes == set(re.findall(r'`"([a-z]+-[a-z-]+)"`', sections()["A finding"]))

@@ -368,7 +368,7 @@ def nested(depth):
             "returned ['P1', 'P2'], but it must return groups of n",
         ),
         ({"interchangeable": lambda self: [["P1", "P3"]]}, "Odd.interchangeable names 'P3', but there is no"),
-        ({"promises": lambda self: None}, "Odd.promises: None is not a property"),
+        ({"promises": lambda self: None}, "Odd.promises: it returned None"),
         ({"promises": lambda self: [always(3)]}, "Odd.promises: a property needs a predicate over a state"),
         ({"promises": [always(lambda _: True, name="yes")]}, "Odd.promises is a list, but it must be a meth"),
         (

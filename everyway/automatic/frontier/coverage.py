@@ -10,7 +10,7 @@ from attrs import evolve, field, frozen
 
 from everyway.explorer.check import Check
 from everyway.explorer.implicit import is_implicit
-from everyway.explorer.slips import SLIP
+from everyway.explorer.slips import INEFFECTIVE_CODE, SLIP
 from everyway.explorer.statistics import CountedAction, Statistics
 from everyway.explorer.vacuity import (
     DEAD_ACTION,
@@ -20,6 +20,7 @@ from everyway.explorer.vacuity import (
     assumptions,
     faults_that_never_struck,
     notices,
+    static_notices,
     vacuity,
 )
 from everyway.inspection.references import names_in
@@ -220,11 +221,12 @@ class TotalCoverage:
             check: the first check.
             properties: the properties of all checks.
         """
+        found = static_notices(check.system, list(properties))
         if not self._checks:
-            return (NOTHING_PROMISED,) if all(map(is_implicit, properties)) else ()
+            return (*found, NOTHING_PROMISED) if all(map(is_implicit, properties)) else tuple(found)
         system = self._with_allowed_faults(check.system) if isinstance(check.system, System) else check.system
         of_code = {*_node_findings(system), *(one for each in self._checks for one in each.code_findings)}
-        found = [
+        found += [
             one
             for one in vacuity(system, self._statistics(system, properties), list(properties))
             if self._is_established(one) and one not in of_code and one.code != UNUSED_BUDGET
@@ -236,7 +238,7 @@ class TotalCoverage:
         common = set(first.code_findings).intersection(*(each.code_findings for each in others))
         found += [one for one in first.code_findings if one in common and self._has_complete_check]
         for each in self._checks:
-            found += [one for one in each.code_findings if one.code == SLIP]
+            found += [one for one in each.code_findings if one.code in (SLIP, INEFFECTIVE_CODE)]
             found += assumptions([*each.findings, *each.code_findings])
         # The results are about the bound at which the search starts, so the higher ones are left out.
         bounds = [finding for finding in found if finding.code == COPY_WITHHELD.code]
