@@ -18,9 +18,9 @@ from everyway.counterexamples.labels import describe_change
 
 def load(folder, body):
     file = folder / "handler.py"
-    file.write_text(f"def is_small(n):\n    return 0 <= n < 3\ndef handle(a, b):\n    {body}\n")
+    file.write_text(f"def is_small(n):\n    return 0 <= n < 3\ndef handle(a, b):\n    {body}\n", "utf-8")
     namespace = {}
-    exec(compile(file.read_text(), str(file), "exec"), namespace)
+    exec(compile(file.read_text("utf-8"), str(file), "exec"), namespace)
     return namespace["handle"], namespace["is_small"]
 
 

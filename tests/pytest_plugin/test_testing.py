@@ -6,6 +6,7 @@ import pytest
 
 from everyway import Faults, Limits, System, UsageError, always, at_most
 from everyway.models.two_phase_commit import Abort, TwoPhaseCommit
+from everyway.support.glyphs import for_runner
 from everyway.testing import CounterexampleFound, assert_holds, assert_violated
 
 never_initial = always(lambda world: world["C"].phase.name != "INITIAL", name="never initial")
@@ -29,7 +30,7 @@ def test_properties_are_given_by_name_or_as_objects():
 def test_a_violation_is_reported_in_one_line_above_its_scope():
     with pytest.raises(CounterexampleFound) as found:
         assert_holds(TwoPhaseCommit(), crashes=1)
-    assert str(found.value) == (
+    assert str(found.value) == for_runner(
         "non-blocking violated in 2 steps: P1 waits for ever while C is down\n"
         "2pc, 2 participants; crashes ≤ 1\n"
         "no early timeouts; messages may be reordered; up to 1 copy of a retry"
