@@ -41,7 +41,9 @@ def is_unchanged(example):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("commit", ["0c5600c", "ed677c3", "29bda4e", "4098ef5", "e6212a4", "bf8e7b3"])
+@pytest.mark.parametrize(
+    "commit", ["0c5600c", "ed677c3", "29bda4e", "4098ef5", "e6212a4", "bf8e7b3", "ee5b30e"]
+)
 def test_the_examples_of_a_release_pass(commit, tmp_path):
     extract_examples(commit, tmp_path)
     examples = [one for one in sorted((tmp_path / "examples").iterdir()) if not is_unchanged(one)]

@@ -95,7 +95,7 @@ def test_a_checkpoint_of_29bda4e_continues(everyway, stored, name, model, words)
         ("counters", ["counters.py"], "counters.py"),
     ],
 )
-@pytest.mark.parametrize("release", ["4098ef5", "e6212a4", "bf8e7b3"])
+@pytest.mark.parametrize("release", ["4098ef5", "e6212a4", "bf8e7b3", "ee5b30e"])
 def test_a_checkpoint_of_a_later_release_continues(everyway, stored, release, name, model, words):
     report = run(everyway, "resume", stored(f"{release}/{name}"), *model)
     assert report["statistics"]["checkpoint_error"] is None
@@ -128,7 +128,9 @@ def test_an_outdated_checkpoint_is_kept_and_its_check_starts_again(
     assert before.items() <= files_in(folder).items()
 
 
-@pytest.mark.parametrize("release", ["0c5600c", "ed677c3", "29bda4e", "4098ef5", "e6212a4", "bf8e7b3"])
+@pytest.mark.parametrize(
+    "release", ["0c5600c", "ed677c3", "29bda4e", "4098ef5", "e6212a4", "bf8e7b3", "ee5b30e"]
+)
 def test_the_api_ends_with_the_verdicts_that_the_release_reported(stored, release):
     released = json.loads((STORED / release / "2pc.json").read_text(encoding="utf-8"))
     report = check(TwoPhaseCommit(), crashes=1, checkpoints=stored(f"{release}/2pc"), resumes=True)
@@ -172,7 +174,9 @@ def recalled(folder, asked):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", ["ed677c3", "c4f9a64", "29bda4e", "4098ef5", "e6212a4", "bf8e7b3"])
+@pytest.mark.parametrize(
+    "release", ["ed677c3", "c4f9a64", "29bda4e", "4098ef5", "e6212a4", "bf8e7b3", "ee5b30e"]
+)
 def test_a_journal_of_a_release_continues(everyway, stored, caplog, release):
     folder = stored(f"{release}/counters-climb")
     keys = stored_keys(folder)
@@ -182,7 +186,7 @@ def test_a_journal_of_a_release_continues(everyway, stored, caplog, release):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", ["29bda4e", "4098ef5", "e6212a4", "bf8e7b3"])
+@pytest.mark.parametrize("release", ["29bda4e", "4098ef5", "e6212a4", "bf8e7b3", "ee5b30e"])
 def test_a_journal_keeps_its_results_under_faults(stored, release):
     folder, asked = stored(f"{release}/2pc-climb"), Check.of(TwoPhaseCommit, "agreement", deadlock=False)
     keys = stored_keys(folder)

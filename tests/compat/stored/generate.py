@@ -63,6 +63,7 @@ SEARCHES["bf8e7b3"] = SEARCHES["4098ef5"] | {
     "bully": "bully --max-states 400",
     "bully-climb": "bully --max-work 1 --on 1",
 }
+SEARCHES["ee5b30e"] = SEARCHES["bf8e7b3"] | {"timers": "3pc --losses 2 --property agreement --max-states 200"}
 REPORTS = {
     "29bda4e": {
         "claims": "claims 2pc.blocking --on 1 --json",
@@ -75,9 +76,11 @@ REPORTS = {
 REPORTS["4098ef5"] = REPORTS["29bda4e"] | {"prove-protocol": "prove --model gray-lamport --json"}
 REPORTS["e6212a4"] = REPORTS["4098ef5"]
 REPORTS["bf8e7b3"] = REPORTS["4098ef5"]
+REPORTS["ee5b30e"] = REPORTS["4098ef5"]
 LEMMAS = {"4098ef5": {"gray-lamport": "--model gray-lamport", "2pc": "--model 2pc --property agreement"}}
 LEMMAS["e6212a4"] = LEMMAS["4098ef5"]
 LEMMAS["bf8e7b3"] = LEMMAS["4098ef5"]
+LEMMAS["ee5b30e"] = LEMMAS["4098ef5"]
 REGRESSION_TESTS = {
     "4098ef5": {
         "blocking": "2pc --crashes 1",
@@ -104,6 +107,11 @@ REGRESSION_TESTS = {
     },
 }
 """They go to ``../as_test_COMMIT``."""
+REGRESSION_TESTS["ee5b30e"] = REGRESSION_TESTS["bf8e7b3"] | {
+    "lost_commit": "2pc --variant textbook --losses 1:commit --property non-blocking",
+    "partition": "3pc --partitions 1 --property agreement",
+    "wipe": "paxos --wipes 1 --property agreement",
+}
 REPORTED = "2pc --crashes 1 --json"
 """The release's report on this check is kept too: a resumed search must end with the same result."""
 
