@@ -14,7 +14,7 @@ from everyway.language.time.timing import Timing
 from everyway.language.transition_system import TransitionSystem
 
 from .conditions.calls import HandlerCall, probing, progress_towards, taken_branches
-from .conditions.probes import Branch
+from .conditions.recorders import Branch
 from .replay import replayed_miss
 from .sample_runs import sample_runs
 from .trace import Trace

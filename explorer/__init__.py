@@ -13,7 +13,7 @@ They respect ``control/`` and ``time_limit.py``, and return the types of ``verdi
 
 ``dead_messages/`` and ``renaming.py`` (symmetry) let the table engine visit fewer states. ``audit.py`` repeats a
 ``sample.py`` of each search without any shortcut, before "holds" is reported. ``copies/`` repeats a violation with
-every copy of a message sent. ``admission.py`` applies the guards of a check to the verdict of a solver.
+every copy of a message sent.
 
 Other kinds of search:
 
@@ -22,12 +22,9 @@ Other kinds of search:
 
 Analyses around a search:
 
-- ``vacuity.py``: what never happened. ``growth.py``, ``growth_probe.py``: the part of the state that keeps growing.
-- ``probes.py``: reusable promises that saw nothing.
-- ``awaited_choices.py``: the choices that late timeouts wait for.
-- ``bottleneck.py``: the part of the state that makes a search slow.
-- ``purity.py``: impure predicates. ``distance.py``: each state's distance to a violation.
-- ``slips/``: conditions of a promise that can never be true, or never false.
+- ``mistakes/``: examines the model for vacuous promises, slips and impure code.
+- ``growth.py``, ``bottleneck.py``: the part of the state that keeps growing, or that makes a search slow.
+- ``distance.py``: each state's distance to a violation.
 - ``provenance/``: whether a stored search is still valid.
 
 The searches that choose their own checks, such as the novelty search, are in ``everyway/automatic/``.
@@ -40,12 +37,12 @@ from .control.limits import DEFAULT_MAX_STATES, Limits
 from .deprecated import install as _install_deprecated
 from .engine import Explored
 from .growth import Growth, fastest_growing
+from .mistakes.vacuity import Finding, vacuity
 from .portfolio import explore
 from .recoverability import Edge, trapped_states
 from .reference import Exploration
 from .statistics import CountedAction, Statistics
 from .time_limit import ProgressCallback
-from .vacuity import Finding, vacuity
 from .verdict import Outcome, Path, Verdict, Visit
 
 __all__ = [

@@ -22,9 +22,9 @@ from everyway.language.time.timing import Timing
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.naming import counted, hyphenated
 
-from .awaited_choices import awaited_choices
 from .engine import Explored
-from .purity import Purity
+from .mistakes.awaited_choices import awaited_choices
+from .mistakes.purity import Purity
 from .sample import Sample
 from .verdict import Outcome, Verdict
 

@@ -22,7 +22,7 @@ from everyway.explorer import (
 )
 from everyway.explorer.check import NO_FAULT_TRIED, find_property
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.vacuity import assumptions, notices
+from everyway.explorer.mistakes.vacuity import assumptions, notices
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import UsageError
 from everyway.support.errors import ModelError

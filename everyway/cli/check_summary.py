@@ -14,7 +14,7 @@ from everyway.explorer import Outcome, Verdict
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.copies import needs_copies
 from everyway.explorer.liveness.boundary import GOAL_UNMET
-from everyway.explorer.vacuity import Unused
+from everyway.explorer.mistakes.vacuity import Unused
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import System
 from everyway.reports.check_json import as_json

@@ -26,10 +26,10 @@ from everyway.explorer import Outcome
 from everyway.explorer.audit import AUDIT_FAILED
 from everyway.explorer.control.limits import DEFAULT_MAX_STATES
 from everyway.explorer.copies import MAX_COPIES
-from everyway.explorer.growth_probe import describe_growth
 from everyway.explorer.liveness.boundary import GOAL_UNREACHED
+from everyway.explorer.mistakes.growth_probe import describe_growth
+from everyway.explorer.mistakes.vacuity import cannot_occur
 from everyway.explorer.timed.search import DECIDED
-from everyway.explorer.vacuity import cannot_occur
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import FAULT_KINDS, Network, System
 from everyway.language.arguments import given_parameters, is_default

@@ -11,8 +11,8 @@ from typing import Any
 
 from attrs import field, frozen
 
-from everyway.explorer.admission import admit
-from everyway.explorer.vacuity import assumptions, notices
+from everyway.explorer.mistakes.admission import admit
+from everyway.explorer.mistakes.vacuity import assumptions, notices
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.invariants.machinery.temporal import has_goal
 from everyway.language.action import is_fault, is_repair

@@ -28,7 +28,7 @@ from everyway.support.naming import shown
 from .checker import Judgement, sequentially_consistent
 from .history import Call, Gone, Happening, History, Invoked, Operation, Returned
 from .objects import SequentialObject, normalize_for
-from .probes import history_probes, replica_probe
+from .vacuity import history_probes, replica_probe
 
 Calls = Callable[[Event], Iterable[Happening]]
 Configuration = tuple[Hashable, frozenset[tuple[str, Any]]]

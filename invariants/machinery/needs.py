@@ -1,8 +1,8 @@
 """What a reusable promise needs from a model: attributes of nodes, observers, and something to look at.
 
 A predicate declares these with ``@needs``, so they stay with it when its promise is renamed or combined with another.
-``connection.py`` refuses a model that lacks an attribute, and adds the observers. ``explorer/probes.py`` runs the
-probes. The prover interprets the methods of ``Attribute``, so they keep to the Python that it can read.
+``connection.py`` refuses a model that lacks an attribute, and adds the observers. ``explorer/mistakes/saw_nothing.py``
+runs the probes. The prover interprets the methods of ``Attribute``, so they keep to the Python that it can read.
 """
 
 from __future__ import annotations

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from everyway.cli.summary import print_section
-from everyway.explorer.vacuity import Finding, assumptions, notices
+from everyway.explorer.mistakes.vacuity import Finding, assumptions, notices
 
 if TYPE_CHECKING:
     from rich.console import Console

@@ -10,7 +10,7 @@ from typing import Any
 from attrs import frozen
 
 from everyway.explorer import Outcome, Visit
-from everyway.explorer.admission import admit
+from everyway.explorer.mistakes.admission import admit
 from everyway.invariants.machinery.property import Broken, Property
 from everyway.language import System
 from everyway.language.finding import Finding

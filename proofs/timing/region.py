@@ -22,8 +22,8 @@ from typing import Any
 from attrs import define, evolve, field, frozen
 
 from everyway.explorer import Limits, Outcome
-from everyway.explorer.admission import admit
 from everyway.explorer.copies import confirm, has_reached_bound
+from everyway.explorer.mistakes.admission import admit
 from everyway.explorer.timed.search import Assumptions, TimedSearch
 from everyway.invariants.machinery.property import Property
 from everyway.language.boundary import boundary_of

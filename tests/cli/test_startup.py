@@ -22,7 +22,7 @@ NEVER_NEEDED = (
     "everyway.explorer.large",
     "everyway.explorer.provenance",
     "everyway.explorer.reduction",
-    "everyway.explorer.slips.detection",
+    "everyway.explorer.mistakes.slips.detection",
     "everyway.explorer.tables.shared",
     "everyway.explorer.timed",
     "everyway.models.raft",

@@ -11,7 +11,7 @@ from test_root_causes import counterexample
 
 from everyway import Message, Node, Protocol, Shared, action, always, check, choice, on, volatile
 from everyway.counterexamples.conditions.instrumentation import instrumented
-from everyway.counterexamples.conditions.probes import logging_conditions
+from everyway.counterexamples.conditions.recorders import logging_conditions
 from everyway.counterexamples.expressions import format_comparison
 from everyway.counterexamples.labels import describe_change
 

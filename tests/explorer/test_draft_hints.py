@@ -4,8 +4,9 @@ import pytest
 from attrs import frozen
 
 from everyway import Envelope, Message, Node, Protocol, System, always, check, choice, durable, on, timeout
-from everyway.explorer import growth_probe, time_limit
-from everyway.explorer.growth_probe import probe_growth
+from everyway.explorer import time_limit
+from everyway.explorer.mistakes import growth_probe
+from everyway.explorer.mistakes.growth_probe import probe_growth
 
 ANYTHING = always(lambda world: world.is_up("A"), name="anything")
 

@@ -8,7 +8,7 @@ import pytest
 
 from everyway import Limits, Protocol, Shared, check
 from everyway.docs.listings import stages
-from everyway.explorer.slips import SLIP
+from everyway.explorer.mistakes.slips import SLIP
 from everyway.testing import load_module
 
 ROOT = Path(__file__).resolve().parents[2]

@@ -3,7 +3,7 @@
 import pytest
 
 from everyway import Faults, Limits, Protocol, check
-from everyway.explorer.slips import SLIP
+from everyway.explorer.mistakes.slips import SLIP
 from everyway.language.purity import model_code
 from everyway.models.catalogue import PLACES, model
 

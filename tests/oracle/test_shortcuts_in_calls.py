@@ -7,7 +7,7 @@ import pytest
 from attrs import frozen
 
 from everyway import Node, Protocol, Shared, action, always, choice, durable, each
-from everyway.explorer.purity import Purity
+from everyway.explorer.mistakes.purity import Purity
 from everyway.explorer.sample import Sample
 from everyway.explorer.tables.search import TableSearch
 from everyway.explorer.tables.symmetry.action_orbits import ActionOrbits

@@ -10,9 +10,8 @@ from attrs import evolve, field, frozen
 
 from everyway.explorer.check import Check
 from everyway.explorer.implicit import is_implicit
-from everyway.explorer.slips import INEFFECTIVE_CODE, SLIP
-from everyway.explorer.statistics import CountedAction, Statistics
-from everyway.explorer.vacuity import (
+from everyway.explorer.mistakes.slips import INEFFECTIVE_CODE, SLIP
+from everyway.explorer.mistakes.vacuity import (
     DEAD_ACTION,
     NOTHING_PROMISED,
     SEARCH_PRUNED,
@@ -23,6 +22,7 @@ from everyway.explorer.vacuity import (
     static_notices,
     vacuity,
 )
+from everyway.explorer.statistics import CountedAction, Statistics
 from everyway.inspection.references import names_in
 from everyway.invariants.machinery.property import Property
 from everyway.language import Action, Envelope, Faults, Kind, System

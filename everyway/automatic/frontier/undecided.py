@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from everyway.explorer.growth import Growth
-from everyway.explorer.growth_probe import probe_growth
 from everyway.explorer.liveness.boundary import GOAL_UNMET, GOAL_UNREACHED
+from everyway.explorer.mistakes.growth_probe import probe_growth
 
 from .climb import Climb, Ending
 from .configurations import Configuration, is_below, is_unlimited

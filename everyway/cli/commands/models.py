@@ -57,7 +57,7 @@ def show(
     from everyway.cli.pictures import validate_picture_paths
     from everyway.cli.progress import print_growth
     from everyway.explorer.check import as_system
-    from everyway.explorer.growth_probe import GrowthWatch
+    from everyway.explorer.mistakes.growth_probe import GrowthWatch
 
     validate_picture_paths(PictureOptions(diagram))
     subject = subject_of(context, model)

@@ -34,7 +34,7 @@ from everyway.api.frontier import survival
 from everyway.automatic.frontier.budgets import only
 from everyway.automatic.frontier.climb import stop_after
 from everyway.explorer import Check, explore
-from everyway.explorer.vacuity import faults_that_never_struck
+from everyway.explorer.mistakes.vacuity import faults_that_never_struck
 from everyway.reports.frontier_page import cell_state
 from everyway.reports.frontier_table import cell, columns
 from everyway.reports.frontier_wording import LineKind

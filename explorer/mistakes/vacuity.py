@@ -6,6 +6,8 @@ from collections.abc import Container, Iterable, Iterator, Sequence
 
 from attrs import fields_dict, frozen
 
+from everyway.explorer.implicit import is_implicit
+from everyway.explorer.statistics import Statistics
 from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
 from everyway.invariants.machinery.unused import unused_promises
 from everyway.language.action import Kind
@@ -20,9 +22,7 @@ from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.naming import counted, enumerated, hyphenated, spaced
 
-from .implicit import is_implicit
 from .slips import ineffective_declarations, unknown_promises_in_assumptions
-from .statistics import Statistics
 from .unused_names import declared_unused
 
 AT_LEAST_ONCE_ADVICE = (

@@ -15,6 +15,10 @@ from typing import Any
 
 from attrs import define, field, fields_dict
 
+from everyway.explorer.disagreement import impure_property
+from everyway.explorer.implicit import is_implicit
+from everyway.explorer.search import Step
+from everyway.explorer.tables.action_cache import ActionCache
 from everyway.invariants.machinery.fair_runs import properties_to_evaluate
 from everyway.invariants.machinery.needs import getters_of
 from everyway.invariants.machinery.property import Property, PropertyKind
@@ -28,12 +32,8 @@ from everyway.language.world import World
 from everyway.support.errors import ModelError
 from everyway.support.naming import enumerated
 
-from .disagreement import impure_property
-from .implicit import is_implicit
 from .satisfied_by_fault import find_satisfied_by_fault
-from .search import Step
 from .slips import find_ineffective_code
-from .tables.action_cache import ActionCache
 from .vacuity import Finding
 
 MAX_LISTED = 3

@@ -18,8 +18,8 @@ from everyway.language.variables import Cells
 from everyway.language.world import World
 
 from .expressions import UNRESOLVED, resolve
+from .instrumentation import Record, Site, namespaces
 from .kinds import STRUCTURAL, Kind, annotation_of, classes_in, item_classes_in, kind_of
-from .probes import Record, Site, namespaces
 from .stored import Slot
 
 MAX_INDIRECTIONS = 6

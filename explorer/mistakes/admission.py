@@ -10,21 +10,21 @@ from collections.abc import Iterator
 
 from attrs import evolve
 
+from everyway.explorer.check import Check
+from everyway.explorer.control.interrupts import propagating_interrupts
+from everyway.explorer.control.limits import Limits
+from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.decide import AuditLevel, Decision, decide
+from everyway.explorer.engine import Explored
+from everyway.explorer.portfolio import PORTFOLIO
+from everyway.explorer.verdict import Outcome
 from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
 from everyway.language.finding import Finding
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.naming import counted
 
-from .check import Check
-from .control.interrupts import propagating_interrupts
-from .control.limits import Limits
-from .control.stop_reason import StopReason
-from .decide import AuditLevel, Decision, decide
-from .engine import Explored
-from .portfolio import PORTFOLIO
 from .purity import Purity
 from .slips import ineffective_declarations
-from .verdict import Outcome
 
 MAX_STATES = 2_000
 """The size of the search that is audited."""

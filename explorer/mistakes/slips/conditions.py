@@ -17,11 +17,11 @@ from everyway.language.variables import Cells
 from everyway.language.world import World
 
 from .expressions import UNRESOLVED
+from .instrumentation import CLASS_METHODS, LOOKUP_METHODS, SET_METHODS, Record, Site
 from .kinds import UNKNOWN, kind_of
 from .mismatches import class_mismatch, value_mismatch
 from .misspellings import misspelt_name
 from .operands import Operand, Operands
-from .probes import CLASS_METHODS, LOOKUP_METHODS, SET_METHODS, Record, Site
 from .stored import StoredValues
 from .truth import truth_slip, truth_slip_in_items
 

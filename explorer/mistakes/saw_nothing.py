@@ -9,34 +9,29 @@ from __future__ import annotations
 
 import random
 from collections.abc import Iterable, Iterator
-from difflib import get_close_matches
-from functools import cache
 from typing import Any
 
 from attrs import evolve
 
-from everyway.inspection.places import definition_place
-from everyway.invariants.machinery.needs import Attribute, Need, Probe, has_attribute, needs_of, vacuous_if
-from everyway.invariants.machinery.property import Property, PropertyKind, always, never
+from everyway.explorer.check import Check
+from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.decide import AuditLevel, decide
+from everyway.explorer.portfolio import PORTFOLIO
+from everyway.explorer.resolvers.promises import promised
+from everyway.explorer.verdict import Outcome
+from everyway.invariants.machinery.needs import Probe, needs_of
+from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.invariants.machinery.state_constraint import apply_constraints
 from everyway.language.finding import Finding
 from everyway.language.semantics.livelocks import LookaheadLimitError
-from everyway.language.transition_system import SearchedSystem, TransitionSystem, initial_nodes, model_of
-from everyway.language.world import World
+from everyway.language.transition_system import SearchedSystem, TransitionSystem, model_of
 from everyway.support.errors import ModelError
 from everyway.support.naming import enumerated
 
-from .check import Check
-from .control.stop_reason import StopReason
-from .decide import AuditLevel, decide
-from .portfolio import PORTFOLIO
-from .resolvers.promises import promised
-from .verdict import Outcome
+from .attribute_probes import probes_for
 
 SAW_NOTHING = "promise-saw-nothing"
 WALKS, MAX_WALK_STEPS = 5, 60
-MIN_SIMILARITY = 0.88
-"""Of a misspelt name to the right one, by ``difflib``: about one wrong letter in nine."""
 
 
 def probe_promises(check: Check, holding: Iterable[Property]) -> tuple[Finding, ...]:
@@ -89,54 +84,10 @@ def _probes_of(system: TransitionSystem, promises: Iterable[Property]) -> dict[P
         if promise.kind is PropertyKind.POSSIBLE or promise.predicate in exempt:
             continue
         for need in needs_of(promise):
-            for probe in _probes_for(need, system):
+            for probe in probes_for(need, system):
                 if any(map(probe.applies_to, system.initial())):
                     readers.setdefault(probe, {})[promise.name] = None
     return readers
-
-
-def _probes_for(need: Need, system: TransitionSystem) -> list[Probe]:
-    if not isinstance(need, Attribute):
-        return [need] if isinstance(need, Probe) else []
-    places = dict.fromkeys(map(definition_place, need.getters(initial_nodes(system).values())))
-    return [_misspelt(need.name), _never_set(evolve(need, beside=None), "; ".join(places))]
-
-
-@cache
-def _misspelt(name: str) -> Probe:
-    """Return the probe that a node is ignored although it has an attribute of nearly this name."""
-
-    def is_spelt_right(world: World) -> bool | str:
-        for node in world:
-            if has_attribute(node, name):
-                continue
-            # A longer form, such as a coordinator's `votes` beside `vote`, is usually another thing.
-            others = [other for other in dir(node) if name not in other]
-            for near in get_close_matches(name, others, 1, MIN_SIMILARITY):
-                return f"{node.id} is ignored, because it has `{near}` instead of `{name}`"
-        return True
-
-    return Probe(
-        always(is_spelt_right),
-        is_vacuous_if_holds=False,
-        applies_to=lambda start: is_spelt_right(start) is not True,
-    )
-
-
-@cache
-def _never_set(attribute: Attribute, places: str) -> Probe:
-    """Return the probe that an attribute is always None, False or empty. The number 0 is a value."""
-
-    def is_set(world: World) -> bool:
-        values = map(attribute.of, attribute.nodes(world))
-        if attribute.types == (bool,):
-            return any(values)
-        return any(value not in (None, (), frozenset()) for value in values)
-
-    blanks: dict[tuple[type, ...], str] = {(bool,): "False", (tuple,): "empty"}
-    blank = blanks.get(attribute.types, "None")
-    claim = f"`{attribute.name}` is always {blank}, on every node"
-    return vacuous_if(never(is_set, name=f"{claim} ({places})" if places else claim))
 
 
 def _unrefuted_by_walks(system: TransitionSystem, probes: list[Probe]) -> list[Probe]:

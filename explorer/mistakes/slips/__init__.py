@@ -1,8 +1,8 @@
 """Slips in promises: conditions that can never be true, or never false, whatever the protocol does.
 
 The promises are evaluated on a sample of states, with code that records the operands of each condition
-(``probes.py``). ``conditions.py`` then judges each condition by the kinds of its operands (``kinds.py``). A sample
-cannot show that a variable never holds another kind of value, so that takes further evidence: the form of the
+(``instrumentation.py``). ``conditions.py`` then judges each condition by the kinds of its operands (``kinds.py``). A
+sample cannot show that a variable never holds another kind of value, so that takes further evidence: the form of the
 expression (``expressions.py``), a field's annotation, or what the model's code may store (``stored.py``,
 ``writes.py``). ``detection.py`` runs these steps; it is imported only for a model with code of the user's.
 """

@@ -20,15 +20,14 @@ from typing import Any
 
 import attrs
 
+from everyway.explorer.control.deadline import try_until
+from everyway.explorer.growth import Growth, MessageCount, state_parts
 from everyway.inspection.ownership import Owner, owner_of_class
 from everyway.language.action import is_repair
 from everyway.language.semantics.livelocks import LookaheadLimitError
 from everyway.language.system import System
 from everyway.language.transition_system import SearchedSystem, TransitionSystem, initial_nodes, model_of
 from everyway.language.world import World
-
-from .control.deadline import try_until
-from .growth import Growth, MessageCount, state_parts
 
 RUN_STEPS = 300
 EXPANSIONS_PER_RUN = 500

@@ -19,7 +19,7 @@ from everyway.support.errors import ModelError
 
 from .assumptions import SLIP
 from .conditions import slips_in
-from .probes import Record, probed, recording
+from .instrumentation import Record, probed, recording
 from .stored import StoredValues
 
 MAX_SOURCE_CHARS = 80

@@ -19,8 +19,8 @@ from everyway.language.transition_system import TransitionSystem, initial_nodes,
 from everyway.language.world import World
 
 from .expressions import ANYTHING, DISPLAYS, UNRESOLVED, fallbacks_in, resolve
+from .instrumentation import Record
 from .kinds import Kind, kind_of, unions_in
-from .probes import Record
 from .writes import Writes
 
 _DECLARATIONS = ("promises", "variables", "nodes")

@@ -17,8 +17,8 @@ from everyway.language.variables import Cells
 from everyway.language.world import World
 
 from .advice import advice_on_truth, describe
+from .instrumentation import Function
 from .operands import Operand, Operands
-from .probes import Function
 from .stored import StoredValues
 
 
