@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import pickle
 import time
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import BrokenExecutor, Executor, Future, ProcessPoolExecutor, ThreadPoolExecutor
@@ -145,7 +146,7 @@ class Workers(Generic[Task, Result]):
             self._executor.cancel_submitted()
 
     def result(self, job: Job[Task, Result], deadline: float = math.inf) -> Result:
-        """Wait for the result of a job. If its local worker died, for example out of memory, run the task here.
+        """Wait for the result of a job. Run the task here if its local worker died, or cannot send the result.
 
         Raises ``AbortedError`` if there is no result by the deadline, a value of ``time.monotonic()``.
         """
@@ -160,6 +161,10 @@ class Workers(Generic[Task, Result]):
                     raise AbortedError from None
             except BrokenExecutor:
                 self._executor = None
+                return self._work(job.task, self._report)
+            except (pickle.PicklingError, AttributeError, TypeError):
+                # What pickle raises for a result with a lambda or a local class, as in a counterexample's observer.
+                # If the task itself raised the error, it does so again.
                 return self._work(job.task, self._report)
             except Exception as error:
                 if has_killed_workers(error):
