@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from .action import Action, Kind
 from .message import NodeId
@@ -14,7 +14,11 @@ from .watchable import Watchable
 
 @frozen
 class Event:
-    """A step as observers see it: the action, and the acting node before and after it."""
+    """A step as observers see it: the action, and the acting node before and after it.
+
+    If a crash interrupts a step and resets volatile fields, there are two events: the step with the state that it
+    wrote, and then the crash. Only the second has ``action.crashed``.
+    """
 
     action: Action
     before: Node | None = None
@@ -34,6 +38,21 @@ class Event:
     def message(self) -> Any:
         """The message that was delivered, lost, dropped or duplicated; None if the step has none."""
         return self.action.envelope.message if self.action.envelope else None
+
+
+def events_of(
+    action: Action, before: Node | None = None, after: Node | None = None, written: Node | None = None
+) -> tuple[Event, ...]:
+    """Return the events of a step, in order. ``written`` is the state that its handler returned, if one ran.
+
+    The messages that left before a crash may reveal the written state, so observers must see it although no world
+    contains it.
+    """
+    if written is None or not (action.crashed and action.wrote) or written == after:
+        return (Event(action, before, after),)
+    step = evolve(action, crashed=False, unsent=())
+    crash = Action(Kind.CRASH, node=action.node, crashed=True, unsent=action.unsent)
+    return Event(step, before, written), Event(crash, written, after)
 
 
 @frozen
