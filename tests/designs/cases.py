@@ -1,0 +1,91 @@
+"""Chooses the combinations of a design, a route and the other factors."""
+
+import random
+from functools import cache
+from itertools import combinations, product
+from typing import NamedTuple
+
+from designs.design import DESIGNS, RIGHT
+from designs.projects import CHANGES, LAYOUTS, NAMINGS, is_irrelevant
+from designs.routes import PYTHON_ROUTES, ROUTES, SAFETY_ROUTES
+
+CANDIDATES_PER_PAIR = 8
+
+
+class Case(NamedTuple):
+    design: str
+    version: str
+    route: str = "check"
+    change: str = "unchanged"
+    layout: str = "inline"
+    model_naming: str = "file"
+    promise_naming: str = "file"
+    times: int = 1
+
+    def __str__(self):
+        return "-".join(map(str, self))
+
+
+def basic_cases():
+    return [Case(name, version) for name, design in DESIGNS.items() for version in (RIGHT, *design.breaks)]
+
+
+def pairs_in(case):
+    """Return the pairs of factors in a case. All wrong versions of a design count as one value."""
+    return set(combinations([_factor(position, value) for position, value in enumerate(case)], 2))
+
+
+def pairwise_cases():
+    """Return cases in which each pair of values occurs that can occur together."""
+    generator = random.Random(0)
+    chosen, covered = [], set()
+
+    def add_best(domains):
+        candidates = [_draw(domains, generator) for _ in range(CANDIDATES_PER_PAIR)]
+        chosen.append(max(candidates, key=lambda case: len(pairs_in(case) - covered)))
+        covered.update(pairs_in(chosen[-1]))
+
+    for domains in _all_domains():
+        add_best(domains)
+    for domains in _all_domains():
+        for first, second in combinations(range(len(domains)), 2):
+            for left, right in product(domains[first], domains[second]):
+                if (_factor(first, left), _factor(second, right)) not in covered:
+                    narrowed = list(domains)
+                    narrowed[first], narrowed[second] = [left], [right]
+                    add_best(narrowed)
+    return chosen
+
+
+def campaign_cases():
+    """Return each version of each design by each route with each change. The other factors are random."""
+    generator = random.Random(1)
+    return [
+        _draw(domains._replace(version=[version], change=[change]), generator)
+        for domains in _all_domains()
+        for version, change in product(domains.version, domains.change)
+    ]
+
+
+def _factor(position, value):
+    return position, (value == RIGHT if Case._fields[position] == "version" else value)
+
+
+def _draw(domains, generator):
+    return Case(*map(generator.choice, domains))
+
+
+@cache
+def _all_domains():
+    """Return, for each design and each route that applies to it, the possible values of each factor."""
+    found = []
+    for (name, design), route in product(DESIGNS.items(), ROUTES):
+        wrong = list(design.breaks)
+        if route in SAFETY_ROUTES:
+            wrong = [version for version in wrong if design.breaks[version] in design.safety_promises]
+        if not wrong:
+            continue
+        changes = [change for change in CHANGES if is_irrelevant(change, design)]
+        namings = [naming for naming in NAMINGS if naming != "object" or route in PYTHON_ROUTES]
+        found.append(Case([name], [RIGHT, *wrong], [route], changes, list(LAYOUTS), namings, namings, [1, 2]))
+    return found

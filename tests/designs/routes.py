@@ -1,0 +1,143 @@
+"""The ways to ask for a verdict. Each returns the outcome, and the text that a user would see."""
+
+import importlib
+import os
+import runpy
+import sys
+import tempfile
+import warnings
+from functools import partial
+from pathlib import Path
+
+from designs.projects import module_name
+from typer.testing import CliRunner
+
+from everyway.cli.program import app
+from everyway.testing import CounterexampleFound, assert_holds, assert_survives
+
+OUTCOMES = {0: "holds", 1: "violated", 2: "refused", 3: "undecided"}
+MAX_WORK = 1
+"""The work budget of the automatic search, which covers the faults of each design."""
+
+
+def _refer_to(file, naming):
+    if naming == "object":
+        return importlib.import_module(module_name(file))
+    return file if naming == "file" else module_name(file)
+
+
+def _model(project):
+    place = _refer_to(project.model_file, project.model_naming)
+    return place.Design() if project.model_naming == "object" else f"{place}:Design"
+
+
+def _promises(project):
+    if project.promise_file is None:
+        return None
+    place = _refer_to(project.promise_file, project.promise_naming)
+    return "rules:promises" if place == "rules" else place  # a bare word is the name of a promise
+
+
+def _promise_options(project):
+    return [f"--invariant={_promises(project)}"] if project.promise_file else []
+
+
+def _safety_options(project):
+    prefix = f"{_refer_to(project.promise_file, project.promise_naming)}:" if project.promise_file else ""
+    return [f"--invariant={prefix}{name}" for name in project.safety_promises]
+
+
+def _fault_options(project):
+    return [f"--{kind}={count}" for kind, count in project.faults.items()]
+
+
+def _run(*words):
+    result = CliRunner().invoke(app, list(words), catch_exceptions=False)
+    text = f"$ everyway {' '.join(words)}\n{result.output}"
+    assert "internal error" not in text, text
+    return OUTCOMES[result.exit_code], text
+
+
+def check_once(project, *options):
+    return _run("check", _model(project), *_promise_options(project), *_fault_options(project), *options)
+
+
+def check_automatically(processes, project):
+    options = [f"--on={processes}", f"--max-work={MAX_WORK}"]
+    return _run("check", _model(project), *_promise_options(project), *options)
+
+
+def call_assertion(assertion, project):
+    try:
+        assertion(_model(project), _promises(project), **project.faults)
+    except CounterexampleFound as failure:
+        is_violation = any(word in str(failure) for word in (" violated", " is broken ", " is not possible"))
+        is_undecided = "undecided" in str(failure).splitlines()[0] or not is_violation
+        return "undecided" if is_undecided else "violated", str(failure)
+    return "holds", ""
+
+
+def prove(project):
+    return _run("prove", "--model", _model(project), *_safety_options(project))
+
+
+def check_symbolically(project):
+    return _run("symbolic", _model(project), *_safety_options(project), *_fault_options(project))
+
+
+def simulate(project):
+    options = [*_promise_options(project), *_fault_options(project), "--walks=300", "--seed=1"]
+    return _run("simulate", _model(project), *options)
+
+
+def resume(project):
+    folder = tempfile.mkdtemp(dir=project.folder)
+    outcome, text = check_once(project, "--max-states=2", f"--checkpoint={folder}")
+    if outcome != "undecided":
+        return outcome, text
+    return _run("resume", folder, _model(project), *_promise_options(project), "--max-states=1M")
+
+
+def run_written_test(project):
+    file = Path(tempfile.mkdtemp(dir=project.folder), "test_bug.py")
+    outcome, text = check_once(project, f"--as-test={file}")
+    if outcome != "violated":
+        assert not file.exists(), text
+        return outcome, text
+    if not file.exists():
+        return "refused", text
+    [test] = [value for name, value in runpy.run_path(str(file)).items() if name.startswith("test_")]
+    try:
+        test()
+    except CounterexampleFound as failure:
+        return "violated", str(failure)
+    return "holds", file.read_text(encoding="utf-8")
+
+
+ROUTES = {
+    "check": check_once,
+    "reduce": lambda project: check_once(project, "--reduce"),
+    "plain": partial(check_automatically, 1),
+    "parallel": partial(check_automatically, 2),
+    "assert_holds": partial(call_assertion, assert_holds),
+    "assert_survives": partial(call_assertion, assert_survives),
+    "prove": prove,
+    "symbolic": check_symbolically,
+    "simulate": simulate,
+    "resume": resume,
+    "as_test": run_written_test,
+}
+PYTHON_ROUTES = ("assert_holds", "assert_survives")
+SAFETY_ROUTES = ("prove", "symbolic")
+
+
+def ask(project, route, times=1, options=()):
+    """Return the answers of a route. This changes the folder and the import path, so it needs a process of its own."""
+    os.chdir(project.folder)
+    # The checkout and its tests have folders called models and invariants too.
+    tests = Path(__file__).resolve().parent.parent
+    sys.path[:] = [entry for entry in sys.path if entry and Path(entry) not in (tests, tests.parent)]
+    if route in PYTHON_ROUTES:
+        sys.path.insert(0, str(project.folder))
+    warnings.simplefilter("ignore")
+    return [ROUTES[route](project, *options) for _ in range(times)]
