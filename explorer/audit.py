@@ -16,7 +16,7 @@ from attrs import evolve, frozen
 
 from everyway.invariants.machinery.fair_runs import properties_to_evaluate
 from everyway.invariants.machinery.property import Property, PropertyKind
-from everyway.language.finding import Finding
+from everyway.language.finding import Basis, Finding
 from everyway.language.system import System
 from everyway.language.time.timing import Timing
 from everyway.language.transition_system import TransitionSystem
@@ -170,6 +170,7 @@ def engine_fault(difference: str, *, is_symmetry_assumed: bool = False) -> Findi
         ENGINE_FAULT,
         f"{difference}. {unless} is a bug in everyway: please report it, with the model and the command. "
         f"--engine reference (engine='reference') searches without shortcuts",
+        rests_on=Basis.SAMPLE,
     )
 
 

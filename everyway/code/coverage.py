@@ -7,7 +7,7 @@ from typing import Any
 
 from everyway.language import NodeId
 from everyway.language.code_timers import MAX_OUTLIVED
-from everyway.language.finding import Finding
+from everyway.language.finding import Basis, Finding
 from everyway.support.naming import enumerated
 
 from .messages import Failure
@@ -79,6 +79,7 @@ class Coverage:
                 "states-not-merged",
                 f"{id} holds a {enumerated(sorted(self._unknown_types))} across an await; such values cannot be "
                 f"compared, so equal states were searched again",
+                rests_on=Basis.SAMPLE,
             )
         if self._skipped_replays:
             yield Finding(

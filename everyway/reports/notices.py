@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import itertools
-import re
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Hashable, Sequence
 from typing import TYPE_CHECKING
 
+from attrs import evolve
+
 from everyway.explorer import Check, Finding
+from everyway.explorer.mistakes.vacuity import DEAD_ACTION, IDLE_HANDLER, IDLE_TIMEOUTS, UNSENT_MESSAGE
 from everyway.language.handler import Occasion, handlers_for
 from everyway.language.node import role_of
-from everyway.language.transition_system import initial_nodes, model_of
+from everyway.language.transition_system import initial_nodes
 from everyway.support.errors import ModelError
 from everyway.support.naming import enumerated
 
@@ -19,10 +21,11 @@ if TYPE_CHECKING:
 
 MAX_RUNS = 12
 """The number of sample runs in which the handlers are watched. A check with such a notice may pass, so it is small."""
-_MERGEABLE = re.compile(
-    r"(?P<noun>message|action|.+: handler) (?P<name>\S+) (?P<verb>was never sent|never did anything|never happened)"
-)
-_IDLE_HANDLER = re.compile(r"(?:(?P<role>.+): handler|action) (?P<name>\w+) never (?:did anything|happened)")
+_PLURAL_TEXTS = {
+    UNSENT_MESSAGE: "messages {names} were never sent",
+    IDLE_HANDLER: "{role}: handlers {names} never did anything",
+    DEAD_ACTION: "actions {names} never happened",
+}
 
 
 def describe_notices(
@@ -30,45 +33,40 @@ def describe_notices(
 ) -> list[str]:
     """Return the notices as lines. ``shown`` has the file and line of the conditions that are printed already."""
     subjects = [_handlers_in(check, notice) for notice in notices]
-    is_library = type(model_of(check.system)).__module__.startswith("everyway.")
-    calls = _furthest_calls(check) if any(subjects) and not is_library else {}
-    texts = []
-    for notice, handlers in zip(notices, subjects, strict=True):
+    calls = _furthest_calls(check) if any(subjects) else {}
+    groups: dict[Hashable, list[Finding]] = {}
+    for position, (notice, handlers) in enumerate(zip(notices, subjects, strict=True)):
         tests = [
             test.describe() for handler in handlers if handler in calls for test in calls[handler].last_test
         ]
-        new = [test.located for test in tests if (test.file, test.line) not in shown]
-        texts.append(f"{notice.text}; for example, {'; '.join(new)}" if new else notice.text)
-    return _merge(texts) if shown else texts
-
-
-def _merge(texts: Sequence[str]) -> list[str]:
-    """Merge the notices of a kind. One slip in a guard leaves all later messages and handlers unused."""
-    groups: dict[tuple[str, str], list[str]] = {}
-    for text in texts:
-        if found := _MERGEABLE.fullmatch(text):
-            groups.setdefault((found["noun"], found["verb"]), []).append(found["name"])
+        if new := [test.located for test in tests if (test.file, test.line) not in shown]:
+            groups[position] = [evolve(notice, text=f"{notice.text}; for example, {'; '.join(new)}")]
+        elif shown and notice.subject and notice.code in _PLURAL_TEXTS:
+            # One slip in a guard leaves all later messages and handlers unused, so these share a line.
+            groups.setdefault((notice.code, notice.role), []).append(notice)
         else:
-            groups[text, ""] = []
-    merged = []
-    for (noun, verb), names in groups.items():
-        if len(names) > 1:
-            noun, verb = f"{noun}s", verb.replace("was", "were")
-        merged.append(f"{noun} {enumerated(names)} {verb}".strip())
-    return merged
+            groups[position] = [notice]
+    return [_describe_group(group) for group in groups.values()]
+
+
+def _describe_group(notices: Sequence[Finding]) -> str:
+    first = notices[0]
+    if len(notices) == 1:
+        return first.text
+    names = enumerated([notice.subject for notice in notices])
+    return _PLURAL_TEXTS[first.code].format(role=first.role, names=names)
 
 
 def _handlers_in(check: Check, notice: Finding) -> list[tuple[str, str]]:
     """Return the role and name of each handler of which a notice says that it never did anything."""
-    if notice.code == "timeouts-never-fired":
+    if notice.code == IDLE_TIMEOUTS:
         kinds = dict.fromkeys(map(type, initial_nodes(check.system).values()))
         return [
             (role_of(kind), handler.name)
             for kind in kinds
             for handler in handlers_for(kind, Occasion.TIMEOUT)
         ]
-    found = _IDLE_HANDLER.match(notice.text)
-    return [(found["role"] or "", found["name"])] if found else []
+    return [(notice.role, notice.subject)] if notice.code in (IDLE_HANDLER, DEAD_ACTION) else []
 
 
 def _furthest_calls(check: Check) -> dict[tuple[str, str], HandlerCall]:

@@ -16,7 +16,7 @@ from itertools import islice
 from everyway.invariants.machinery.fair_runs import lasso_satisfies
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.action import Action, Kind
-from everyway.language.finding import Finding
+from everyway.language.finding import Basis, Finding
 from everyway.language.semantics.fault_steps import repairs
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
@@ -44,6 +44,7 @@ def find_satisfied_by_fault(
                 SATISFIED_BY_FAULT,
                 f"a {fault.value} itself satisfies '{promise.name}', so nothing after the {_REPAIRS[fault].value} is "
                 f"checked. Use eventually_always for its goal",
+                rests_on=Basis.SAMPLE,
             )
 
 

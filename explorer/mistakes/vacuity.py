@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterable, Iterator, Sequence
 
-from attrs import fields_dict, frozen
+from attrs import asdict, fields_dict, frozen
 
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.statistics import Statistics
@@ -13,6 +13,7 @@ from everyway.invariants.machinery.unused import unused_promises
 from everyway.language.action import Kind
 from everyway.language.fairness import declared_fairness
 from everyway.language.faults import FAULTS, Timeouts
+from everyway.language.finding import Basis
 from everyway.language.finding import Finding as Finding
 from everyway.language.handler import Occasion, handlers_for, message_handlers, message_types
 from everyway.language.network import Network
@@ -31,12 +32,19 @@ AT_LEAST_ONCE_ADVICE = (
 )
 
 NOTHING_PROMISED = Finding(
-    "nothing-promised", "nothing was promised: list the properties to check in promises()"
+    "nothing-promised",
+    "nothing was promised: list the properties to check in promises()",
+    rests_on=Basis.SOURCE,
 )
 SEARCH_PRUNED = "search-pruned"
 START_OUTSIDE_BOUNDARY = Finding(
     "start-outside-boundary", "within_boundary excludes every initial state, so no step was taken"
 )
+UNSENT_MESSAGE = "message-never-sent"
+IDLE_HANDLER = "handler-never-ran"
+IDLE_TIMEOUTS = "timeouts-never-fired"
+UNMET_PREMISE = "premise-never-true"
+UNUSED_BUDGET = "fault-never-spent"
 DEAD_ACTION = "action-never-happened"
 """The code of the notice that an action of a ``Shared`` model was never enabled."""
 FAIR_REPAIRS = "fair-repairs"
@@ -52,6 +60,15 @@ class Unused(Finding):
 def notices(findings: Iterable[Finding]) -> tuple[Finding, ...]:
     """Return the findings that deserve a warning, and that fail a strict check."""
     return tuple(one for one in findings if not one.is_assumption and not isinstance(one, Unused))
+
+
+def established(findings: Iterable[Finding], *, is_complete: bool) -> tuple[Finding, ...]:
+    """Return the findings of a search, without the notices that its remaining states might refute."""
+    return tuple(
+        finding
+        for finding in findings
+        if is_complete or finding.is_assumption or finding.rests_on is not Basis.COMPLETE_SEARCH
+    )
 
 
 def assumptions(findings: Iterable[Finding]) -> tuple[Finding, ...]:
@@ -77,12 +94,9 @@ def vacuity(
     found = [
         *_assumptions(system, statistics, applied_rules),
         *static_notices(system, properties),
-        *unknown_promises_in_assumptions(system, properties),
         *_premises(statistics, properties),
     ]
     expected = declared_unused(system)
-    if all(map(is_implicit, properties)):
-        found.append(NOTHING_PROMISED)
     if 0 < statistics.states <= statistics.pruned:
         found.append(START_OUTSIDE_BOUNDARY)
     if isinstance(system, Shared):
@@ -102,6 +116,9 @@ def static_notices(system: TransitionSystem, properties: Sequence[Property]) -> 
     found = [*unused_promises(system, properties), *ineffective_declarations(system)]
     if isinstance(system, System):
         found += _exemptions_as_fields(system)
+    found += unknown_promises_in_assumptions(system, properties)
+    if all(map(is_implicit, properties)):
+        found.append(NOTHING_PROMISED)
     return found
 
 
@@ -110,9 +127,8 @@ def _premises(statistics: Statistics, properties: Sequence[Property]) -> Iterato
         # Premises of ``recoverable`` are evaluated only after a complete search.
         was_evaluated = prop.kind is not PropertyKind.RECOVERABLE or prop.name in statistics.premises
         if prop.when is not None and was_evaluated and not statistics.premises[prop.name]:
-            yield Finding(
-                "premise-never-true", f"the premise of '{claim_of(prop)}' was never true, so it says nothing"
-            )
+            text = f"the premise of '{claim_of(prop)}' was never true, so it says nothing"
+            yield Finding(UNMET_PREMISE, text, subject=prop.name)
 
 
 def _actions(model: Shared, statistics: Statistics) -> Iterator[tuple[str, Finding]]:
@@ -120,7 +136,7 @@ def _actions(model: Shared, statistics: Statistics) -> Iterator[tuple[str, Findi
     happened = {action.label.partition("(")[0] for action in statistics.action_counts}
     for name in action_names(type(model)):
         if spaced(name) not in happened:
-            yield name, Finding(DEAD_ACTION, f"action {name} never happened")
+            yield name, Finding(DEAD_ACTION, f"action {name} never happened", subject=name)
 
 
 def _messages(system: System, statistics: Statistics) -> Iterator[tuple[type, Finding]]:
@@ -134,9 +150,10 @@ def _messages(system: System, statistics: Statistics) -> Iterator[tuple[type, Fi
     for message in handled:
         # One that is in flight at the start arrives without having been sent in any step.
         if not any(sent and issubclass(sent, message) for sent in (*statistics.sent, *arrived)):
-            text = f"message {hyphenated(message.__name__)} was never sent"
+            name = hyphenated(message.__name__)
+            text = f"message {name} was never sent"
             hint = f": {message.__name__} is a class of nodes" if issubclass(message, Node) else ""
-            yield message, Finding("message-never-sent", text + hint)
+            yield message, Finding(UNSENT_MESSAGE, text + hint, subject="" if hint else name)
     for message in sorted(statistics.sent, key=lambda kind: kind.__name__):
         if message in taken:
             continue
@@ -198,14 +215,15 @@ def _handlers(
                     continue  # reported as message-never-sent
                 text = f"{role}: handler {handler.name} never did anything"
                 is_for_unused = expected and all(_is_listed(unused, message) for message in expected)
-                yield expected[0] if is_for_unused else handler.name, Finding("handler-never-ran", text)
+                notice = Finding(IDLE_HANDLER, text, subject=handler.name, role=role)
+                yield expected[0] if is_for_unused else handler.name, notice
     if has_timeouts and not timeouts_fired and system.timeouts is not Timeouts.NEVER:
         late = (
             ": late timeouts fire only when nothing else can happen and their guard holds"
             if system.timeouts is Timeouts.LATE
             else ""
         )
-        yield "timeouts", Finding("timeouts-never-fired", f"no timeout ever fired{late}")
+        yield "timeouts", Finding(IDLE_TIMEOUTS, f"no timeout ever fired{late}")
 
 
 def _exemptions_as_fields(system: System) -> Iterator[Finding]:
@@ -217,6 +235,7 @@ def _exemptions_as_fields(system: System) -> Iterator[Finding]:
                     "unread-setting",
                     f"{kind.__name__}.{name} is a field, so faults still strike the node; write {name} = False "
                     f"without an annotation",
+                    rests_on=Basis.SOURCE,
                 )
 
 
@@ -228,7 +247,7 @@ def _faults(system: System, statistics: Statistics, *, is_complete: bool) -> Ite
             text = cannot_occur([kind], reason)
         else:
             text = f"{getattr(system.faults, kind).describe(kind)} was allowed, but none has struck"
-        yield Finding("fault-never-spent", text)
+        yield Finding(UNUSED_BUDGET, text)
 
 
 def cannot_occur(kinds: Sequence[str], reason: str) -> str:
@@ -354,7 +373,7 @@ def _assumptions(
 
 def _mark_if_unused(unused: Container[type | str], subject: type | str, finding: Finding) -> Finding:
     """Return the finding, as ``Unused`` if its subject is listed in ``may_be_unused``."""
-    return Unused(finding.code, finding.text) if _is_listed(unused, subject) else finding
+    return Unused(**asdict(finding)) if _is_listed(unused, subject) else finding
 
 
 def _is_listed(names: Container[type | str], subject: type | str) -> bool:

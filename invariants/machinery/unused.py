@@ -18,7 +18,7 @@ from everyway.inspection.ownership import (
 )
 from everyway.inspection.source import current_source
 from everyway.language.declaration import call_declaration
-from everyway.language.finding import Finding
+from everyway.language.finding import Basis, Finding
 from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.support.errors import EverywayError
 
@@ -49,7 +49,7 @@ def unused_promises(system: TransitionSystem, checked: Sequence[Property] = ()) 
                     f"{Path(file).name} defines the promise '{promise.name}', but nothing uses it, so it was not "
                     f"checked: add {name} to promises()"
                 )
-                found.append(Finding("promise-never-used", text))
+                found.append(Finding("promise-never-used", text, rests_on=Basis.SOURCE))
     return tuple(found)
 
 

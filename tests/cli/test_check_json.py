@@ -7,6 +7,9 @@ import re
 from pathlib import Path
 
 import pytest
+from finding_codes import finding_codes
+
+from everyway.language.finding import Basis
 
 DOCUMENT = Path(__file__).resolve().parent.parent.parent / "docs" / "reference/json.md"
 BLOCKING = ("check", "2pc", "--crashes", "1", "--losses", "1:abort", "--max-depth", "6", "--json")
@@ -18,35 +21,9 @@ def sections() -> dict[str, str]:
     return dict(zip(parts[1::2], parts[2::2], strict=True))
 
 
-FINDERS = (
-    "mistakes/vacuity.py",
-    "mistakes/purity.py",
-    "mistakes/awaited_choices.py",
-    "mistakes/saw_nothing.py",
-    "../everyway/api/more_copies.py",
-    "../everyway/automatic/frontier/frontier.py",
-    "../language/semantics/step_tuples.py",
-    "audit.py",
-    "mistakes/satisfied_by_fault.py",
-    "mistakes/slips/misspellings.py",
-    "mistakes/slips/assumptions.py",
-    "mistakes/slips/detection.py",
-    "mistakes/slips/ineffective_code.py",
-    "mistakes/slips/undecorated.py",
-    "../everyway/api/check.py",
-    "../invariants/machinery/unused.py",
-    "../language/finding.py",
-)
-
-
 def test_every_code_of_a_finding_is_documented():
-    explorer = DOCUMENT.parents[2] / "explorer"
-    source = "".join((explorer / name).read_text(encoding="utf-8") for name in FINDERS)
-    constants = "DEAD_ACTION|ENGINE_FAULT|FAIR_REPAIRS|SATISFIED_BY_FAULT|SLIP|SEARCH_PRUNED|SAW_NOTHING|TIMEOUT_WAITED"
-    constants += "|INEFFECTIVE_CODE"
-    codes = set(re.findall(rf'(?:Finding\(\s*|(?:{constants}) = )"([a-z-]+)"', source))
-    assert codes
-    assert codes == set(re.findall(r'`"([a-z]+-[a-z-]+)"`', sections()["A finding"]))
+    documented = set(re.findall(r'`"([a-z]+-[a-z-]+)"`', sections()["A finding"]))
+    assert set(finding_codes()) == documented - set(Basis)
 
 
 @pytest.mark.parametrize(

@@ -9,14 +9,14 @@ from typing import Any
 from attrs import evolve, field, frozen
 
 from everyway.explorer.check import Check
-from everyway.explorer.implicit import is_implicit
 from everyway.explorer.mistakes.slips import INEFFECTIVE_CODE, SLIP
 from everyway.explorer.mistakes.vacuity import (
     DEAD_ACTION,
-    NOTHING_PROMISED,
     SEARCH_PRUNED,
     START_OUTSIDE_BOUNDARY,
+    UNUSED_BUDGET,
     assumptions,
+    established,
     faults_that_never_struck,
     notices,
     static_notices,
@@ -27,7 +27,7 @@ from everyway.inspection.references import names_in
 from everyway.invariants.machinery.property import Property
 from everyway.language import Action, Envelope, Faults, Kind, System
 from everyway.language.faults import FAULTS
-from everyway.language.finding import COPY_WITHHELD, Finding
+from everyway.language.finding import COPY_WITHHELD, Basis, Finding
 from everyway.language.handler import Occasion, handlers_for, message_types
 from everyway.language.transition_system import TransitionSystem, initial_nodes
 
@@ -40,8 +40,6 @@ PARTITION_NAMES = frozenset(
 """Attributes through which a predicate or an observer can see a partition or a cut link."""
 MESSAGE_FAULTS = tuple(name for name, kind in FAULTS.items() if kind.target != "node" and kind.walk_number)
 """The faults that affect messages only. Whether they can do so depends on the link and the class of the message."""
-UNUSED_BUDGET = "fault-never-spent"
-"""The code of the notice that a fault was allowed but never occurred."""
 
 
 def _rows(rows: Iterable[Iterable[Any]]) -> tuple[tuple[Any, ...], ...]:
@@ -53,7 +51,13 @@ def _names(names: Iterable[str]) -> tuple[str, ...]:
 
 
 def _findings(findings: Iterable[Finding | Mapping[str, Any]]) -> tuple[Finding, ...]:
-    return tuple(dict.fromkeys(one if isinstance(one, Finding) else Finding(**one) for one in findings))
+    return tuple(dict.fromkeys(one if isinstance(one, Finding) else _load_finding(one) for one in findings))
+
+
+def _load_finding(stored: Mapping[str, Any]) -> Finding:
+    """Return a finding from a journal. Up to format 7 these have no basis, and two codes needed no complete search."""
+    former = {SLIP: Basis.SAMPLE, INEFFECTIVE_CODE: Basis.SOURCE}.get(stored["code"], Basis.COMPLETE_SEARCH)
+    return Finding(**{"rests_on": former, **stored})
 
 
 @frozen
@@ -223,7 +227,7 @@ class TotalCoverage:
         """
         found = static_notices(check.system, list(properties))
         if not self._checks:
-            return (*found, NOTHING_PROMISED) if all(map(is_implicit, properties)) else tuple(found)
+            return tuple(found)
         system = self._with_allowed_faults(check.system) if isinstance(check.system, System) else check.system
         of_code = {*_node_findings(system), *(one for each in self._checks for one in each.code_findings)}
         found += [
@@ -238,9 +242,9 @@ class TotalCoverage:
         common = set(first.code_findings).intersection(*(each.code_findings for each in others))
         found += [one for one in first.code_findings if one in common and self._has_complete_check]
         for each in self._checks:
-            found += [one for one in each.code_findings if one.code in (SLIP, INEFFECTIVE_CODE)]
-            found += assumptions([*each.findings, *each.code_findings])
-        # The results are about the bound at which the search starts, so the higher ones are left out.
+            found += assumptions(each.findings)
+            found += established(each.code_findings, is_complete=False)
+        # Each bound on copies has its own assumption. Only the lowest applies to all results.
         bounds = [finding for finding in found if finding.code == COPY_WITHHELD.code]
         found = [finding for finding in found if finding not in bounds or finding == bounds[0]]
         pruned = [one for one in found if one.code == SEARCH_PRUNED]  # each check counts its own states
@@ -250,7 +254,7 @@ class TotalCoverage:
         """Return whether the checks confirm a notice that was derived from their merged statistics."""
         if notice.code == DEAD_ACTION and not all(notice in each.findings for each in self._checks):
             return False  # the merged statistics do not list the actions of ``Shared`` models
-        return notice == NOTHING_PROMISED or notice.code == SLIP or notice in self._notices
+        return notice in self._notices
 
     def _statistics(self, system: TransitionSystem, properties: Iterable[Property]) -> Statistics:
         """Return statistics in which everything that happened in any check is counted once."""

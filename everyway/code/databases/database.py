@@ -13,7 +13,7 @@ from everyway.code.captions import describe_row_changes
 from everyway.code.messages import Request, at_node
 from everyway.code.service import Service
 from everyway.language import ModelError, NodeId, Process, UsageError, durable, on, volatile
-from everyway.language.finding import Finding
+from everyway.language.finding import Basis, Finding
 from everyway.language.node import Node, Server
 from everyway.language.step import Step
 from everyway.support.naming import enumerated
@@ -98,6 +98,7 @@ class Database(Process):
                 "database-adapter-unknown",
                 f"the adapter of {self.id} holds {enumerated(types)}, which cannot be compared, so no two histories of "
                 f"calls were merged",
+                rests_on=Basis.SAMPLE,
             )
 
     def _calls_may_overlap(self, nodes: Mapping[NodeId, Node]) -> bool:

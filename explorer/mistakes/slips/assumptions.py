@@ -13,7 +13,7 @@ from typing import Any
 from everyway.explorer.implicit import promises_of_nodes
 from everyway.inspection.source import current_source
 from everyway.invariants.machinery.property import Property
-from everyway.language.finding import Finding
+from everyway.language.finding import Basis, Finding
 from everyway.language.transition_system import TransitionSystem, fault_assumptions, model_of
 from everyway.support.errors import did_you_mean
 from everyway.support.spelling import normalize_name
@@ -42,7 +42,7 @@ def unknown_promises_in_assumptions(
             owner = next((base for base in type(protocol).__mro__ if "assumes" in vars(base)), type(protocol))
             advice = did_you_mean(name, known) or f" The promises are: {', '.join(sorted(known))}."
             text = f"assume(...) names '{name}', which is no promise, so the assumption has no effect on it.{advice}"
-            yield Finding(SLIP, f"{_place(owner, name)}: {text}".removesuffix("."))
+            yield Finding(SLIP, f"{_place(owner, name)}: {text}".removesuffix("."), rests_on=Basis.SOURCE)
 
 
 def _names_around(method: Any) -> set[str]:

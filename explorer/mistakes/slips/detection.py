@@ -13,7 +13,7 @@ from typing import Any
 
 from everyway.invariants.machinery.fair_runs import properties_to_evaluate
 from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
-from everyway.language.finding import Finding
+from everyway.language.finding import Basis, Finding
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import ModelError
 
@@ -64,7 +64,12 @@ def find_slips(
             for file, node, text in slips_in(record, stored):
                 place = f"{Path(file).name}, line {node.lineno}, in the promise '{claim_of(prop)}'"
                 found.setdefault(
-                    node, Finding(SLIP, f"{place}: `{shorten(ast.unparse(node), MAX_SOURCE_CHARS)}` {text}")
+                    node,
+                    Finding(
+                        SLIP,
+                        f"{place}: `{shorten(ast.unparse(node), MAX_SOURCE_CHARS)}` {text}",
+                        rests_on=Basis.SAMPLE,
+                    ),
                 )
     return tuple(found.values())
 

@@ -9,7 +9,7 @@ from pathlib import Path
 from types import FunctionType
 
 from everyway.inspection.source import source_of
-from everyway.language.finding import Finding
+from everyway.language.finding import Basis, Finding
 from everyway.language.purity.dropped_steps import own_nodes
 
 INEFFECTIVE_CODE = "ineffective-code"
@@ -28,7 +28,11 @@ def find_ineffective_code(
         if not isinstance(definition, ast.FunctionDef):
             continue
         for line, text in _slips_in(definition, source.tree, is_promise=function in of_promises):
-            found.append(Finding(INEFFECTIVE_CODE, f"{Path(source.name).name}, line {line}: {text}"))
+            found.append(
+                Finding(
+                    INEFFECTIVE_CODE, f"{Path(source.name).name}, line {line}: {text}", rests_on=Basis.SOURCE
+                )
+            )
     return list(dict.fromkeys(found))
 
 

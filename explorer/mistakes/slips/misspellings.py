@@ -15,7 +15,7 @@ import attrs
 from everyway.inspection.ownership import Owner, namespace_of, owner_of_class
 from everyway.inspection.source import current_source
 from everyway.language.action import Action
-from everyway.language.finding import Finding
+from everyway.language.finding import Basis, Finding
 from everyway.language.handler import handlers_of
 from everyway.language.message import Envelope
 from everyway.language.node import Node
@@ -59,7 +59,9 @@ def misspelt_declarations(system: TransitionSystem) -> Iterator[Finding]:
     """Yield a notice for each unused attribute of a model or a node that resembles one that everyway reads."""
     for cls, name, meant in misspelt_attributes(system):
         yield Finding(
-            "misspelt-name", f"the name {name} in {cls.__name__} has no effect. Rename it to '{meant}'"
+            "misspelt-name",
+            f"the name {name} in {cls.__name__} has no effect. Rename it to '{meant}'",
+            rests_on=Basis.SOURCE,
         )
 
 

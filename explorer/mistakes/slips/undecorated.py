@@ -11,7 +11,7 @@ from everyway.inspection.ownership import Owner, owner_of_class
 from everyway.inspection.places import definition_place
 from everyway.inspection.references import names_in
 from everyway.inspection.source import current_source
-from everyway.language.finding import Finding
+from everyway.language.finding import Basis, Finding
 from everyway.language.handler import handlers_of
 from everyway.language.purity.model_code import ModelCode
 from everyway.language.shared import Shared, inherited_action_names
@@ -44,6 +44,7 @@ def undecorated_handlers(system: TransitionSystem) -> Iterator[Finding]:
             yield Finding(
                 "handler-without-decorator",
                 f"{definition_place(method)}: {name} builds a step, but never runs. Decorate it with {decorators}",
+                rests_on=Basis.SOURCE,
             )
 
 

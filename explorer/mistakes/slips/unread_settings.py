@@ -14,7 +14,7 @@ from everyway.inspection.ownership import Owner, namespace_of, owner_of_class
 from everyway.language import Budget, Fairness, Faults, Network, Observer, Shared, System, Timeouts, Timing
 from everyway.language.assumption import Assumption
 from everyway.language.faults import FAULTS
-from everyway.language.finding import Finding
+from everyway.language.finding import Basis, Finding
 from everyway.language.protocol import Protocol
 from everyway.language.transition_system import TransitionSystem
 
@@ -65,7 +65,11 @@ def _unread(owner: object, skipped: Collection[str], also_read_by: type = object
         advice = "" if name in skipped or name.startswith("__") else _advice(owner, name)
         if advice and not any(_is_read(name, cls) for cls in (*own_classes, *_users_classes(also_read_by))):
             place = f"{type(owner).__name__}.{name}"
-            yield Finding("unread-setting", f"{place} has no effect, because nothing reads it. {advice}")
+            yield Finding(
+                "unread-setting",
+                f"{place} has no effect, because nothing reads it. {advice}",
+                rests_on=Basis.SOURCE,
+            )
 
 
 def _users_classes(cls: type) -> list[type]:
