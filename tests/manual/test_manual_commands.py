@@ -1,4 +1,11 @@
-"""Every command in the manual runs, and gives the verdict, figures and output that the text states for it."""
+"""Every command in the manual runs, and gives the verdict, figures and output that the text states for it.
+
+Each page has a file in ``expected/``, with a line for each of its commands, in the order of the page:
+
+    1 check 2pc --crashes 1 => non-blocking
+
+The line has the exit code and the command. After ``=>`` come the violated promises, which a lesson must list.
+"""
 
 from __future__ import annotations
 
@@ -9,6 +16,7 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import chdir, contextmanager
+from functools import partial
 from pathlib import Path
 from unittest import mock
 
@@ -16,14 +24,18 @@ import pytest
 from attrs import frozen
 from typer.testing import CliRunner
 
+from everyway import climb
 from everyway.cli.program import app
 from everyway.docs.listings import apply_listing
 
 ROOT = Path(__file__).resolve().parents[2]
 GENERATED = {"api.md", "options.md", "claims.md", "library.md"}
+TRANSLATED = {"classics.zh.md"}
+"""``test_documentation.py`` checks that these have the commands of their originals."""
+LESSONS = ROOT / "docs/learn/classics.md"
 PAGES = [
     ROOT / "README.md",
-    *sorted(page for page in ROOT.glob("docs/**/*.md") if page.name not in GENERATED),
+    *sorted(page for page in ROOT.glob("docs/**/*.md") if page.name not in GENERATED | TRANSLATED),
 ]
 BLOCK = re.compile(r"^```(\w*)\n(.*?)^```\n", re.S | re.M)
 INLINE = re.compile(r"`(everyway [^`]+)`")
@@ -32,6 +44,9 @@ NEEDS_A_CLIENT = {"explore", "mcp"}
 NEEDS_NO_ARGUMENT = {"list", "learn", "doctor"}
 SMALLER = {"--managers 10": "--managers 4", "--stations 16": "--stations 4"}
 """Commands that only illustrate options run on a smaller instance."""
+MAX_WORK = 2
+SHORT_LIMITS = {"check": f"--max-work {MAX_WORK}", "compare": "", "strength": "--within 2s"}
+"""Where the exit code depends on how far a search gets, its limit is work, which is the same on every machine."""
 ENVIRONMENT = {"COLUMNS": "80", "TERMINAL_WIDTH": "80", "NO_COLOR": "1", "PYTHONUTF8": "1"}
 BOUNDS = re.compile(
     r" --(?!variant|report|diagram|graph|json|brief|within|on\b|property|strict|checkpoint)\w"
@@ -104,7 +119,7 @@ def run(command: Command, folder: Path) -> subprocess.CompletedProcess[str]:
     for large, small in SMALLER.items():
         words = words.replace(large, small)
     if is_cut_short(command):
-        words += " --within 2s --on 1"
+        words += f" --on 1 {SHORT_LIMITS[words.split()[1]]}"
     arguments = shlex.split(words)[1:]
     for position, argument in enumerate(arguments):
         file = argument.partition(":")[0]
@@ -121,7 +136,9 @@ def run(command: Command, folder: Path) -> subprocess.CompletedProcess[str]:
             capture_output=True,
             encoding="utf-8",
         )
-    with working_in(folder):
+    # `compare` has no option for a budget of work.
+    short_comparisons = mock.patch("everyway.api.compare.climb", partial(climb, max_work=MAX_WORK))
+    with working_in(folder), short_comparisons:
         result = CliRunner().invoke(app, arguments, env=ENVIRONMENT, catch_exceptions=False)
     return subprocess.CompletedProcess(arguments, result.exit_code, result.stdout, result.stderr)
 
@@ -149,7 +166,36 @@ def working_in(folder: Path) -> Iterator[None]:
                     del sys.modules[name]
 
 
-def expected_exit_codes(command: Command) -> set[int]:
+@frozen
+class Expectation:
+    exit_code: int
+    words: str
+    violated: frozenset[str]
+
+
+def expectations_file(page: Path) -> Path:
+    return Path(__file__).parent / "expected" / page.relative_to(ROOT).with_suffix(".txt")
+
+
+def expectations(page: Path) -> list[Expectation]:
+    file = expectations_file(page)
+    found = []
+    for line in file.read_text(encoding="utf-8").splitlines() if file.exists() else []:
+        command, _, promises = line.partition(" => ")
+        exit_code, words = command.split(maxsplit=1)
+        violated = frozenset(promises.split(", ") if promises else [])
+        found.append(Expectation(int(exit_code), f"everyway {words}", violated))
+    return found
+
+
+def violated_promises(output: str) -> set[str]:
+    """Return the promises that the output of ``check`` or of ``claims`` calls violated."""
+    checked = re.findall(r"^✗ ([^:\n]+):", output, re.M)
+    claimed = re.findall(r" breaks “([^”]+)”", " ".join(output.split()))
+    return {*checked, *claimed}
+
+
+def exit_codes_that_fit_the_text(command: Command) -> set[int]:
     if shown := re.search(r'"exit_code": (\d)', "".join(command.output)):
         return {int(shown[1])}
     if re.search(r"\b(violated|refute[ds])\b", command.claim):
@@ -159,17 +205,31 @@ def expected_exit_codes(command: Command) -> set[int]:
     return {0, 1, 3}
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
+each_page = pytest.mark.parametrize(
     "page", [page for page in PAGES if commands(page)], ids=lambda page: page.relative_to(ROOT).as_posix()
 )
+
+
+@each_page
+def test_every_command_has_an_exit_code_that_fits_the_text(page: Path) -> None:
+    on_the_page = [" ".join(command.words.split()) for command in commands(page)]
+    listed = [expected.words for expected in expectations(page)]
+    assert listed == on_the_page, f"update {expectations_file(page)}"
+    for command, expected in zip(commands(page), expectations(page), strict=True):
+        assert expected.exit_code in exit_codes_that_fit_the_text(command), command.words
+
+
+@pytest.mark.slow
+@each_page
 def test_the_commands_of_a_page_do_what_it_says(page: Path, tmp_path: Path) -> None:
-    for command in commands(page):
+    for command, expected in zip(commands(page), expectations(page), strict=True):
         if "--on mpi" in command.words:
             pytest.importorskip("mpi4py")
         done = run(command, tmp_path) if "." in command.words else run_once(command, tmp_path)
         context = f"{command.words}\n{done.stdout}{done.stderr}"
-        assert done.returncode in expected_exit_codes(command), context
+        assert done.returncode == expected.exit_code, context
+        if expected.violated or page == LESSONS:
+            assert violated_promises(done.stdout) == expected.violated, context
         printed = " ".join(done.stdout.split())
         for figure in re.findall(r"\d[\d,]* (?:states|steps|zones)", " ".join(command.claim.split())):
             assert re.search(rf"(?<![\d,]){figure}", printed), context
