@@ -32,6 +32,10 @@ _ON_MESSAGES = (Kind.LOSS, Kind.DROP, Kind.DUPLICATION)
 _ON_LINKS = (Kind.PARTITION, Kind.HEAL, Kind.CUT)
 
 
+def _event(action: Record, before: Record | None, after: Record | None) -> Record:
+    return Record(Event, {"action": action, "before": before, "after": after})
+
+
 def _action(
     kind: Kind, taken: Sent | None, node: Value = None, handler: str = "", *, crashed: bool = False
 ) -> Record:
@@ -124,10 +128,18 @@ class Steps:
         writes_last = self._interpreter.comparisons.truth(step.fields["writes_last"])
         is_cut = self._is_cut_by_a_crash(owner, step, writes_last)
         is_up = True if kind is Kind.RESTART else None  # None: as before
+        written = after
         if is_cut or kind is Kind.CRASH:
             after, is_up = self._crashed(owner, me, node if writes_last else after), False
 
-        updates = self._watch(_action(kind, taken, name, handler_name, crashed=is_cut), node, after, is_up)
+        action = _action(kind, taken, name, handler_name, crashed=is_cut)
+        events = [_event(action, node, after)]
+        if is_cut and not writes_last and self._is_crash_observed_apart(written, after):
+            events = [
+                _event(_action(kind, taken, name, handler_name), node, written),
+                _event(_action(Kind.CRASH, None, name, crashed=True), written, after),
+            ]
+        updates = self._watch(action, events, after, is_up)
         updates |= self._store(owner, me, after, is_up)
         return updates | self._messages.transmit(name, taken, step.fields["sends"])
 
@@ -170,6 +182,13 @@ class Steps:
         """
         is_distinct = step.fields["sends"] != () and (self._is_watched or writes_last)
         return self.can_crash(owner) and is_distinct and self._paths.choose(2) == 1
+
+    def _is_crash_observed_apart(self, written: Record, after: Record) -> bool:
+        """Return whether observers get an interrupted step as two events, as in ``events_of``.
+
+        They do if the crash changes a field. Where it may, each answer gets a path, which only adds behaviour.
+        """
+        return bool(self._observers) and written.fields != after.fields and self._paths.choose(2) == 1
 
     def _crashed(self, owner: str, me: Me, node: Record) -> Record:
         """Return a node with its volatile fields reset. One that nothing ever writes has its initial value anyway."""
@@ -217,32 +236,36 @@ class Steps:
         taken = None if kind in _ON_LINKS else self._messages.pick()
         if kind is None:
             return self._messages.transmit(None, taken, ())
-        return self._watch(_action(kind, taken), None, None, None)
+        action = _action(kind, taken)
+        return self._watch(action, [_event(action, None, None)], None, None)
 
     # Observers and promises about steps.
 
     def _watch(
-        self, action: Record, before: Record | None, after: Record | None, is_up: bool | None
+        self, action: Record, events: list[Record], after: Record | None, is_up: bool | None
     ) -> Updates:
         """Return the effect of a step on the observers, and on the flags of the step promises."""
-        event = Record(Event, {"action": action, "before": before, "after": after})
         updates: Updates = {}
         for owner in self._observers:
-            updates |= self._observe(owner, event)
+            updates |= self._observe(owner, events)
         for flag, claims in self.step_promises.items():
             worlds = self._promises.world(), self._promises.world_after(after, is_up)
             if self._paths.holds(self._promises.violation(claims, worlds[0], action, worlds[1])):
                 updates |= self._state.write(GHOST, flag, (), False)
         return updates
 
-    def _observe(self, owner: str, event: Record) -> Updates:
+    def _observe(self, owner: str, events: list[Record]) -> Updates:
         old = self._state.record(owner, ())
         self._paths.point_to(getattr(old.cls, "observe", None))
         if old.cls is prelude.Seen:  # the model's part of an ``EverSeen`` is its function
             self._paths.point_to(self._interpreter.objects.attribute(old, "of"))
-        new = self._interpreter.call_method(old, "observe", event)
-        if not isinstance(new, Record) or new.cls is not old.cls:
-            self._paths.refuse(f"an observer whose next state is {self._paths.why('of another class', new)}")
+        new: Value = old
+        for event in events:
+            new = self._interpreter.call_method(new, "observe", event)
+            if not isinstance(new, Record) or new.cls is not old.cls:
+                self._paths.refuse(
+                    f"an observer whose next state is {self._paths.why('of another class', new)}"
+                )
         updates: Updates = {}
         for name, value in new.fields.items():
             updates |= self._state.write(owner, name, (), value)
