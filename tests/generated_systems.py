@@ -562,7 +562,7 @@ def _sendings(names: tuple[NodeId, ...], to_several: bool) -> st.SearchStrategy[
 @st.composite
 def _faults(draw: Any, protocol: Scripted, timeouts: Timeouts) -> Faults:
     known = ["crashes", "losses", "duplicates", "restarts", "partitions", "suspicions", "cuts", "wipes"]
-    known += ["premature"] * (timeouts is Timeouts.LATE)
+    known += ["premature"] * timeouts.is_late
     kinds = {draw(_among(known)) for _ in range(draw(_among([1, 2, 2, 3, 0])))}
     if "restarts" in kinds:
         kinds.add("crashes")

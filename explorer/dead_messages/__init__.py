@@ -7,6 +7,7 @@ The reduction is exact because each step of the full system is of one of two kin
 duplicates or drops a dead message, and changes nothing that a node, an observer or a promise reads. Any other step is
 also a step between the reduced states. Conversely, the full system can follow each reduced step, if necessary after it
 has consumed the dead messages that delay a late timeout. A message for which any of this fails is kept.
+An omitted step also clears ``World.due_timeouts``, which only disables steps.
 
 - ``applicability.py`` says on which networks the reduction is exact.
 - ``guesses.py`` makes the guesses and removes the messages, and ``worker.py`` expands states without them.

@@ -17,14 +17,15 @@ from everyway.language.fairness import Fairness, FairnessClass, Strength
 from .renamings import Renamings
 
 
-def may_starve_timeouts(fairness: Fairness, *, has_livelocks: bool) -> bool:
+def may_starve_timeouts(fairness: Fairness, *, has_livelocks: bool, has_due_timeouts: bool = False) -> bool:
     """Return whether dead messages can delay a late timeout for ever, although it is due in the reduced states.
 
     Where only dead messages are left, fair deliveries consume them all, and the timeout is then due in the full system
-    too. That fails if they need not be delivered, or if the run can move on first: by an optional step, or within a
-    livelock. No other kind of step is disabled by a dead message, as resent messages are kept.
+    too. That fails if they need not be delivered, or if the run can move on first: by an optional step, within a
+    livelock, or by the second of two timeouts together. No other kind of step is disabled by a dead message, as resent
+    messages are kept.
     """
-    return fairness.deliveries is Strength.NONE or bool(fairness.exempt) or has_livelocks
+    return fairness.deliveries is Strength.NONE or bool(fairness.exempt) or has_livelocks or has_due_timeouts
 
 
 def reduced_fairness(fairness: Fairness, renamings: Renamings, *, are_timeouts_fair: bool) -> ClassOf:

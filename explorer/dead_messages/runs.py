@@ -10,6 +10,7 @@ from everyway.explorer.verdict import Verdict, Visit
 from everyway.invariants.machinery.property import Property
 from everyway.language.action import Action, Kind
 from everyway.language.fairness import fairness_classes
+from everyway.language.semantics.due_timeouts import without_due
 from everyway.language.world import World
 from everyway.support.errors import EverywayError
 
@@ -58,7 +59,7 @@ class RealRun:
             for action, after in self._search.steps_from(self._last)
             if action.kind in (Kind.DELIVERY, Kind.DROP) and not action.handler and after != self._last
         )
-        return self._take(steps, self._last)
+        return self._take(steps, without_due(self._last))
 
     def _can_violate(self, prop: Property) -> bool:
         return any(

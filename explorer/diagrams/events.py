@@ -7,14 +7,14 @@ the answer becomes a further probe or an event. So handlers are called only on c
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
-from functools import partial
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from functools import cache, partial
 from typing import Any, NamedTuple
 
 from everyway.support.errors import ModelError
 
 from .adapter import Branch, ModelAdapter, Operation, Origin, PartsChangedError, Source, UnsupportedError
-from .mdd import ANY, PROBE, Entry, Manager, Relation
+from .mdd import ANY, PROBE, Entry, Manager, Relation, StateSet
 
 MAX_VALUES = 200_000
 """A part with more values than this is probably unbounded, and a diagram cannot compress it anyway."""
@@ -61,6 +61,13 @@ class DiagramEvent(NamedTuple):
         return self.branch.action
 
 
+class EventGroup(NamedTuple):
+    """Events, and the reached states in which they are allowed."""
+
+    states: StateSet
+    events: Sequence[DiagramEvent]
+
+
 class _Probe(NamedTuple):
     source: Source
     lookup: int
@@ -88,6 +95,10 @@ class Events:
         """The conditions under which the model has raised ``ModelError``."""
         self._probes: list[_Probe] = []
         self._operations: dict[Effect, int] = {}
+        # Equal operations must be the same object, so that their events share cached results.
+        self._restricted, self._constant = cache(_restricted), cache(_constant)
+        self._leaving_due: dict[tuple[int, int], DiagramEvent] = {}
+        """By the ``id()`` of an event, which ``by_origin`` keeps alive, and a value of the due timeouts."""
         manager.expand = self._expand
         self.sources = model.sources()
         for source in self.sources:
@@ -178,11 +189,46 @@ class Events:
                 effects[update.part] = Assignment(earlier.before, update.apply(earlier.after)[0])
             else:
                 effects[update.part] = (*earlier, update)
-        event = DiagramEvent(source, branch, guards, effects, self.chain(effects))
-        self.by_origin[source.origin].append(event)
-        self.manager.charge(WORK_PER_EVENT)
-        if source.origin in (Origin.ORDINARY, Origin.ENVIRONMENT):
-            self.manager.learn_event(event.relation)
+        for cases in self._cases_for_due(branch, effects):
+            its_effects = effects | cases
+            event = DiagramEvent(source, branch, {**guards, **cases}, its_effects, self.chain(its_effects))
+            self.by_origin[source.origin].append(event)
+            self.manager.charge(WORK_PER_EVENT)
+            if source.origin in (Origin.ORDINARY, Origin.ENVIRONMENT):
+                self.manager.learn_event(event.relation)
+
+    def _cases_for_due(self, branch: Branch, effects: Effects) -> Iterator[dict[int, Effect]]:
+        """Split an event into disjoint cases, and yield the effects that each overrides.
+
+        A step clears the due timeouts unless it is idle. If that depends on the state, there is one case for each part
+        that may be the first to change, and a last one in which none does.
+        """
+        due = self.model.due
+        if due is None:
+            yield {}
+            return
+        cleared = {due: self._constant(due, 0)}
+        assignments = [effect for effect in effects.values() if isinstance(effect, Assignment)]
+        if branch.action.writes or any(before != after for before, after in assignments):
+            yield cleared
+            return
+        unchanged: dict[int, Effect] = {}
+        for part, effect in effects.items():
+            if not isinstance(effect, Assignment) and part not in self.model.observer_parts:
+                yield unchanged | {part: self._restricted(part, effect, changes=True)} | cleared
+                unchanged[part] = self._restricted(part, effect, changes=False)
+        yield unchanged
+
+    def leaving_due(self, event: DiagramEvent, value: int) -> DiagramEvent:
+        """Return a timeout that sets the due timeouts to a value, unless it is idle or writes a variable."""
+        due = self.model.due
+        if due is None or not value or due not in event.effects or event.action.writes:
+            return event
+        if (key := (id(event), value)) not in self._leaving_due:
+            effects = {**event.effects, due: self._constant(due, value)}
+            self._leaving_due[key] = event._replace(effects=effects, relation=self.chain(effects))
+            self.manager.charge(WORK_PER_EVENT)
+        return self._leaving_due[key]
 
     def relation(self, events: Iterable[DiagramEvent]) -> Relation:
         """Return the union of some events."""
@@ -191,3 +237,17 @@ class Events:
 
 def _keep_if(holds: Callable[[int], Hashable], value: int) -> Sequence[int]:
     return (value,) if holds(value) else ()
+
+
+def _constant(part: int, value: int) -> Effect:
+    """Return the effect that replaces any value of a part."""
+    return (Operation(part, lambda _: (value,)),)
+
+
+def _restricted(part: int, effect: Effect, *, changes: bool) -> Effect:
+    """Return an effect with only the results that change the part, or with only the others."""
+
+    def results(before: int) -> Sequence[int]:
+        return [after for after in apply(effect, before) if (after != before) == changes]
+
+    return (Operation(part, results),)

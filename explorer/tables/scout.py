@@ -86,6 +86,8 @@ class Scout:
         tables = self._tables
         if self._boundary is not None and not self._is_within(state):
             return []
+        if tables.due is not None and state[tables.due]:
+            return None
         steps = self._steps(state, tables.ordinary)
         if tables.late:
             if any(self._is_progress(state, *step) for step in steps):

@@ -16,7 +16,7 @@ from everyway.language.finding import REQUESTS_MERGED
 from everyway.language.message import Call, Envelope, NodeId
 from everyway.language.network import Link, Mailbox, replace_at
 from everyway.language.node import Node, after_crash
-from everyway.language.observer import Event
+from everyway.language.observer import events_of
 from everyway.language.world import World
 
 from .call_changes import Change
@@ -64,7 +64,7 @@ def apply_outcome(
         if action.crashed:
             after = apply_crash(system, after, name)
         after = with_changes(system, after, changes(outcome, action, after.states[position]))
-        yield with_observation(system, before or world, action, after, name)
+        yield with_observation(system, before or world, action, after, name, outcome.state)
 
 
 def _after_writes(world: World, action: Action) -> tuple[Any, ...]:
@@ -147,16 +147,22 @@ def apply_crash(system: Configuration, world: World, name: NodeId) -> World:
 
 
 def with_observation(
-    system: Configuration, before: World, action: Action, after: World, name: NodeId | None = None
+    system: Configuration,
+    before: World,
+    action: Action,
+    after: World,
+    name: NodeId | None = None,
+    written: Node | None = None,
 ) -> tuple[Action, World]:
-    """Return a step with the observers updated. ``name`` is the node that has acted, if any."""
+    """Return a step with the observers updated. ``name`` is the node that has acted; see also ``events_of``."""
     if not after.memory:
         return action, after
-    event = Event(action, before[name] if name else None, after[name] if name else None)
-    memory = tuple(
-        system.observed(label, observer, event)
-        for label, observer in zip(system.roster.observers, after.memory, strict=True)
-    )
+    memory = after.memory
+    for event in events_of(action, before[name] if name else None, after[name] if name else None, written):
+        memory = tuple(
+            system.observed(label, observer, event)
+            for label, observer in zip(system.roster.observers, memory, strict=True)
+        )
     return action, after if all(map(is_, memory, after.memory)) else _replace(after, memory=memory)
 
 

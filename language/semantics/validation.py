@@ -32,7 +32,7 @@ def check_budgets(system: Configuration) -> None:
             f"no timeout is premature under the time bounds that {type(system.protocol).__name__}.timing declares. "
             f"Change the bounds, or check without them: timeouts='late'."
         )
-    if system.faults.premature and system.timeouts is not Timeouts.LATE:
+    if system.faults.premature and not system.timeouts.is_late:
         raise UsageError(
             f"premature timeouts need timeouts='late'; {system.timeouts.value} timeouts "
             f"{'may fire at any time' if system.timeouts is Timeouts.EARLY else 'never fire'}."

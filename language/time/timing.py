@@ -37,7 +37,7 @@ class Bounds:
     def __init__(self, system: System, timing: Timing) -> None:
         self.system = system
         self.timing = timing
-        if system.timeouts is Timeouts.LATE:
+        if system.timeouts.is_late:
             raise UsageError(
                 "late timeouts fire when nothing else can happen, however long that takes; time bounds need early "
                 "timeouts."

@@ -94,6 +94,8 @@ class State(NamedTuple):
     table: tuple[int, ...] = ()
     severed: frozenset[tuple[str, str]] = frozenset()
     """The directions that deliver nothing, as (sender, receiver)."""
+    ringing: frozenset[tuple[str, str, str]] = frozenset()
+    """The timers that were due beside the timeout that has just fired, as (node, handler, callee)."""
 
 
 class NaiveStep(NamedTuple):
@@ -106,6 +108,8 @@ class NaiveStep(NamedTuple):
     after: State
     writes: frozenset[tuple[int, int]] = frozenset()
     """Which cells of the table it writes, each with the new value."""
+    timer: tuple[str, str, str] | None = None
+    """For a timeout that is not premature: the node, the handler and the callee."""
 
 
 class Model:
@@ -147,13 +151,26 @@ class Model:
         return found
 
     def moves(self, state: State) -> list[NaiveStep]:
-        """Return all enabled steps."""
+        """Return all enabled steps. Any that has an effect silences the ringing timers."""
+        silent = state._replace(ringing=frozenset())
+        return [
+            move._replace(after=move.after._replace(ringing=state.ringing))
+            if self.is_void(silent, move)
+            else move
+            for move in self.moves_while_ringing(silent, state.ringing)
+        ]
+
+    def is_void(self, state: State, move: NaiveStep) -> bool:
+        return not move.writes and move.after._replace(ledger=state.ledger) == state
+
+    def moves_while_ringing(self, state: State, ringing: frozenset) -> list[NaiveStep]:
         moves = [*self.own_moves(state), *self.choices(state, are_optional=True)]
         if self.timeouts == "early":
             moves += [move for name in self.names for _, _, move in self.timeouts_of(state, name)]
-        elif self.timeouts == "late":
-            moves += self.late_timeouts(state)
-            if any(self.has_effect(state, move) for move in self.own_moves(state)):
+        elif self.timeouts in ("late", "staggered"):
+            is_busy = any(self.has_effect(state, move) for move in self.own_moves(state))
+            moves += self.timeouts_together(state, ringing, is_busy)
+            if is_busy:
                 moves += self.premature_timeouts(state)
         moves += self.restarts(state)
         moves += self.heals(state)
@@ -347,36 +364,48 @@ class Model:
 
     def timeout_replies(
         self, state: State, name: str, without: Container[str] = ()
-    ) -> Iterator[tuple[set[str], set[int], Reply, str]]:
-        """Yield a node's replies on a timeout, as (awaited nodes, touched cells, reply, callee of the closed call)."""
+    ) -> Iterator[tuple[set[str], set[int], Reply, str, str]]:
+        """Yield a node's replies on a timeout, as (awaited nodes, touched cells, reply, handler, closed call)."""
         if name not in self.up(state):
             return
         for handler in (handler for handler in TIMEOUTS if handler not in without):
             awaits = self.scripts[name].awaits(state.actors[self.names.index(name)].memory)
             for reply in self.offers(state, name, handler):
                 cells = self.looked_at(state, name, handler) | {cell for cell, _ in reply.writes}
-                yield set(awaits if handler == "tire" else ()), cells, reply, ""
+                yield set(awaits if handler == "tire" else ()), cells, reply, handler, ""
         for callee in self.standing(state, name)[1]:
             for reply in self.offers(state, name, CALL_TIMEOUT, callee, ended=callee):
-                yield {callee}, set(), reply, callee
+                yield {callee}, set(), reply, CALL_TIMEOUT, callee
 
     def timeouts_of(
         self, state: State, name: str, without: Container[str] = ()
     ) -> Iterator[tuple[set[str], set[int], NaiveStep]]:
-        for awaits, cells, reply, ended in self.timeout_replies(state, name, without):
+        for awaits, cells, reply, handler, ended in self.timeout_replies(state, name, without):
             for move in self.taken(state, "timeout", name, reply, ended=ended):
-                yield awaits, cells, move
+                yield awaits, cells, move._replace(timer=(name, handler, ended))
 
     def premature_timeouts(self, state: State) -> Iterator[NaiveStep]:
         """A timeout that fires while another step is possible is a fault."""
         if self.has(state, "premature"):
             for name in self.up(state):
                 if self.strikes("premature", self.node_words(name)):
-                    for _, _, reply, ended in self.timeout_replies(state, name):
+                    for _, _, reply, _, ended in self.timeout_replies(state, name):
                         spent = self.spend(state, "premature")
                         yield from self.taken(
                             spent, "timeout", name, reply, before=state, is_false=True, ended=ended
                         )
+
+    def timeouts_together(self, state: State, ringing: frozenset, is_busy: bool) -> Iterator[NaiveStep]:
+        """A late timeout leaves those of the other nodes ringing, and one of them may fire next."""
+        late = {move.timer for move in self.late_timeouts(state)}
+        first = set() if self.timeouts == "staggered" or (ringing and is_busy) else late
+        for name in self.names:
+            for _, _, move in self.timeouts_of(state, name):
+                if move.timer in first and not move.writes and not self.is_void(state, move):
+                    others = frozenset(timer for timer in first if timer[0] != name)
+                    yield move._replace(after=move.after._replace(ringing=others))
+                elif move.timer in late | ringing:
+                    yield move
 
     def late_timeouts(self, state: State) -> list[NaiveStep]:
         """Late timeouts fire only in a bottom SCC: a livelock or a quiescent state.

@@ -45,6 +45,7 @@ def seen(case: Case, world: World) -> State:
         world.start,
         world.cells,
         world.cut_links,
+        frozenset((node, handler, callee or "") for node, handler, callee in world.due_timeouts),
     )
 
 
@@ -79,7 +80,11 @@ def text(case: Case, action, after: World) -> NaiveStep:
     """Convert a step to the form of the naive semantics."""
     what = action.kind.value + (" and crash" if action.crashed else "")
     writes = frozenset((entry.key, entry.value) for entry in action.writes)
-    return NaiveStep(what, action.node or "", action.is_fault, action.is_repair, seen(case, after), writes)
+    is_timer = action.kind.value == "timeout" and not action.is_false
+    timer = (action.node, action.handler, action.about or "") if is_timer else None
+    return NaiveStep(
+        what, action.node or "", action.is_fault, action.is_repair, seen(case, after), writes, timer
+    )
 
 
 def explored(case: Case, search: str = "bfs", properties=(), limits: Limits = SMALL) -> Exploration:

@@ -11,7 +11,7 @@ from attrs import evolve, frozen
 
 from everyway.explorer.check import as_system
 from everyway.explorer.copies import MAX_COPIES
-from everyway.language import Budget, Faults, Model, Network, Parameter, System, Timeouts, UsageError
+from everyway.language import Budget, Faults, Model, Network, Parameter, System, UsageError
 from everyway.language.arguments import adjustable_parameters, given_parameters, with_parameters
 from everyway.language.faults import FAULTS, UNLIMITED
 from everyway.language.handler import Occasion, handlers_for
@@ -170,7 +170,7 @@ def _applicable_fault_axes(system: System) -> Iterator[Axis]:
         # A set network already loses and duplicates any message, but calls do not use that network.
         "losses": has_calls or system.networks != {Network.SET},
         "duplicates": has_calls or not system.networks <= {Network.SET, Network.CONNECTION},
-        "premature": system.timeouts is Timeouts.LATE and handles(Occasion.TIMEOUT),
+        "premature": system.timeouts.is_late and handles(Occasion.TIMEOUT),
         "suspicions": handles(Occasion.SUSPICION),
     }
     assumed = {kind for one in system.protocol.assumes for kind, _ in one.at_most}
