@@ -119,6 +119,21 @@ def imports_in(code: CodeType, package: str | None) -> Iterator[str]:
                 yield from accumulate(name.split("."), "{}.{}".format)
 
 
+def imports_in_source(source: bytes, package: str | None) -> Iterator[str]:
+    """Yield the names of the modules that a file may import, also inside functions; none if it cannot be parsed."""
+    try:
+        tree = ast.parse(source)
+    except (SyntaxError, ValueError):
+        return
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Import):
+            yield from (alias.name for alias in node.names)
+        elif isinstance(node, ast.ImportFrom):
+            yield from resolve_import(
+                package, node.level, node.module or "", [alias.name for alias in node.names]
+            )
+
+
 @cache
 def assigns_nonlocals(code: CodeType) -> bool:
     """Return whether a function, or one nested in it, assigns or deletes a variable of an enclosing function."""

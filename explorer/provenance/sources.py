@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ast
 import functools
 import hashlib
 import importlib.util
@@ -19,7 +18,7 @@ from everyway.inspection.ownership import (
     owner_of,
     owner_of_file,
 )
-from everyway.inspection.references import resolve_import
+from everyway.inspection.references import imports_in_source
 from everyway.invariants.machinery.fair_runs import properties_to_evaluate
 from everyway.invariants.machinery.property import Property
 from everyway.language.shared import Shared
@@ -134,22 +133,11 @@ def _modules_of(things: Iterable[Any]) -> Iterator[tuple[str, Path]]:
 
 def _imported(name: str, path: Path) -> Iterator[tuple[str, Path]]:
     """Yield the name and file of each module that a module imports, including imports inside functions."""
-    try:
-        tree = ast.parse(path.read_bytes())
-    except (SyntaxError, ValueError):
-        return
     package = name if path.name == "__init__.py" else name.rpartition(".")[0]
-    for node in ast.walk(tree):
-        if isinstance(node, ast.Import):
-            names = [alias.name for alias in node.names]
-        elif isinstance(node, ast.ImportFrom):
-            names = resolve_import(package, node.level, node.module or "", [one.name for one in node.names])
-        else:
-            continue
-        for one in names:
-            file = _file_of(one)
-            if file is not None:
-                yield one, file
+    for imported in imports_in_source(path.read_bytes(), package):
+        file = _file_of(imported)
+        if file is not None:
+            yield imported, file
 
 
 def _file_of(name: str) -> Path | None:

@@ -144,6 +144,12 @@ class ModelCode:
                     code="impure",
                 )
 
+    def classes(self) -> list[type]:
+        """Return the model's classes that the code refers to, with their bases."""
+        return [
+            kind for kind in self._seen.values() if issubclass(type(kind), type) and self.is_model_type(kind)
+        ]
+
     def cached_functions(self) -> list[Any]:
         """Return the model's functions that are wrapped by ``functools.cache`` or ``lru_cache``."""
         return [one for one in self._seen.values() if type(one) is CachedFunction]
