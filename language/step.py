@@ -122,6 +122,18 @@ class Step:
         return evolve(self, writes_last=True)
 
 
+def advice_on_step_as_node(error: Exception) -> str:
+    """Return a further line for an error in a handler, if it has used a step in place of the node; else ""."""
+    if not isinstance(error, AttributeError) or not isinstance(error.obj, Step):
+        return ""
+    if error.name not in dir(error.obj.state):
+        return ""
+    return (
+        "\nbecome() returns a step, not the node. To update a node twice in one handler, write "
+        "node = attrs.evolve(self, field=value), and then return node.become(...) or node.stay()."
+    )
+
+
 def _require_text(method: str, text: Any) -> str:
     if not isinstance(text, str):
         raise ModelError(f"{method}({text!r}) needs a string.")
