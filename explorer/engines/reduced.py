@@ -22,6 +22,9 @@ class ReducedEngine(SearchEngine["ReducedSearch"]):
 
     name = "the reduced search"
 
+    def __init__(self, max_repeats: int | None = None) -> None:
+        self._max_repeats = max_repeats
+
     def obstacle(self, check: Check, prop: Property | None = None) -> str:
         """Return why the reductions are not known to be exact."""
         from everyway.explorer.reduction.conditions import obstacle_for_property, obstacle_for_system
@@ -48,6 +51,7 @@ class ReducedEngine(SearchEngine["ReducedSearch"]):
             stop_when_decided=check.stop_when_decided,
             symmetry=check.symmetry,
             max_work=operations,
+            max_repeats=self._max_repeats,
         )
         search.run(allowance.spent_seconds)
         if not search.is_complete and all(
@@ -59,3 +63,5 @@ class ReducedEngine(SearchEngine["ReducedSearch"]):
 
 
 REDUCED = ReducedEngine()
+REDUCED_WITH_REPEAT_LIMIT = ReducedEngine(max_repeats=50)
+"""Gives up early on duplicates that keep changing a node. A single check goes on, because a counter may have a cap."""

@@ -34,7 +34,7 @@ def engine_for_method(check: Check, method: Method) -> MeteredEngine | None:
         engine = zones.COVERING if method is Method.REDUCED else zones.ZONES
         return MeteredEngine(engine, zones.WORK_PER_TRANSITION)
     if method is Method.REDUCED:
-        return MeteredEngine(reduced.REDUCED, reduced.WORK_PER_OPERATION)
+        return MeteredEngine(reduced.REDUCED_WITH_REPEAT_LIMIT, reduced.WORK_PER_OPERATION)
     if method is Method.SYMBOLIC:
         return MeteredEngine(diagrams.DIAGRAMS, 1 / diagrams.OPERATIONS_PER_WORK)
     return None

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from everyway.explorer.control.limits import Limits
+from everyway.explorer.growth import Growth
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.boundary import boundary_of
 from everyway.language.network import Network
@@ -24,6 +25,14 @@ MAX_NODES = 16
 
 class NotReducibleError(Exception):
     """A condition of the reductions does not hold. The message says which."""
+
+
+class EndlessDuplicatesError(NotReducibleError):
+    """Each further copy of a message changes its receiver, so any number of duplicates seems to have no end."""
+
+    def __init__(self, growth: Growth) -> None:
+        super().__init__(f"each duplicate gives {growth.name} a new value")
+        self.growth = growth
 
 
 def obstacle_for_system(system: object, limits: Limits | None = None) -> str:

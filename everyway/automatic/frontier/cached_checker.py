@@ -23,6 +23,7 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.copies import needs_copies
 from everyway.explorer.decide import AuditLevel, Decision, decide
 from everyway.explorer.engine import Allowance, Explored
+from everyway.explorer.growth import Growth
 from everyway.explorer.liveness.boundary import GOAL_UNMET, GOAL_UNREACHED
 from everyway.explorer.sample import MAX_FIRST_STATES, MAX_WALK_STATES
 from everyway.explorer.tables.properties import PropertyTables
@@ -74,6 +75,10 @@ def _load_coverage(stored: Coverage | Mapping[str, Any] | None) -> Coverage | No
     return Coverage(**stored) if isinstance(stored, Mapping) else stored
 
 
+def _load_growth(stored: Growth | Mapping[str, Any] | None) -> Growth | None:
+    return Growth(**stored) if isinstance(stored, Mapping) else stored
+
+
 def _load_sets(stored: Mapping[str, Iterable[str]]) -> dict[str, frozenset[str]]:
     return {name: frozenset(kinds) for name, kinds in stored.items()}
 
@@ -121,6 +126,8 @@ class CheckResult:
     """The work limit, if the search has hit it."""
     waiting: int = field(default=0, eq=False)
     """How many states were found but not expanded by then."""
+    growth: Growth | None = field(default=None, converter=_load_growth, eq=False, kw_only=True)
+    """The part of the state that grew steadily until the search gave up."""
     lacks_dead_messages: bool = field(default=False, eq=False)
     """Whether a complete search that removes dead messages has found none."""
     lacks_symmetry: bool = field(default=False, eq=False)
@@ -211,6 +218,7 @@ class CachedChecker:
 
     def __init__(self, check: Check, *, tests_purity: bool = True) -> None:
         self.properties = check.properties
+        self._timing = check.timing
         self.is_timed = check.timing is not None
         """Whether the check has time bounds, which the tables cannot keep to; see ``engine_checks.py``."""
         self._system = _with_every_fault(check.system) if isinstance(check.system, System) else check.system
@@ -304,6 +312,7 @@ class CachedChecker:
             is_reduced=effort.is_reduced,
             max_work=search.max_work if is_out_of_work else 0,
             waiting=search.store.count - search.order.passed,
+            growth=search.steady_growth() if is_out_of_work else None,
             lacks_dead_messages=search.lacks_dead_messages,
             parts_read=parts_read(self._system, check.properties, search.worker.property_tables.reads_of),
         )
@@ -336,11 +345,10 @@ class CachedChecker:
         exhausted = search.effective_strategy if search.is_exhausted else None
         return AttemptResult(**asdict(result, recurse=False), sample=search.sample, exhausted=exhausted)
 
-    def system_under(self, faults: Faults) -> System:
-        """Return the protocol under some faults, as a view that shares the cached answers of its handlers."""
+    def check_under(self, faults: Faults) -> Check:
+        """Return the check under some faults. Its system shares the cached answers of the handlers, and the polls."""
         self.allow(faults)
-        system: System = with_budgets(self._system, faults)
-        return system
+        return Check(with_budgets(self._system, faults), self.properties, timing=self._timing)
 
     def allow(self, faults: Faults) -> None:
         """Start new tables if the present ones lack a kind of fault. Raises ``UsageError`` if the system refuses it."""

@@ -59,6 +59,8 @@ def check_by_method(
             held=frozenset(),
             coverage=None,
         )
+    if not search.is_complete:
+        result = evolve(result, growth=search.steady_growth())
     purity_cases = (
         min(result.states, MAX_FIRST_STATES) * len(check.properties) if decision.is_fully_audited else 0
     )

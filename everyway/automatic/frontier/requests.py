@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from attrs import frozen
 
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.growth import Growth
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.portfolio.methods import Method, engine_for_method
 from everyway.invariants.machinery.property import PropertyKind
@@ -33,6 +34,8 @@ class Request:
     width: int = UNLIMITED_WIDTH
     attempt: Attempt | None = None
     """If there is one, the search is this attempt of the novelty search."""
+    ignores_violations: bool = False
+    """Whether only the promises that hold are of interest, as in an instance that may be too small to work."""
 
     @classmethod
     def sample(cls, config: Configuration, scale: int = 1) -> Request:
@@ -56,6 +59,8 @@ class History:
         self.started: set[Request] = set()
         self.explicit: dict[Configuration, CheckResult] = {}
         """The latest result of an explicit search of each configuration; a sample counts only if it is complete."""
+        self.growth: dict[Configuration, Growth] = {}
+        """For the searches that did not finish: the part of the state that grew steadily, if one did."""
         self._too_large: list[tuple[Request, float]] = []
         """The searches that a limit has ended, each with the work that was not enough."""
         self._refused: list[tuple[Request, frozenset[str]]] = []
@@ -65,6 +70,10 @@ class History:
         """Note the result of a check."""
         if request.method is Method.EXPLICIT and (result.is_complete or not request.is_sample):
             self.explicit[request.config] = result
+        if result.growth is not None:
+            self.growth[request.config] = result.growth
+        elif result.is_complete:
+            self.growth.pop(request.config, None)
         if result.irreducible:
             self._refused.append((request, result.irreducible))
         if result.stopped_by == StopReason.MAX_MEMORY:

@@ -5,9 +5,11 @@ from __future__ import annotations
 from everyway.explorer.growth import Growth
 from everyway.explorer.liveness.boundary import GOAL_UNMET, GOAL_UNREACHED
 from everyway.explorer.mistakes.growth_probe import probe_growth
+from everyway.invariants.machinery.property import PropertyKind
 
+from .axes import ANY
 from .climb import Climb, Ending
-from .configurations import Configuration, is_below, is_unlimited
+from .configurations import Configuration, is_below, is_unlimited, moved
 
 
 def why_undecided(climb: Climb, config: Configuration) -> str:
@@ -20,8 +22,12 @@ def why_undecided(climb: Climb, config: Configuration) -> str:
         return reason
     if climb.ended_by is Ending.BUG:
         return "the search ended soon after the bug"
+    return _limit_reached(climb, config) + _smaller_instance(climb, config)
+
+
+def _limit_reached(climb: Climb, config: Configuration) -> str:
     if (growth := find_growth(climb, config)) is not None:
-        return f"{growth.component} kept growing"
+        return f"{growth.name} keeps growing"
     if any(notes.get(config) == GOAL_UNREACHED for notes in climb.boundary_notes.values()):
         return "a goal is true in no state within the boundary"
     results = climb.history.explicit.items()
@@ -30,12 +36,41 @@ def why_undecided(climb: Climb, config: Configuration) -> str:
     return "the search ended before a complete check"
 
 
+def _smaller_instance(climb: Climb, config: Configuration) -> str:
+    """Name the largest instance with one parameter lowered in which the open promises hold; empty if there is none."""
+    names = [
+        name
+        for name in climb.open_promises(config)
+        if climb.properties[name].kind is not PropertyKind.POSSIBLE
+    ]
+    for position, axis in enumerate(climb.axes):
+        if not (names and axis.is_parameter):
+            continue
+        for level in reversed(range(axis.least, axis.usual)):
+            smaller = moved(config, position, level - axis.usual)
+            has_struck = smaller in climb.complete and not climb.unused_faults(smaller)
+            if has_struck and axis.value(level) and all(climb.is_held(name, smaller) for name in names):
+                return f"; holds with {axis.name.lstrip('_').replace('_', ' ')} = {axis.value(level)}"
+    return ""
+
+
+def growth_by_duplicates(climb: Climb) -> Growth | None:
+    """Return the field that each duplicate changes, if that has ended a search with any number of them."""
+    for config, growth in climb.history.growth.items():
+        if climb.space.level("duplicates", config) == ANY and climb.space.has_default_parameters(config):
+            return growth
+    return None
+
+
 def smallest_unfinished(climb: Climb) -> Configuration | None:
     """Return the configuration of a running search in which a counter without a bound is most likely."""
+    if climb.is_timed:
+        return None  # a random run ignores the time bounds
     finished = {config for config, result in climb.history.explicit.items() if not result.is_cut}
     if climb.space.default not in finished:
         return climb.space.default
     unfinished = [config for config in climb.cut if config not in finished and not is_unlimited(config)]
+    unfinished = list(filter(climb.open_promises, unfinished))
     return min(unfinished, key=lambda config: (sum(config), config), default=None)
 
 
@@ -55,8 +90,16 @@ def find_growth(climb: Climb, config: Configuration) -> Growth | None:
         Ending.INTERRUPT,
     )
     is_unfinished = config in climb.cut or (climb.ended_by is Ending.INTERRUPT and not climb.checks)
-    if not (is_exhausted and is_unfinished) or climb.is_timed or climb.stuck_call:
+    if not (is_exhausted and is_unfinished) or climb.stuck_call:
         return None
-    if climb.ended_by in (Ending.MAX_SECONDS, Ending.INTERRUPT) and config != climb.space.default:
-        return None  # there is no time for each fault
-    return probe_growth(climb.check_at(config).system)
+    in_search = climb.history.growth.get(config)
+    is_hurried = climb.ended_by in (Ending.MAX_SECONDS, Ending.INTERRUPT) and config != climb.space.default
+    if climb.is_timed or is_hurried:  # a random run ignores time bounds, and takes too long for each fault
+        return in_search
+    if in_search is not None and not in_search.is_message_count:
+        return in_search
+    # Messages pile up behind most counters, and a long run may show the counter. The search is more exact on links.
+    in_one_run = probe_growth(climb.check_at(config).system)
+    if in_one_run is not None and not in_one_run.is_message_count:
+        return in_one_run
+    return in_search or in_one_run
