@@ -30,7 +30,7 @@ from everyway.explorer.tables.properties import PropertyTables
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.explorer.verdict import Outcome, Path, Verdict, Visit
 from everyway.invariants.machinery.property import PropertyKind
-from everyway.language import Faults, System, Timeouts
+from everyway.language import Faults, System
 from everyway.language.faults import FAULTS, NO_FAULTS
 from everyway.language.finding import COPY_WITHHELD
 from everyway.language.semantics.configuration import MAX_PARTITIONED_NODES
@@ -374,7 +374,7 @@ def _with_every_fault(system: System, requested: Faults = NO_FAULTS) -> System:
     faults = {
         kind: evolve(budget, count=max(1, budget.count))
         for kind, budget in system.faults
-        if kind != "heals" and (kind != "premature" or system.timeouts is Timeouts.LATE)
+        if kind != "heals" and (kind != "premature" or system.timeouts.is_late)
         if kind not in optional
     }
     faults |= {kind: budget for kind, budget in requested if budget and kind in optional}
