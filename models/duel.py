@@ -41,6 +41,9 @@ class Phase(Enum):
 class Ask(Message):
     """A prepare request, with a number higher than all earlier ones."""
 
+    def __str__(self) -> str:
+        return "prepare"
+
 
 @frozen
 class Promise(Message):
@@ -50,6 +53,9 @@ class Promise(Message):
 @frozen
 class Propose(Message):
     """An accept request."""
+
+    def __str__(self) -> str:
+        return "accept"
 
 
 @frozen
@@ -108,13 +114,15 @@ class Acceptor(Node):
     @on(Propose)
     def accept(self, _: Propose, proposer: NodeId) -> Steps:
         if self.promised != proposer:
-            return self.send(proposer, Refused()).named("refuse").because("outbid")
+            return (
+                self.send(proposer, Refused()).named("refuse").because(f"{self.promised} has a higher number")
+            )
         return self.become(accepted=proposer).send(proposer, Accepted())
 
     def __str__(self) -> str:
         if self.accepted:
-            return f"took {self.accepted}"
-        return f"for {self.promised}" if self.promised else "free"
+            return f"accepted {self.accepted}"
+        return f"promised {self.promised}" if self.promised else "free"
 
 
 def begun(world: World) -> bool:
@@ -173,12 +181,18 @@ class Prepare(Ask):
 
     number: int
 
+    def __str__(self) -> str:
+        return f"prepare {self.number}"
+
 
 @frozen
 class Accept(Propose):
     """An accept request with its number."""
 
     number: int
+
+    def __str__(self) -> str:
+        return f"accept {self.number}"
 
 
 @frozen
@@ -223,7 +237,7 @@ class NumberingAcceptor(Acceptor):
         return self.become(accepted=proposer).send(proposer, Accepted())
 
     def __str__(self) -> str:
-        return f"took {self.accepted}" if self.accepted else f"promised {self.highest}"
+        return f"accepted {self.accepted}" if self.accepted else f"promised {self.highest}"
 
 
 @always
@@ -236,7 +250,7 @@ def somebody_prevails(world: World) -> bool | str:
 
 
 class Numbered(Duel):
-    """Each proposer has two proposal numbers. With ever higher ones, they could outbid each other for ever."""
+    """The first rounds of the duel, with numbers. Each proposer has only two, so this variant always ends."""
 
     variant = "numbered"
 

@@ -294,6 +294,14 @@ def everything_is_carried_out(world: World) -> bool:
 
 
 @possible
+def everything_is_settled(world: World) -> bool:
+    """All orders can be processed, and their messages deleted from the outbox and from the broker's queue."""
+    is_processed = len({*consumer(world).effects}) == producer(world).orders
+    is_queued = any(broker.queue for broker in world.nodes(Broker))
+    return is_processed and not producer(world).outbox and not is_queued
+
+
+@possible
 def an_order_is_published(world: World) -> bool:
     """The broker can hand an order to the consumer."""
     return bool(consumer(world).taken)

@@ -55,7 +55,7 @@ class RequestVote(Message):
     last_term: int
 
     def __str__(self) -> str:
-        return f"vote for me in term {self.term}"
+        return f"request-vote term={self.term}"
 
 
 @frozen
@@ -66,7 +66,7 @@ class Vote(Message):
     granted: bool
 
     def __str__(self) -> str:
-        return f"{'yes' if self.granted else 'no'}, term {self.term}"
+        return f"vote-{'granted' if self.granted else 'denied'} term={self.term}"
 
 
 @frozen
@@ -80,8 +80,11 @@ class Append(Message):
     commit: int
 
     def __str__(self) -> str:
-        text = f"append {len(self.entries)} after {self.previous_index}" if self.entries else "heartbeat"
-        return f"{text}, term {self.term}" + (f", committed {self.commit}" if self.commit else "")
+        if self.entries:
+            text = f"append-entries term={self.term} prev={self.previous_index} entries={len(self.entries)}"
+        else:
+            text = f"heartbeat term={self.term}"
+        return f"{text} commit={self.commit}" if self.commit else text
 
 
 @frozen
@@ -92,7 +95,7 @@ class Appended(Message):
     match: int
 
     def __str__(self) -> str:
-        return f"same up to {self.match}, term {self.term}"
+        return f"append-ok term={self.term} match={self.match}"
 
 
 @frozen
@@ -103,7 +106,7 @@ class Refused(Message):
     index: int
 
     def __str__(self) -> str:
-        return f"refused at {self.index}, term {self.term}"
+        return f"append-rejected term={self.term} prev={self.index}"
 
 
 class State(Enum):
@@ -219,7 +222,7 @@ class Server(Node):
         """Return the step that makes it leader and sends the first heartbeat."""
         progress = frozenset(Progress(peer, len(self.log) + 1) for peer in self.others)
         leader = evolve(self, state=State.LEADER, votes=frozenset(), progress=progress)
-        return leader.replicate(Step(leader)).named("become leader")
+        return leader.replicate(Step(leader)).named("become leader").because("a majority has voted")
 
     def hear_of(self: S, term: int) -> S:
         """Return the server after it sees a term. A newer term makes it a follower."""
@@ -288,7 +291,8 @@ class Server(Node):
         stored = evolve(server, log=server.merged(append))
         stored = evolve(stored, commit=max(server.commit, min(append.commit, stored.agrees_up_to(match))))
         # This is a step even if nothing changed, because a message from the leader resets the election timer.
-        return Step(stored).send(leader, Appended(append.term, match)) if match else Step(stored)
+        step = Step(stored).named("append" if append.entries else "follow the leader")
+        return step.send(leader, Appended(append.term, match)) if match else step
 
     def agrees_before(self, append: Append) -> bool:
         """Return whether the log contains the entry that precedes the new ones (receiver rule 2)."""
@@ -316,7 +320,7 @@ class Server(Node):
         match = max(one.match, answer.match)
         leader = self.noting(Progress(follower, match + 1, match)).commit_what_is_stored()
         if leader.commit > self.commit:
-            return leader.replicate(Step(leader)).named(f"commit {leader.commit}")
+            return leader.replicate(Step(leader)).named(f"commit up to entry {leader.commit}")
         if match < len(self.log) and leader != self:
             return Step(leader).send(follower, leader.missing(leader.progress_of(follower)))
         return leader.unless_nothing_changed(self)

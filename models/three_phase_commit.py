@@ -131,7 +131,7 @@ class Coordinator(Node):
             if answered < self.participants:
                 return self.become(answered=answered)
             ready = self.become(phase=Phase.PRECOMMITTED, answered=frozenset())
-            return ready.send(self.participants, PreCommit()).named("make all ready")
+            return ready.send(self.participants, PreCommit()).named("precommit")
 
     @on(No)
     def give_up(self) -> Steps:
@@ -150,9 +150,8 @@ class Coordinator(Node):
         if self.phase is Phase.WAITING:
             return self.decide(Decision.ABORT)
         if self.phase is Phase.PRECOMMITTED and not self.is_back:
-            return self.decide(
-                Decision.COMMIT
-            )  # a silent participant voted yes, and learns the decision later
+            # A silent participant has voted yes, and learns the decision later.
+            return self.decide(Decision.COMMIT)
 
     def decide(self, decision: Decision) -> Steps:
         decided = self.become(phase=Phase(decision), answered=frozenset())
@@ -199,7 +198,7 @@ class Participant(Node):
     @on(PreCommit)
     def get_ready(self, _: PreCommit, leader: NodeId) -> Steps:
         if not self.decision:
-            return self.become(phase=Phase.PRECOMMITTED).send(leader, Ack())
+            return self.become(phase=Phase.PRECOMMITTED).send(leader, Ack()).named("acknowledge")
 
     @on(Commit)
     def commit(self) -> Steps:
@@ -304,7 +303,7 @@ class Survivor(Participant):
         ready = self.become(
             phase=Phase.PRECOMMITTED, duty=Duty.MAKE_READY, awaited=survivors, reported=frozenset()
         )
-        return ready.send(survivors, PreCommit()).named("make survivors ready")
+        return ready.send(survivors, PreCommit()).named("precommit")
 
     @on(Ack)
     def count_ack(self, _: Ack, survivor: NodeId) -> Steps:
@@ -419,7 +418,7 @@ class LonelyParticipant(Participant):
 
     @on(PreCommit)
     def refuse(self, _: PreCommit, leader: NodeId) -> Steps:
-        if self.may_refuse and not self.decision:
+        if self.may_refuse and self.phase is Phase.WAITING:
             return self.become(phase=Phase.ABORTED, vote=Vote.NO).send(leader, No())
 
     @timeout(awaiting="coordinator", since="phase")

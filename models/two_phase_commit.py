@@ -162,7 +162,7 @@ class Participant(Node):
     @timeout(awaiting="coordinator", since="phase")
     def stop_waiting(self) -> Steps:
         if self.phase is Phase.INITIAL:  # it has not voted yet
-            return self.become(phase=Phase.ABORTED)
+            return self.become(phase=Phase.ABORTED).named("abort alone")
         if self.phase is Phase.PREPARED:
             return self.ask_for_decision()
 
@@ -172,7 +172,7 @@ class Participant(Node):
             return self.ask_for_decision()
 
     def ask_for_decision(self) -> Steps:
-        return self.send(self.asked, Inquire()).because("timeout: no decision")
+        return self.send(self.asked, Inquire()).named("ask for the decision")
 
     @property
     def asked(self) -> frozenset[NodeId]:
@@ -276,7 +276,7 @@ class HastyParticipant(Participant):
     """Aborts alone after it voted yes."""
 
     def ask_for_decision(self) -> Steps:
-        return self.become(phase=Phase.ABORTED)
+        return self.become(phase=Phase.ABORTED).named("abort alone")
 
 
 class AbortAfterYes(TwoPhaseCommit):
@@ -290,7 +290,7 @@ class TrustingParticipant(Participant):
     """Commits alone after it voted yes."""
 
     def ask_for_decision(self) -> Steps:
-        return self.become(phase=Phase.COMMITTED)
+        return self.become(phase=Phase.COMMITTED).named("commit alone")
 
 
 class CommitAfterYes(TwoPhaseCommit):

@@ -44,7 +44,7 @@ NEEDS_A_CLIENT = {"explore", "mcp"}
 NEEDS_NO_ARGUMENT = {"list", "learn", "doctor"}
 SMALLER = {"--managers 10": "--managers 4", "--stations 16": "--stations 4"}
 """Commands that only illustrate options run on a smaller instance."""
-MAX_WORK = 2
+MAX_WORK = 0.5
 SHORT_LIMITS = {"check": f"--max-work {MAX_WORK}", "compare": "", "strength": "--within 2s"}
 """Where the exit code depends on how far a search gets, its limit is work, which is the same on every machine."""
 ENVIRONMENT = {"COLUMNS": "80", "TERMINAL_WIDTH": "80", "NO_COLOR": "1", "PYTHONUTF8": "1"}

@@ -110,13 +110,13 @@ def test_an_entry_is_refused_if_the_one_before_is_missing():
     for previous, term in ((1, 2), (4, 1)):
         answer = follower(OLD).append(Append(2, previous, term, NEW, commit=0), "S2")
         assert answer.state == follower(OLD)
-        assert [str(one.message) for one in answer.sends] == [f"refused at {previous}, term 2"]
+        assert [str(one.message) for one in answer.sends] == [f"append-rejected term=2 prev={previous}"]
 
 
 def test_an_idle_heartbeat_is_a_step():
     """It changes no state and needs no reply, but it must reset the election timer."""
     heartbeat = Append(2, 0, 0, (), commit=0)
-    assert follower().append(heartbeat, "S2") == follower().stay()
+    assert follower().append(heartbeat, "S2") == follower().stay().named("follow the leader")
 
 
 def test_commands_are_distinct():

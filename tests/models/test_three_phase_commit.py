@@ -89,9 +89,9 @@ def test_3pc_nonblocking_means_that_the_survivors_took_over():
     assert {
         "P1 times out: take over",
         "P2 receives state-request from P1: report",
-        "P1 receives state-report precommitted from P2: make survivors ready",
+        "P1 receives state-report precommitted from P2: precommit",
         "P1 receives state-report waiting from P2: decide to abort",
-        "P2 receives pre-commit from P1: get ready",
+        "P2 receives pre-commit from P1: acknowledge",
         "P1 receives ack from P2: decide to commit",
     } <= text
 
@@ -122,12 +122,12 @@ def test_3pc_survivors_finish_a_broadcast_cut_short():
     world = after(
         system(ThreePhaseCommit(2), crashes=1),
         *EVERYBODY_VOTED_YES,
-        "C receives yes from P2: make all ready but crashes before sending pre-commit to P1",
-        "P2 receives pre-commit from C: get ready",
+        "C receives yes from P2: precommit but crashes before sending pre-commit to P1",
+        "P2 receives pre-commit from C: acknowledge",
         "P1 times out: take over",
         "P2 receives state-request from P1: report",
-        "P1 receives state-report precommitted from P2: make survivors ready",
-        "P2 receives pre-commit from P1: get ready",
+        "P1 receives state-report precommitted from P2: precommit",
+        "P2 receives pre-commit from P1: acknowledge",
         "P1 receives ack from P2: decide to commit",
         "P2 receives commit from P1: commit",
     )
@@ -174,7 +174,7 @@ def test_3pc_is_unsafe_with_early_timeouts():
     assert len(schedule) == 8
     assert schedule == [
         *EVERYBODY_VOTED_YES,
-        "C receives yes from P2: make all ready",
+        "C receives yes from P2: precommit",
         "C times out: decide to commit",
         "P1 times out: take over",
         "P1 times out: decide to abort",
@@ -204,8 +204,8 @@ def test_3pc_partition_breaks_agreement_among_participants_too():
     world = after(
         system(ThreePhaseCommit(2), partitions=1),
         *EVERYBODY_VOTED_YES,
-        "C receives yes from P2: make all ready",
-        "P1 receives pre-commit from C: get ready",
+        "C receives yes from P2: precommit",
+        "P1 receives pre-commit from C: acknowledge",
         "partition: C P1 | P2",
         "C receives ack from P1: count ack",
         "C times out: decide to commit",
@@ -274,3 +274,7 @@ def test_3pc_promises_are_what_a_check_decides_by_default():
     assert [v.property.name for v in report.verdicts] == [prop.name for prop in promises]
     assert report.outcome is HOLDS
     assert isinstance(ThreePhaseCommit().nodes()["P1"], Survivor)
+
+
+def test_a_textbook_participant_does_not_refuse_a_pre_commit_that_it_has_acknowledged():
+    assert_holds(AsNoted(), "agreement", duplicates=1)

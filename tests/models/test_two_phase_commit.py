@@ -87,7 +87,7 @@ def test_2pc_vote_is_final_or_agreement_breaks():
         "C: ask for votes",
         "P1 receives prepare from C: vote yes",
         "C receives yes from P1: count vote",
-        "P1 times out: stop waiting",
+        "P1 times out: abort alone",
         "P2 receives prepare from C: vote yes",
         "C receives yes from P2: decide to commit",
         "P2 receives commit from C: commit",
@@ -98,7 +98,7 @@ def test_2pc_vote_is_final_or_agreement_breaks():
         "C: ask for votes",
         "P1 receives prepare from C: vote yes",
         "P2 receives prepare from C: vote no",
-        "P1 times out: stop waiting",
+        "P1 times out: commit alone",
     ]
 
 
