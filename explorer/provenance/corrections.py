@@ -28,7 +28,7 @@ from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem, fault_budgets, time_bounds
 from everyway.support.naming import hyphenated
 
-REVISION = 6
+REVISION = 7
 """Stored with every search. ``everyway-checkpoint/6`` and ``everyway-climb/1`` have revision 1."""
 MODELS_THAT_MERGED_COPIES = frozenset(
     f"everyway.models.{name}"
@@ -225,11 +225,7 @@ def _stopped_merging_in_revision_5(subject: Subject) -> bool:
 
 
 def _stopped_merging_in_revision_6(subject: Subject) -> bool:
-    """A journal also has other sizes, with other relays. Only 2PC is known to relay the same at every size."""
-    modules = _modules_that_merged_copies(subject)
-    if modules == {"everyway.models.two_phase_commit"}:
-        return _relays_separate_requests(subject)
-    return bool(modules)
+    return bool(_modules_that_merged_copies(subject)) and _relays_separate_requests(subject)
 
 
 def _is_timed(subject: Subject) -> bool:

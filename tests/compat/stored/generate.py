@@ -64,6 +64,7 @@ SEARCHES["bf8e7b3"] = SEARCHES["4098ef5"] | {
     "bully-climb": "bully --max-work 1 --on 1",
 }
 SEARCHES["ee5b30e"] = SEARCHES["bf8e7b3"] | {"timers": "3pc --losses 2 --property agreement --max-states 200"}
+SEARCHES["bf8e7b3"]["raft-climb"] = "raft --max-work 1 --on 1"
 REPORTS = {
     "29bda4e": {
         "claims": "claims 2pc.blocking --on 1 --json",
