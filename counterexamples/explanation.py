@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
 from attrs import evolve, frozen
@@ -116,27 +115,20 @@ def cause_sections(trace: Trace) -> Iterator[tuple[str, list[str]]]:
 
 
 def describe_cause(trace: Trace) -> str:
-    """Return the tested causes as one sentence: the faults, and then the last race."""
+    """Return the tested causes as one sentence: the faults, and then the race."""
     faults = [cause for cause in trace.root_causes if cause.is_fault]
-    others = [cause for cause in trace.root_causes if not cause.is_fault]
-    phrases = []
-    for fault in faults:
-        name, which, effect = fault.text.partition(", which ")
-        if others and not fault.fields:  # the race says more than the message that was in flight
-            which = effect = ""
-        phrases.append(f"{name} in step {fault.step}{which}{effect}")
-    has_clause = any(", which " in phrase for phrase in phrases)
-    if not others:
-        return ", and ".join(phrases) if has_clause else enumerated(phrases)
-    *earlier, last = others
-    clause = last.text
-    if unnamed := [
-        f"step {cause.step}" for cause in earlier if not re.search(rf"step {cause.step}\b", clause)
-    ]:
-        clause += f"; {enumerated(unnamed)} {'is a cause' if len(unnamed) == 1 else 'are causes'} too"
-    if faults and not has_clause and faults[-1].step < last.step:
-        return f"{enumerated(phrases)}: {clause}"
-    return ", and ".join([*phrases, f"step {last.step}: {clause}"])
+    race = next((cause for cause in trace.root_causes if not cause.is_fault), None)
+    # A race says more than the message that was in flight at a timeout.
+    effects = [fault.effect if fault.fields or race is None else "" for fault in faults]
+    phrases = [
+        f"{fault.text.removesuffix(fault.effect)} in step {fault.step}{effect}"
+        for fault, effect in zip(faults, effects, strict=True)
+    ]
+    if race is None:
+        return ", and ".join(phrases) if any(effects) else enumerated(phrases)
+    if faults and not any(effects) and faults[-1].step < race.step:
+        return f"{enumerated(phrases)}: {race.text}"
+    return ", and ".join([*phrases, f"step {race.step}: {race.text}"])
 
 
 def summarize_cause(trace: Trace) -> Iterator[tuple[str, list[str]]]:
@@ -145,7 +137,7 @@ def summarize_cause(trace: Trace) -> Iterator[tuple[str, list[str]]]:
     A design is meant to survive its faults. So a fault is only called needed, unless its effect is known.
     """
     causes = trace.root_causes
-    if any(not cause.is_fault or ", which " in cause.text for cause in causes):
+    if any(not cause.is_fault or cause.effect for cause in causes):
         yield "caused by", [describe_cause(trace)]
     elif causes and [cause.step for cause in causes] != [
         step.number for step in trace.steps if step.is_fault

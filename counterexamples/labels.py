@@ -5,19 +5,16 @@
 
 from __future__ import annotations
 
-import inspect
 import itertools
 import re
 from collections.abc import Collection, Iterator, Mapping
 from enum import Enum
-from pathlib import Path
 from typing import Any
 
 import attrs
 from attrs import evolve
 
 from everyway.language.action import Action
-from everyway.language.handler import handlers_of
 from everyway.language.message import Envelope, Message
 from everyway.language.node import Node, is_managed_field, survives
 from everyway.language.world import World
@@ -35,24 +32,6 @@ _PHASE_NAME = re.compile(r"(^|_)(state|status|role|phase|stage|mode|pc)$")
 def is_built_in(code: Any) -> bool:
     """Return whether a class or function is part of everyway, whose labels and handler names are written as prose."""
     return str(getattr(code, "__module__", "")).startswith("everyway.")
-
-
-def handler_place(trace: Trace, step: TraceStep) -> tuple[str, int] | None:
-    """Return the file name and first line of the handler that a step called; None unless the user wrote it."""
-    if step.node is None or not isinstance(step.action, Action):
-        return None
-    node = trace.states[step.number - 1][step.node]
-    name = step.action.handler
-    if step.is_ignored and step.action.envelope:
-        message = step.action.envelope.message
-        name = next(
-            (own.name for own in handlers_of(type(node)) if isinstance(message, own.trigger.messages)), ""
-        )
-    handler = getattr(type(node), name or "", None)
-    if handler is None or is_built_in(handler):
-        return None
-    code = getattr(inspect.unwrap(handler), "__code__", None)
-    return None if code is None else (Path(code.co_filename).name, code.co_firstlineno)
 
 
 def message_label(message: Any) -> str:

@@ -45,12 +45,13 @@ def without_network_node(trace: Trace) -> Trace:
         steps = [
             evolve(step, deciding=step.conditions if step.number == marked[-1] else ()) for step in steps
         ]
+    diverging = [trace.divergence.step] if trace.divergence else []
     return evolve(
         trace,
         lifelines=tuple(lifeline for lifeline in trace.lifelines if lifeline.node != network),
         steps=tuple(steps),
         messages=tuple(message for message in trace.messages if network not in (message.sender, message.to)),
-        marked=marked or trace.marked,
+        marked=tuple(sorted({*marked, *diverging})) if marked else trace.marked,
         unrelated=frozenset(),
     )
 

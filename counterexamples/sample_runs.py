@@ -4,21 +4,28 @@ from __future__ import annotations
 
 import random
 from collections.abc import Iterator
+from contextlib import suppress
 from fractions import Fraction
+from itertools import islice
 from typing import Any, NamedTuple
 
 from attrs import frozen
 
 from everyway.language.action import is_fault
+from everyway.language.semantics.livelocks import LookaheadLimitError
 from everyway.language.system import System
 from everyway.language.time.timed_system import TimedSystem, TimedWorld
 from everyway.language.time.timing import Timing
 from everyway.language.transition_system import SearchedSystem, TransitionSystem, initial_nodes
 from everyway.language.world import is_progress
+from everyway.support.errors import ModelError
 
 MAX_RUNS, MAX_RUN_STEPS = 60, 500
 MAX_TRANSITIONS, MAX_TRANSITIONS_WITH_CODE = 4_000, 200
 """No further run begins once this many transitions are computed or taken; fewer if steps run production code."""
+MAX_SHORT_RUNS, MAX_SHORT_RUN_STEPS = 24, 30
+MAX_LOOKAHEAD_STATES = 1_000
+"""The number of states that all short runs may expand to decide whether late timeouts can fire."""
 FAULT_PROBABILITY = 0.2
 """In every other run, a step is a fault with this probability."""
 
@@ -42,17 +49,32 @@ class _Move(NamedTuple):
     """The seconds that pass before it."""
 
 
-def sample_runs(system: TransitionSystem, timing: Timing | None = None) -> Iterator[SampleRun]:
+def sample_runs(
+    system: TransitionSystem, timing: Timing | None = None, max_steps: int = MAX_RUN_STEPS
+) -> Iterator[SampleRun]:
     """Yield at least one run. The first has no faults."""
     walker = _Walker(system, timing)
     has_code = any(node._runs() for node in initial_nodes(system).values())
     steps = 0
     for number in range(MAX_RUNS):
-        run = walker.walk(FAULT_PROBABILITY if number % 2 else 0, prefers_messages=number % 3 == 0)
+        run = walker.walk(max_steps, FAULT_PROBABILITY if number % 2 else 0, prefers_messages=number % 3 == 0)
         yield run
         steps += len(run.schedule)
         if max(steps, walker.transitions) > (MAX_TRANSITIONS_WITH_CODE if has_code else MAX_TRANSITIONS):
             return
+
+
+def short_runs(system: TransitionSystem) -> list[SampleRun]:
+    """Return a sample that is cheap enough for every report. It may be empty, and ignores time bounds."""
+    if any(node._runs() for node in initial_nodes(system).values()):
+        return []
+    if isinstance(system, System):
+        system = system.with_own_lookahead()
+        system.bottom_components.expansions_left = MAX_LOOKAHEAD_STATES
+    runs: list[SampleRun] = []
+    with suppress(ModelError, LookaheadLimitError):  # in a state that the search did not need
+        runs.extend(islice(sample_runs(system, max_steps=MAX_SHORT_RUN_STEPS), MAX_SHORT_RUNS))
+    return runs
 
 
 def _untimed(state: Any) -> Any:
@@ -68,15 +90,13 @@ class _Walker:
         self._known_moves: dict[Any, list[_Move]] = {}
         self.transitions = 0
 
-    def walk(self, fault_probability: float, *, prefers_messages: bool) -> SampleRun:
+    def walk(self, max_steps: int, fault_probability: float, *, prefers_messages: bool) -> SampleRun:
         """Take steps to new states for as long as there are any."""
         state = self._random.choice(self._starts)
         schedule, times = [(None, _untimed(state))], [Fraction(0)]
         positions = {state: 0}
         loop = None
-        while (
-            loop is None and len(schedule) <= MAX_RUN_STEPS and not self._searched.is_pruned(_untimed(state))
-        ):
+        while loop is None and len(schedule) <= max_steps and not self._searched.is_pruned(_untimed(state)):
             moves = self._moves(state)
             faults = [move for move in moves if is_fault(move.action)]
             options = [

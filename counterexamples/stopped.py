@@ -22,19 +22,28 @@ class Stopped:
     """The step that sent them; 0 if they were in flight at the start."""
     sender: str
     receivers: tuple[str, ...]
-    text: str
-    """E.g. "pre-commit to P1 and P2 is cut off"."""
+    label: str
+    fate: str
+    """E.g. "is cut off"."""
     messages: tuple[int, ...]
     """Their numbers."""
-    is_late: bool = False
-    """Whether they can still arrive."""
     is_incidental: bool = False
     """Whether they are drawn only to show that they were sent."""
 
     @property
+    def text(self) -> str:
+        """E.g. "pre-commit to P1 and P2 is cut off"."""
+        return f"{self.label} to {enumerated(self.receivers)} {self.fate}"
+
+    @property
+    def is_late(self) -> bool:
+        """Whether they can still arrive."""
+        return self.fate == _IN_FLIGHT
+
+    @property
     def arrives(self) -> bool:
         """Whether they reach their receivers, which ignore them."""
-        return self.text.endswith(_IGNORED)
+        return self.fate == _IGNORED
 
 
 _IN_FLIGHT = "is still in flight"
@@ -105,8 +114,7 @@ def _group(endings: Iterable[_Ending]) -> tuple[Stopped, ...]:
     for (step, sender, label, fate), messages in groups.items():
         receivers = tuple(message.to for message in messages)
         numbers = tuple(message.number for message in messages)
-        text = f"{label} to {enumerated(receivers)} {fate}"
-        found.append(Stopped(step, messages[0].sent_by, sender, receivers, text, numbers, fate == _IN_FLIGHT))
+        found.append(Stopped(step, messages[0].sent_by, sender, receivers, label, fate, numbers))
     return tuple(found)
 
 
@@ -149,8 +157,7 @@ def _unsent_messages(trace: Trace) -> Iterator[Stopped]:
         for envelope, text in zip(step.action.unsent, step.crashed_before_sending, strict=True):
             receivers.setdefault(text.removesuffix(f" to {envelope.to}"), []).append(envelope.to)
         for label, nodes in receivers.items():
-            text = f"{label} to {enumerated(nodes)} is never sent"
-            yield Stopped(step.number, step.number, step.node, tuple(nodes), text, ())
+            yield Stopped(step.number, step.number, step.node, tuple(nodes), label, "is never sent", ())
 
 
 def _overtaken_messages(trace: Trace) -> Iterator[_Ending]:

@@ -37,7 +37,22 @@ def told(action: Any, system: TransitionSystem | None = None, *, with_writes: bo
     if not isinstance(action, Action):
         return capitalized(str(action))
     action = with_labels(action)
-    words: str = action.describe_event(in_prose=True)
+    return _sentence(action.describe_event(in_prose=True), action, system, with_writes=with_writes)
+
+
+def told_without_sender(delivery: Action) -> str:
+    """Return a delivery in a user's model as a short sentence, for a diagram whose arrow shows the sender."""
+    delivery = with_labels(delivery)
+    assert delivery.envelope is not None
+    if not delivery.handler:
+        return f"{delivery.node} ignores {delivery.envelope.message}"
+    return _sentence(
+        f"{delivery.node} receives {delivery.envelope.message}", delivery, None, with_writes=False
+    )
+
+
+def _sentence(words: str, action: Action, system: TransitionSystem | None, *, with_writes: bool) -> str:
+    """Complete the words for an event with the node's reaction."""
     if action.kind is not Kind.OTHER:
         reaction = _reaction(action, system)
         words = (words if reaction.startswith(" ") else words.removesuffix(",")) + reaction

@@ -1,6 +1,6 @@
 """Races as causes: an order of two steps is named only if the violation disappears in the other order.
 
-Only lost updates, stale reads and overtaken messages are tested. In a shortest run, swapping any other two steps
+Only lost updates and overtaken messages are tested. In a shortest run, swapping any other two steps
 often avoids the violation merely by derailing the run.
 """
 
@@ -10,8 +10,6 @@ import itertools
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from attrs import evolve
-
 from everyway.counterexamples.folding import causal_past
 from everyway.counterexamples.labels import describe_change, describe_values
 from everyway.counterexamples.parts import Location
@@ -20,18 +18,19 @@ from everyway.language.action import Kind
 
 from .experiments import Avoidance, delivery_of, is_handled
 from .run import Run, name_of
-from .stale_reads import StaleRead, stale_reads
 
 MAX_WRITES = 4
 """The number of last writes of each value that are examined for a lost update."""
 MAX_CANDIDATES = 4
-"""The number of stale reads, and of overtaken messages, that are tested."""
+"""The number of overtaken messages that are tested."""
 
 
-def races(run: Run, *, has_faults: bool) -> list[RootCause]:
-    """Return the steps of the race that best explains a violation; none if no order matters."""
-    lost_update = list(itertools.islice(_lost_updates(run), 1))
-    return lost_update or _stale_read_or_overtaking(run, has_faults=has_faults)
+def find_race(run: Run) -> RootCause | None:
+    """Return a lost update, or else an overtaken message, that a violation needs; None if there is none."""
+    if lost_update := next(_lost_updates(run), None):
+        return lost_update
+    pair = next(_overtakings(run), None) if run.experiments.needs_overlap else None
+    return None if pair is None else _describe_overtaking(run, *pair)
 
 
 def _swap(run: Run, first: int, second: int) -> Avoidance | None:
@@ -56,7 +55,7 @@ def _is_cured_by_reading_later(run: Run, location: Location, reader: int, writer
     """Return whether the violation disappears if a read follows a write, before ``actor`` uses what was read.
 
     The reader must still take its step after the write, unless the new value is what stops it, as in check-then-act.
-    That exception does not apply if one node takes all three steps: its own history is no stale read.
+    That exception does not apply if one node takes all three steps: its own history is no race.
     """
     if actor > run.experiments.loop:  # the run was stuck before its loop began
         return False
@@ -112,64 +111,7 @@ def _lost_update(run: Run, location: Location, lost: int, number: int) -> Iterat
     yield RootCause(number, text, fields=(name,), rewrite=rewrite)
 
 
-# Stale reads and overtaken messages.
-
-
-def _stale_read_or_overtaking(run: Run, *, has_faults: bool) -> list[RootCause]:
-    """Return a stale read and an overtaken message. Indirect stale reads count only if nothing else is a cause."""
-    needs_overlap = run.experiments.needs_overlap
-    pair = next(_overtakings(run), None) if needs_overlap else None
-    overtaken = [] if pair is None else [_describe_overtaking(run, *pair)]
-    rewrites = [cause.step for cause in run.blame if cause.is_compared]
-    for race in stale_reads(run.flow, run.recording, run.read, rewrites)[:MAX_CANDIDATES]:
-        is_candidate = race.is_direct or (needs_overlap and not (has_faults or overtaken))
-        if (
-            is_candidate
-            and _relies_on_old_value(run, race)
-            and _is_cured_by_reading_later(run, race.location, race.reader, race.writer, race.actor)
-        ):
-            read, act = _describe_stale_read(run, race)
-            if pair and pair[0].delivered_by == act.step:
-                if run.flow.disables(race.writer, race.reader, race.location):
-                    return overtaken  # the read was the sender's guard, so the order says more
-                newer = f"the newer {name_of(pair[1])} (step {pair[1].delivered_by})"
-                return [read, evolve(act, text=f"after {newer}, {act.text}")]
-            return [read, act, *overtaken]
-    return overtaken
-
-
-def _relies_on_old_value(run: Run, race: StaleRead) -> bool:
-    """Return whether the node that acts has seen the old value, or the reader's reply, and does not read it afresh."""
-    if run.flow.depends(race.actor, race.location, run.flow.values[race.reader - 1].get(race.location)):
-        return False
-    reader, actor = run.step(race.reader), run.step(race.actor).node
-    replies = (run.messages[number] for number in reader.sent)
-    return actor == reader.node or any(reply.to == actor and reply.delivered_by for reply in replies)
-
-
-def _describe_stale_read(run: Run, race: StaleRead) -> tuple[RootCause, RootCause]:
-    """Describe the step that read a value, and the step that acted on it after it had changed."""
-    node, name = race.location
-    old, new = (run.flow.values[at].get(race.location) for at in (race.reader - 1, race.writer))
-    owned = f"{node}.{name}" if node else name
-    subject = f"{run.actor(race.actor)} acts"
-    message = run.received(race.actor)
-    # The owner of the value knows the new one. If it kept no copy of the old one, the message has brought that back.
-    if message and run.step(race.actor).node == node and not run.changed(race.reader):
-        subject = f"{name_of(message)} from {message.sender} is based"
-    text = (
-        f"{subject} on {describe_values(owned, old, new)} as read in step {race.reader}, "
-        f"although step {race.writer} has written {describe_values(name, new, old)} (a stale read)"
-    )
-    return (
-        RootCause(race.reader, f"{run.actor(race.reader)} reads {describe_values(name, old, new)} too early"),
-        RootCause(race.actor, text, fields=_fields_read(run, race.actor)),
-    )
-
-
-def _fields_read(run: Run, number: int) -> tuple[str, ...]:
-    """Return the names of the fields that a step changed and the promise read."""
-    return tuple(location[1] for location in run.changed(number) if location in run.read)
+# Overtaken messages.
 
 
 def _overtakings(run: Run) -> Iterator[tuple[TraceMessage, TraceMessage]]:

@@ -11,7 +11,7 @@ from __future__ import annotations
 from everyway.counterexamples.trace import RootCause
 
 from .faults import early_timeout, needed_faults
-from .races import races
+from .races import find_race
 from .run import Run
 
 MAX_STEPS = 500
@@ -37,4 +37,5 @@ def _tested_causes(run: Run) -> list[RootCause]:
         # The goal may be reachable even from the loop, so reaching it in another order would show nothing.
         return faults
     faults = faults or early_timeout(run)
-    return faults + races(run, has_faults=bool(faults))
+    race = find_race(run)
+    return faults if race is None else [*faults, race]

@@ -1,13 +1,13 @@
-"""The functions that instrumented code calls to record its conditions; see ``instrumentation.py``.
+"""The functions that instrumented code calls to record its conditions and lines; see ``instrumentation.py``.
 
-Each probe returns the value that it was given, so every expression of the model is still evaluated exactly once. The
-records form a stack: a probe gets the height from before its expression, and replaces what that expression has pushed.
+Each returns the value that it was given, so every expression of the model is still evaluated exactly once. The records
+form a stack: a recorder gets the height from before its expression, and replaces what that expression has pushed.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from pathlib import Path
@@ -17,14 +17,16 @@ from attrs import define, evolve, field, frozen
 
 from everyway.counterexamples.expressions import format_comparison, format_value, shorten_value
 from everyway.counterexamples.trace import StepCondition
+from everyway.language.step import Step
+from everyway.language.variables import Cells, Now
 from everyway.support.naming import order_key
 
 Site = tuple[str, int, str]
 """The file, line and text of an expression."""
 Branch = tuple[Site, bool]
 """The test of an ``if`` or a ``case``, and its outcome."""
-Effects = frozenset[str] | None
-"""The names of the fields that some code sets and of the classes that it calls; None if it does nothing."""
+Place = tuple[str, int]
+"""The path of a file, and a line."""
 _ENDS_WITH_LITERAL = re.compile(r""" (==|is) ("[^"]*"|'[^']*'|\d+|None|True|False|\w+\.[A-Z_]+)$""")
 _ORDERINGS = frozenset({"<", "<=", ">", ">="})
 
@@ -40,8 +42,6 @@ class Evaluation:
     operators: tuple[str, ...] = ()
     skipped: Branch | None = None
     """The branch that was not taken because of it, unless that does nothing."""
-    skipped_effects: frozenset[str] = frozenset()
-    """The ``Effects`` of that branch."""
 
     @property
     def is_borderline(self) -> bool:
@@ -50,11 +50,9 @@ class Evaluation:
         return any(operator in _ORDERINGS and (left == right) is True for operator, left, right in pairs)
 
     @property
-    def is_equal(self) -> bool:
-        """Whether it has found its operands to be equal."""
-        if self.is_true:
-            return set(self.operators) in ({"=="}, {"is"})
-        return self.operators in (("!=",), ("is not",))
+    def is_true_equality(self) -> bool:
+        """Whether it is an ``==`` or an ``is`` that holds."""
+        return self.is_true and set(self.operators) in ({"=="}, {"is"})
 
     @property
     def distance(self) -> float:
@@ -71,14 +69,12 @@ class Evaluation:
         file, line, source = self.site
         try:
             values = self._format_values(source)
-        except (
-            Exception
-        ):  # a local value may have a __str__ or __eq__ that fails, and that the model never calls
+        except Exception:  # the model never calls the __str__ or __eq__ of a local value, so it may fail
             values = ""
         return StepCondition(Path(file).name, line, source, self.is_true, values)
 
     def _format_values(self, source: str) -> str:
-        if not self.values or (self.is_true and self.is_equal and _ENDS_WITH_LITERAL.search(source)):
+        if not self.values or (self.is_true_equality and _ENDS_WITH_LITERAL.search(source)):
             return ""  # the outcome implies them
         if self.operators and not source.endswith((" is None", " is not None")):
             return format_comparison(self.values, self.operators)
@@ -107,6 +103,16 @@ class Log:
     """By the line of its function and its name, a local variable's value and the evaluations that computed it."""
     count: int = 0
     """The number of evaluations, including those that decided nothing."""
+    outcomes: set[tuple[Site, bool]] = field(factory=set)
+    """The outcomes of all these evaluations."""
+    steps: dict[int, tuple[Step, frozenset[Place]]] = field(factory=dict)
+    """By its ``id()``, each step with the lines that have built it. Keeping the step keeps that id unique."""
+    writes: set[Place] = field(factory=set)
+    """The lines that have assigned to shared variables."""
+
+    def lines_of(self, step: object) -> frozenset[Place]:
+        """Return the lines that have built a step; none for any other value."""
+        return self.steps[id(step)][1] if id(step) in self.steps else frozenset()
 
     def deciding(self) -> tuple[Evaluation, ...]:
         """Return the evaluations that decided something, in order. Of a loop, the last with each outcome is kept."""
@@ -148,6 +154,7 @@ def _flatten(records: Sequence[_Operand | _Group]) -> list[Evaluation]:
 
 def _push(evaluations: Sequence[Evaluation]) -> None:
     _log().stack.append(_Group(evaluations))
+    _log().outcomes.update((evaluation.site, evaluation.is_true) for evaluation in evaluations)
 
 
 def _snapshot(value: Any) -> Any:
@@ -217,19 +224,43 @@ def junction(start: int, value: Any, is_disjunction: bool, is_tested: bool) -> A
     return value
 
 
-def branch(start: int, value: Any, site: Site, if_true: Effects, if_false: Effects) -> bool:
+def branch(start: int, value: Any, site: Site, acts_if_true: bool, acts_if_false: bool) -> bool:
     """Record which way an ``if`` goes."""
     outcome = bool(value)
     _log().branches.add((site, outcome))
     evaluations = _flatten(_pop(start))
-    effects = if_false if outcome else if_true
-    if effects is not None:
-        evaluations = [
-            evolve(evaluation, skipped=(site, not outcome), skipped_effects=effects)
-            for evaluation in evaluations
-        ]
+    skips_code = acts_if_false if outcome else acts_if_true
+    if skips_code:
+        evaluations = [evolve(evaluation, skipped=(site, not outcome)) for evaluation in evaluations]
     _push(evaluations)
     return outcome
+
+
+def building(method: Callable[..., Any], place: Place) -> Callable[..., Any]:
+    """Wrap a method such as ``send``, so that its step has this line, and those of the step that it extends."""
+
+    def call(*arguments: Any, **named: Any) -> Any:
+        step = method(*arguments, **named)
+        if isinstance(step, Step):
+            extended = getattr(method, "__self__", None)
+            _log().steps[id(step)] = step, _log().lines_of(extended) | _log().lines_of(step) | {place}
+        return step
+
+    return call
+
+
+def returned(step: Any, statement: tuple[Place, ...]) -> Any:
+    """Add the first line of a ``return`` or ``yield`` to its step, unless that statement has built the step."""
+    if isinstance(step, Step) and _log().lines_of(step).isdisjoint(statement):
+        _log().steps[id(step)] = step, _log().lines_of(step) | {statement[0]}
+    return step
+
+
+def written(owner: Any, place: Place) -> Any:
+    """Record an assignment to an attribute or an item of ``owner``, if that holds shared variables."""
+    if isinstance(owner, (Now, Cells)):
+        _log().writes.add(place)
+    return owner
 
 
 def ordered(items: Any) -> Any:
@@ -244,13 +275,11 @@ class Match:
     subject: Any
     _matched: Site | None = None
 
-    def record(self, site: Site, is_match: bool, effects: Effects = None) -> bool:
+    def record(self, site: Site, is_match: bool, skips_code: bool = False) -> bool:
         """Record whether a pattern matches, and return that. A case whose guard is false has matched nevertheless."""
         if site != self._matched:
-            skipped = None if effects is None else (site, True)
-            _push(
-                [Evaluation(site, is_match, (_snapshot(self.subject),), (), skipped, effects or frozenset())]
-            )
+            skipped = (site, True) if skips_code else None
+            _push([Evaluation(site, is_match, (_snapshot(self.subject),), (), skipped)])
             _log().branches.add((site, is_match))
             _log().count += 1
         self._matched = site

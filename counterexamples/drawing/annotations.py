@@ -12,6 +12,7 @@ from everyway.support.naming import enumerated
 from .frame import Frame
 
 CONTINUATION_HEADING = "What happens next, for example:"
+DIVERGENCE_NOTE = "The base protocol would not take this step."
 
 
 def step_notes(trace: Trace) -> dict[int, str]:
@@ -20,8 +21,13 @@ def step_notes(trace: Trace) -> dict[int, str]:
         cause.step: f"{'The violation needs' if cause.is_fault else 'Cause:'} {cause.text}."
         for cause in trace.root_causes
     }
-    if split := split_notes(trace):
-        return split | notes
+    split = split_notes(trace)
+    notes = split | notes
+    if trace.divergence:
+        number = trace.divergence.step
+        notes[number] = f"{DIVERGENCE_NOTE} {notes.get(number, '')}".strip()
+    if split:
+        return notes
     last = len(trace.steps)
     if trace.is_violation and trace.loop is None and last and (trace.blamed or trace.is_stuck):
         effect = "Stuck from here on." if trace.is_stuck else "The violation occurs here."

@@ -24,7 +24,7 @@ from everyway.counterexamples.modelled_network import without_network_node
 from everyway.counterexamples.parts import parts_of
 from everyway.counterexamples.stopped import Stopped, dangling_messages, stopped_messages
 from everyway.counterexamples.story import calm
-from everyway.counterexamples.trace import Fate, Tone, Trace, TraceMessage, TraceStep
+from everyway.counterexamples.trace import Fate, Tone, Trace, TraceMessage, TraceStep, cite
 from everyway.support.duration import fitting_unit, format_time
 from everyway.support.naming import enumerated
 
@@ -327,10 +327,12 @@ def lay_out_picture(trace: Trace) -> Layout:
 
 
 def _conditions(trace: Trace, step: TraceStep) -> tuple[str, ...]:
-    """Return the deciding conditions of a step, in lines. The library's steps explain themselves in words."""
+    """Return a step's deciding conditions and source lines. The library's steps explain themselves in words."""
     if step.deciding and step.node is not None and is_built_in(type(trace.states[0][step.node])):
         return ()
-    texts = (condition.located for condition in step.deciding)
+    texts = [condition.located for condition in step.deciding]
+    if step.lines and not (step.is_ignored and step.deciding):
+        texts.insert(0, cite(step.lines))
     return tuple(
         line for text in texts for line in clipped(text, SMALL_SIZE, STORY_WIDTH - 46, _MAX_ROW_LINES)
     )
@@ -338,8 +340,7 @@ def _conditions(trace: Trace, step: TraceStep) -> tuple[str, ...]:
 
 def dangling_label(group: Stopped) -> str:
     """Return the text above messages that never arrive. A long one loses fields of the message, not its fate."""
-    label, to, fate = group.text.rpartition(" to ")
-    return shorten(label, LABEL_SIZE, MAX_LABEL_WIDTH) + to + fate
+    return evolve(group, label=shorten(group.label, LABEL_SIZE, MAX_LABEL_WIDTH)).text
 
 
 def write_lines(text: str) -> list[str]:

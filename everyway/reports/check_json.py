@@ -147,6 +147,7 @@ def trace_as_json(trace: Trace) -> dict[str, Any]:
         "evidence": list(trace.evidence),
         "guilty": list(trace.guilty),
         "steps": [_step(step) for step in trace.steps],
+        "diverges_at": trace.divergence and trace.divergence.step,
         "waiting": [
             {"text": waiting.text, "conditions": [condition.located for condition in waiting.conditions]}
             for waiting in trace.waiting
@@ -195,6 +196,7 @@ def _step(step: TraceStep) -> dict[str, Any]:
             for change in step.changes
         ],
         "causes": list(step.causes),
+        "lines": [attrs.asdict(line) for line in step.lines],
         "conditions": [
             {**attrs.asdict(condition), "is_deciding": condition in step.deciding}
             for condition in step.conditions

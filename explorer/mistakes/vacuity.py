@@ -220,7 +220,7 @@ def _handlers(
     if has_timeouts and not timeouts_fired and system.timeouts is not Timeouts.NEVER:
         late = (
             ": late timeouts fire only when nothing else can happen and their guard holds"
-            if system.timeouts is Timeouts.LATE
+            if system.timeouts.is_late
             else ""
         )
         yield "timeouts", Finding(IDLE_TIMEOUTS, f"no timeout ever fired{late}")

@@ -87,7 +87,7 @@ def test_a_stuck_run_shows_what_is_ignored_and_deferred_and_names_the_stuck_node
 def test_a_choice_that_never_fires_has_its_condition(report):
     text = report(DRAFT.replace('== "idle"', '== "idel"'))
     assert "No step is possible at the start" in text
-    assert 'ask stays disabled: self.state == "idel" is false: idle == idel (draft.py:16)' in text
+    assert 'ask is disabled: self.state == "idel" is false: idle == idel (draft.py:16)' in text
     assert "messages grant, acquire and release were never sent" in text
 
 
@@ -174,9 +174,9 @@ def test_a_reason_with_a_large_value_is_abbreviated(report):
     assert len(report(source)) < 1000
 
 
-def test_a_field_that_is_not_reset_shows_in_the_choice_that_it_disables(report):
+def test_a_choice_that_has_done_its_work_is_not_blocked(report):
     source = DRAFT.replace("return all(", "return world['lock'].token > 42 and all(")
-    assert 'ask ends disabled: self.state == "idle" is false: done == idle' in report(source)
+    assert "self.state" not in report(source)
 
 
 UNDECORATED = DRAFT.replace(

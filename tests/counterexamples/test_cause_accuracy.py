@@ -1,10 +1,10 @@
-"""An explanation calls no overwritten value current and no current value stale, and says what a crash erased."""
+"""An explanation calls no overwritten value current, and says what a crash erased."""
 
 import pytest
 from attrs import frozen
 from test_root_causes import Credit, Hello, causes, counterexample
 
-from everyway import Node, Protocol, Shared, action, always, choice, durable, each, on, volatile
+from everyway import Node, Protocol, Shared, action, always, choice, durable, on, volatile
 from everyway.counterexamples.explanation import blamed_steps
 from everyway.counterexamples.replay import ReplayError
 
@@ -29,44 +29,6 @@ class Members(Shared):
 def test_only_writes_with_a_lasting_item_are_listed_and_say_when_they_were_overwritten():
     trace = counterexample(Members(("c", "", "a", "b", "ab")))
     assert list(blamed_steps(trace)) == [(3, "members = {b} (until step 4)"), (4, "members = {a, b}")]
-
-
-@frozen
-class FreeList(Shared):
-    def variables(self):
-        threads = {"phase": each("xy", "idle"), "seen": each("xy", None), "seen_next": each("xy", None)}
-        return {
-            "head": "a",
-            "next": each({"a": "b", "b": "c", "c": None}),
-            "owned": each("xy", ()),
-            **threads,
-        }
-
-    @action(thread=["x", "y"])
-    def pop(self, now, thread):
-        if now.phase[thread] == "idle" and now.head and len(now.owned[thread]) < 2:
-            now.seen[thread], now.phase[thread] = now.head, "load"
-        elif now.phase[thread] == "load":
-            now.seen_next[thread], now.phase[thread] = now.next[now.seen[thread]], "swap"
-        elif now.phase[thread] == "swap":
-            if now.head == now.seen[thread]:
-                now.head = now.seen_next[thread]
-                now.owned[thread] += (now.seen[thread],)
-            now.phase[thread] = "idle"
-
-    @action(thread=["x", "y"])
-    def push(self, now, thread):
-        if now.phase[thread] == "idle" and now.owned[thread]:
-            first, now.owned[thread] = now.owned[thread][0], now.owned[thread][1:]
-            now.next[first], now.head = now.head, first
-
-    def promises(self):
-        return [always(lambda state: all(state.head not in one for one in state.owned.values()), name="free")]
-
-
-def test_a_restored_value_is_no_stale_read():
-    [stale] = [one for one in causes(counterexample(FreeList())) if "a stale read" in one]
-    assert "acts on next[a] = b as read in step" in stale
 
 
 @frozen

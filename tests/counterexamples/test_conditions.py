@@ -173,7 +173,7 @@ def test_a_large_value_keeps_the_part_that_differs():
         assert "1499, -7, 1501" in text
 
 
-def test_the_harmful_step_shows_its_own_values_beside_the_borderline_case():
+def test_a_condition_is_shown_once_at_its_latest_step():
     @frozen
     class Till(Node):
         charges: int = volatile(0)
@@ -189,6 +189,5 @@ def test_the_harmful_step_shows_its_own_values_beside_the_borderline_case():
 
     report = check(Shop(), always(lambda world: world["till"].charges < 2, name="once"))
     assert [str(condition) for step in report.trace(report.shown()).steps for condition in step.deciding] == [
-        "self.charges >= 0 is true: 0 >= 0",
         "self.charges >= 0 is true: 1 >= 0",
     ]

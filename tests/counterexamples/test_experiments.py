@@ -146,8 +146,8 @@ class Mill(Shared):
         return [eventually(lambda state: state.is_done, name="ends")]
 
 
-def test_a_loop_shows_the_condition_that_disables_the_helpful_action():
-    assert waiting(counterexample(Mill())) == ["finish ends disabled: now.is_jammed is true"]
+def test_an_action_that_other_runs_take_is_not_listed_as_blocked():
+    assert waiting(counterexample(Mill())) == []
 
 
 @frozen
@@ -175,19 +175,19 @@ class Workshop(Shared):
     @action
     def choose(self, now):
         if now.route is None:
-            now.route = now.pick(["long", "short"])
+            now.route = now.pick(["short"])
 
     @action(part=range(2))
     def work(self, now, part):
-        if now.route and not now.done[part] and (part == 0 or now.route == "long"):
+        if part == 1 and now.route == "long":
             now.done[part] = True
 
     def is_final(self, state):
         return all(state.done.values())
 
 
-def test_a_deadlock_shows_the_action_that_came_closest():
+def test_a_deadlock_shows_the_guard_of_an_action_that_never_runs():
     report = check(Workshop())
     assert waiting(report.trace(report.shown())) == [
-        'work ends disabled: part == 0 is false: 1 == 0; now.route == "long" is false: short == long'
+        'work is disabled: now.route == "long" is false: short == long; part == 1 is false: 0 == 1'
     ]

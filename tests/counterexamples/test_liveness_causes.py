@@ -8,8 +8,6 @@ from everyway import (
     Message,
     Node,
     Protocol,
-    Shared,
-    action,
     always_eventually,
     choice,
     durable,
@@ -168,43 +166,6 @@ def test_a_correct_refusal_is_not_blamed_and_a_boundary_is_no_premise():
     assert "grant.term >= self.term is false: 1 >= 2" in map(str, trace.deciding)
     assert trace.lead == "“Somebody leads” is violated"
     assert not any(note.startswith("Premise") for note in trace.notes)
-
-
-@eventually_always
-def all_are_published(now):
-    return now.table <= now.published
-
-
-class Outbox(Shared):
-    def variables(self):
-        return {"table": frozenset(), "published": frozenset(), "cursor": 0, "batch": frozenset()}
-
-    @action(row=[1, 2])
-    def commit(self, now, row):
-        if row not in now.table:
-            now.table |= {row}
-
-    @action
-    def poll(self, now):
-        if not now.batch:
-            now.batch = frozenset(row for row in now.table if row > now.cursor)
-
-    @action
-    def publish(self, now):
-        if now.batch:
-            now.published, now.cursor, now.batch = now.published | now.batch, max(now.batch), frozenset()
-
-    def promises(self):
-        return [all_are_published]
-
-
-def test_a_stale_read_is_one_sentence():
-    trace = counterexample(Outbox())
-    assert describe_cause(trace) == (
-        "step 4: publish acts on table = {2} as read in step 2, although step 3 has written table = {1, 2} (a"
-        " stale read)"
-    )
-    assert trace.obstacles == ()
 
 
 def test_a_write_that_was_harmless_until_a_fault_is_no_cause():

@@ -251,9 +251,10 @@ class Locking(Protocol):
 
 def test_a_lock_that_is_never_released_is_blamed_on_the_loss_and_not_on_its_grant():
     served = eventually(lambda world: all(user.phase == "done" for user in world.nodes(User)), name="served")
-    sections = dict(cause_sections(counterexample(Locking(), served, losses=1)))
+    trace = counterexample(Locking(), served, losses=1)
+    sections = dict(cause_sections(trace))
     assert sections["what broke it"] == ["step 4: the loss of pong from S to A"]
-    assert "what blocks it" not in sections
+    assert trace.marked == (4,)
 
 
 def test_a_fault_that_only_this_run_needs_is_worded_as_such():

@@ -122,9 +122,7 @@ CROWD_OF_8 = """\
   9  N6 receives ok from N5
 
 in flight  append from N7 to N7 (step 5); request-vote from N7 to N1 (step 5);
-           vote from N7 to N4 (step 6); ok from N4 to N3 (step 7); vote from N5
-           to N7 (step 8); request-vote from N6 to N6 (step 9); ok from N6 to N8
-           (step 9)
+           vote from N7 to N4 (step 6); ok from N4 to N3 (step 7); and 3 more
 """
 
 

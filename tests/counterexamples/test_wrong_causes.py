@@ -91,9 +91,10 @@ class Trade(Protocol):
 
 
 def test_a_message_that_only_an_altered_state_sends_is_not_called_disabled():
-    sections = dict(cause_sections(counterexample(Trade(), "settles", losses=1)))
+    trace = counterexample(Trade(), "settles", losses=1)
+    sections = dict(cause_sections(trace))
     assert sections["what broke it"] == ["step 3: the loss of receipt number=1 from shop to buyer"]
-    assert "what blocks it" not in sections
+    assert trace.waiting == ()
     assert "initial values" not in sections
 
 

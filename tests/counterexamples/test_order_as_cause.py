@@ -1,7 +1,6 @@
-"""Races without a pattern of their own are traced to the stale read, the reordering or the timeout behind them."""
+"""An overtaken message is named as a cause if the order matters. A value that changes after a read is not."""
 
 from attrs import frozen
-from faulty_models import Migration
 from test_root_causes import causes, counterexample
 
 from everyway import (
@@ -16,7 +15,6 @@ from everyway import (
     choice,
     durable,
     each,
-    eventually,
     on,
     timeout,
 )
@@ -49,16 +47,9 @@ class Hospital(Shared):
         return [always(somebody_is_on_call)]
 
 
-def test_write_skew_names_the_read_the_write_and_the_step_that_acted():
+def test_a_read_before_a_write_is_not_named_as_a_cause():
     trace = counterexample(Hospital())
-    assert causes(trace) == [
-        "step 2: count_colleagues(anaesthetist_on_nights) reads duty_roster[cardiologist_on_nights] = on call"
-        " too early",
-        "step 4: go_home(anaesthetist_on_nights) acts on duty_roster[cardiologist_on_nights] = on call as "
-        "read in step 2, although step 3 has written duty_roster[cardiologist_on_nights] = home (a stale "
-        "read)",
-    ]
-    assert trace.marked == (2, 4)
+    assert (trace.root_causes, trace.marked) == ((), (4,))
 
 
 def test_a_headline_names_the_fields_that_the_condition_hides():
@@ -76,71 +67,6 @@ def test_long_names_are_neither_split_nor_overprinted():
     assert "colleagues_seen_on_call[cardiologist_on_nights] 0 → 1" in lines
     layout = lay_out(trace)
     assert layout.y(0.499) - layout.top > LINE_HEIGHT * len(layout.changes[0])
-
-
-@frozen
-class SpinLock(Shared):
-    def variables(self):
-        return {"is_locked": False, "phase": each("ab", "idle")}
-
-    @action(thread=["a", "b"])
-    def look(self, now, thread):
-        if now.phase[thread] == "idle" and not now.is_locked:
-            now.phase[thread] = "saw free"
-
-    @action(thread=["a", "b"])
-    def enter(self, now, thread):
-        if now.phase[thread] == "saw free":
-            now.is_locked, now.phase[thread] = True, "inside"
-
-    def promises(self):
-        return [always(lambda state: list(state.phase.values()) != ["inside", "inside"], name="exclusive")]
-
-
-def test_a_stale_guard_is_found_although_the_promise_does_not_read_it():
-    assert causes(counterexample(SpinLock())) == [
-        "step 2: look(b) reads is_locked = False too early",
-        "step 4: enter(b) acts on is_locked = False as read in step 2, although step 3 has written is_locked "
-        "= True (a stale read)",
-    ]
-
-
-@frozen
-class Wakeup(Shared):
-    def variables(self):
-        return {"has_job": False, "worker": "running"}
-
-    @action
-    def poll(self, now):
-        if now.worker == "running":
-            now.worker = "done" if now.has_job else "drowsy"
-
-    @action
-    def submit(self, now):
-        if not now.has_job:
-            now.has_job = True
-            if now.worker == "asleep":
-                now.worker = "running"
-
-    @action
-    def sleep(self, now):
-        if now.worker == "drowsy":
-            now.worker = "asleep"
-
-    def promises(self):
-        return [eventually(lambda state: state.worker == "done", name="served")]
-
-
-def test_a_lost_wakeup_is_a_stale_read():
-    assert causes(counterexample(Wakeup())) == [
-        "step 1: poll reads has_job = False too early",
-        "step 3: sleep acts on has_job = False as read in step 1, although step 2 has written has_job = True "
-        "(a stale read)",
-    ]
-
-
-def test_a_step_that_writes_an_unchanged_value_can_act_on_a_stale_read():
-    assert [one.step for one in counterexample(Migration()).root_causes] == [1, 3]
 
 
 class Fetch(Message): ...
@@ -203,13 +129,9 @@ class Names(Protocol):
         ]
 
 
-def test_a_value_is_followed_through_a_message_that_was_overtaken():
+def test_an_overtaken_reply_is_the_cause():
     trace = counterexample(Names(), "coherent")
-    assert causes(trace) == [
-        "step 2: zone reads host = old too early",
-        "step 5: after the newer purge (step 4), resolver acts on zone.host = old as read in step 2, although"
-        " step 3 has written host = new (a stale read)",
-    ]
+    assert causes(trace) == ["step 5: resolver receives address host=old after purge has overtaken it"]
     assert trace.sentence == "resolver.records[www] = old and zone.host = new."
     assert "Premise: no message is in flight." in trace.notes
 
