@@ -86,7 +86,7 @@ def as_json(report: Report) -> dict[str, Any]:
         "assumptions": [finding.text for finding in report.assumptions],
         "notices": [finding.text for finding in report.notices],
         "strict": report.check.strict,
-        "growth": attrs.asdict(report.growth) if report.growth else None,
+        "growth": report.growth.as_json() if report.growth else None,
     }
     if isinstance(report, Simulation):
         values["simulation"] = {
