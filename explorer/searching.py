@@ -6,6 +6,7 @@ import math
 import time
 from collections.abc import Sequence
 from typing import Any, Self
+from weakref import WeakKeyDictionary
 
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.transition_system import TransitionSystem
@@ -32,6 +33,14 @@ RESUMABLE_REASONS = (
 MEMORY_CHECK_SECONDS = 0.2
 """Interval between measurements of the process's memory."""
 
+_schedules: WeakKeyDictionary[ModelError, Path] = WeakKeyDictionary()
+"""The run that led to each error. It is no attribute, because errors are sent to other processes."""
+
+
+def schedule_of_error(error: ModelError) -> Path:
+    """Return the path that ``add_schedule_to_error`` has added; empty if there is none."""
+    return _schedules.get(error, ())
+
 
 def add_schedule_to_error(error: ModelError, system: TransitionSystem, path: Path) -> bool:
     """If the last state of the path raises an error, append the path to the message of ``error`` and return True."""
@@ -41,6 +50,7 @@ def add_schedule_to_error(error: ModelError, system: TransitionSystem, path: Pat
     except Exception:  # any type: a plain system may return something that is not iterable
         steps = [f"{number:>3}. {visit.action}" for number, visit in enumerate(path[1:], 1)]
         if steps:
+            _schedules[error] = path
             error.args = ("\n".join([str(error), "It occurs in the step after this schedule:", *steps]),)
         return True
     return False

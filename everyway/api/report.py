@@ -21,6 +21,7 @@ from everyway.explorer import (
     Verdict,
 )
 from everyway.explorer.check import NO_FAULT_TRIED, find_property
+from everyway.explorer.conclusion.rules import fails_strict
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.mistakes.vacuity import assumptions, notices
 from everyway.invariants.machinery.property import PropertyKind
@@ -101,9 +102,12 @@ class Report(OldReportAttributes):
 
     @property
     def fails_on_notices(self) -> bool:
-        """Whether the check is strict and has notices. Notices are ignored if the search stopped early."""
+        """Whether the check is strict and has notices. Those that the rest of a search might refute do not count."""
         is_finished = self.is_complete or self.stopped_by == StopReason.WALKS
-        return self.check.strict and is_finished and bool(self.notices)
+        is_interrupted = self.stopped_by == StopReason.INTERRUPT
+        return self.check.strict and fails_strict(
+            self.findings, is_complete=is_finished, is_interrupted=is_interrupted
+        )
 
     @property
     def system(self) -> Any:
@@ -139,6 +143,14 @@ class Report(OldReportAttributes):
             timing=self.check.timing,
             times=verdict.times,
         )
+
+    def unconfirmed_trace(self, verdict: Verdict) -> Trace | None:
+        """Return the run that broke an undecided promise, but may need a withheld copy; None if there is none."""
+        seen = verdict.unconfirmed
+        if seen is None or seen.verdict.path is None or seen.verdict.outcome is not Outcome.VIOLATED:
+            return None
+        check = evolve(self.check, system=self.system.replace(copies=seen.copies))
+        return evolve(self, check=check).trace(seen.verdict)
 
     def shown(self) -> Verdict | None:
         """Return the verdict that ``draw`` shows; None if there is none.

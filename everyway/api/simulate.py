@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import TYPE_CHECKING, Any, Unpack
+from typing import TYPE_CHECKING, Any, Unpack, cast
 
-from attrs import evolve, field, frozen
+from attrs import field, frozen
 
 from everyway.deprecated import accept_old_report_arguments
 from everyway.explorer import Check, CheckOptions, Limits, Outcome, ProgressCallback
@@ -16,11 +16,11 @@ from everyway.explorer.check import (
     as_system,
     refuse_declared_timing,
 )
+from everyway.explorer.conclusion.single_check import search_and_conclude
 from everyway.explorer.control.building import build_within
 from everyway.explorer.control.interrupts import interruptible
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.copies import MAX_COPIES, confirm, has_reached_bound, needs_copies
-from everyway.explorer.decide import Decision, decide
+from everyway.explorer.copies import confirm, has_reached_bound
 from everyway.explorer.deprecated import progress_callback
 from everyway.explorer.engine import Allowance
 from everyway.explorer.engines.walks import WalkEngine
@@ -30,7 +30,6 @@ from everyway.inspection.places import forbid_exit
 from everyway.language import UsageError
 from everyway.support.quantity import Count, Duration, parse_count, parse_duration
 
-from .check import findings
 from .report import Report
 
 if TYPE_CHECKING:
@@ -138,13 +137,13 @@ def simulate(
     check = Check.of(subject, properties, **options)
     engine = WalkEngine(walks, parse_count(seed, "seed"), fault_rate)
     with interruptible():
-        check, decision = _walk(check, engine, Allowance(on_progress=on_progress))
-    walked = decision.search
-    verdicts = shrink_verdicts(check, decision.verdicts, walked.time_limit)
+        check, decision, conclusion = search_and_conclude(check, engine, Allowance(on_progress=on_progress))
+    walked = cast("Walks", decision.search)
+    verdicts = shrink_verdicts(check, conclusion.verdicts, walked.time_limit)
     if has_reached_bound(check.system, decision.applied_rules):  # a shorter run may need a withheld copy
         verdicts = [
             shrunk if confirm(check.system, shrunk, walked.time_limit) is shrunk else whole
-            for whole, shrunk in zip(decision.verdicts, verdicts, strict=True)
+            for whole, shrunk in zip(conclusion.verdicts, verdicts, strict=True)
         ]
     return Simulation(
         check,
@@ -153,7 +152,7 @@ def simulate(
         is_complete=False,
         stopped=walked.limit_description,
         stopped_by=walked.stopped_by or StopReason.WALKS,
-        findings=findings(check, decision, is_complete=False),
+        findings=conclusion.findings,
         walks=walked.done,
         unfinished=walked.begun - walked.done,
         seed=walked.seed,
@@ -161,16 +160,3 @@ def simulate(
         steps_taken=walked.taken,
         distinct=walked.distinct,
     )
-
-
-def _walk(check: Check, engine: WalkEngine, allowance: Allowance) -> tuple[Check, Decision[Walks]]:
-    """Take the walks. If their only counterexamples need a withheld copy, take them again with more copies."""
-    decision = decide(check.with_implicit_promises(), engine, allowance)
-    if not any(map(needs_copies, decision.verdicts)) or check.system.copies is not None:
-        return check, decision
-    if decision.search.time_limit.reason or any(
-        verdict.outcome is Outcome.VIOLATED for verdict in decision.verdicts
-    ):
-        return check, decision
-    larger = evolve(check, system=check.system.replace(copies=MAX_COPIES))
-    return _walk(larger, engine, evolve(allowance, spent_seconds=decision.search.statistics.seconds))

@@ -7,9 +7,25 @@ is sent. That system may be infinite, and the tests answer "no" when in doubt.
 - ``unreachability.py`` shows that no number of copies leads to a goal; for a large system, ``node_by_node.py`` may.
 - ``confirmation.py`` applies them to a verdict.
 
-The callers then search again with a larger bound: ``everyway/api/more_copies.py``, and the automatic search.
+``conclusion/`` says what follows from a violation that is not confirmed.
 """
 
-from .confirmation import MAX_COPIES, confirm, has_reached_bound, needs_copies
+from .confirmation import (
+    MAX_COPIES,
+    UnconfirmedError,
+    as_unconfirmed,
+    confirm,
+    confirm_error,
+    has_reached_bound,
+    needs_copies,
+)
 
-__all__ = ["MAX_COPIES", "confirm", "has_reached_bound", "needs_copies"]
+__all__ = [
+    "MAX_COPIES",
+    "UnconfirmedError",
+    "as_unconfirmed",
+    "confirm",
+    "confirm_error",
+    "has_reached_bound",
+    "needs_copies",
+]

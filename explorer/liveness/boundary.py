@@ -33,8 +33,8 @@ def qualify(verdict: Verdict, is_violated: Callable[[Property], bool], marked: M
         return verdict
     goal = stated_formula(prop) if prop.kind is PropertyKind.TEMPORAL else Atom(strict)
     if _is_ever_met(goal, marked):
-        return evolve(verdict, why=GOAL_UNMET)
-    return Verdict(prop, Outcome.UNKNOWN, why=GOAL_UNREACHED)
+        return evolve(verdict, why=GOAL_UNMET, rests_on_boundary=True)
+    return Verdict(prop, Outcome.UNKNOWN, why=GOAL_UNREACHED, rests_on_boundary=True)
 
 
 def _is_ever_met(formula: Formula, marked: Marked) -> bool:

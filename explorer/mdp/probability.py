@@ -11,7 +11,7 @@ from typing import Any
 
 from attrs import field, frozen
 
-from everyway.explorer.mistakes.admission import admit
+from everyway.explorer.conclusion.admission import admit
 from everyway.explorer.mistakes.vacuity import assumptions, notices
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.invariants.machinery.temporal import has_goal

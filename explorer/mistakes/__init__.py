@@ -7,5 +7,4 @@
 - ``satisfied_by_fault.py``: liveness promises that a fault satisfies by itself.
 - ``awaited_choices.py``: the choices that late timeouts wait for.
 - ``growth_probe.py``: a counter without a bound.
-- ``admission.py``: the same examination for the verdict of a solver.
 """

@@ -17,14 +17,13 @@ from everyway.explorer.check import Check
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import AuditLevel, decide
 from everyway.explorer.portfolio import PORTFOLIO
-from everyway.explorer.resolvers.promises import promised
 from everyway.explorer.verdict import Outcome
 from everyway.invariants.machinery.needs import Probe, needs_of
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.invariants.machinery.state_constraint import apply_constraints
 from everyway.language.finding import Finding
 from everyway.language.semantics.livelocks import LookaheadLimitError
-from everyway.language.transition_system import SearchedSystem, TransitionSystem, model_of
+from everyway.language.transition_system import SearchedSystem, TransitionSystem
 from everyway.support.errors import ModelError
 from everyway.support.naming import enumerated
 
@@ -69,19 +68,11 @@ def _decide_probes(check: Check, readers: dict[Probe, dict[str, None]]) -> tuple
     return tuple(Finding(SAW_NOTHING, text) for text in texts.values())
 
 
-def has_probes(system: TransitionSystem, promises: Iterable[Property]) -> bool:
-    """Return whether ``probe_promises`` has anything to decide."""
-    return bool(_probes_of(system, promises))
-
-
 def _probes_of(system: TransitionSystem, promises: Iterable[Property]) -> dict[Probe, dict[str, None]]:
     """Return the probes to run, each with the names of its promises."""
-    # The library pairs its promises with goals, and some of its variants do nothing on purpose.
-    is_library = type(model_of(system)).__module__.startswith("everyway.models.")
-    exempt = [promise.predicate for promise in promised(system)] if is_library else []
     readers: dict[Probe, dict[str, None]] = {}
     for promise in promises:
-        if promise.kind is PropertyKind.POSSIBLE or promise.predicate in exempt:
+        if promise.kind is PropertyKind.POSSIBLE:
             continue
         for need in needs_of(promise):
             for probe in probes_for(need, system):

@@ -105,6 +105,23 @@ def stated_formula(prop: Property) -> Formula:
     return formula
 
 
+def without_boundary(prop: Property) -> Property:
+    """Return a temporal or ``recoverable`` property for which leaving the boundary is no progress; others unchanged."""
+    if prop.kind is PropertyKind.TEMPORAL:
+        formula = prop.formula
+        while isinstance(formula, Either) and [atom.name for atom in formula.right.atoms()] == [
+            _BOUNDARY_ATOM
+        ]:
+            formula = formula.left
+        return prop if formula is prop.formula else evolve(prop, formula=formula)
+    if prop.kind is not PropertyKind.RECOVERABLE:
+        return prop
+    predicate = prop.predicate
+    while inspect.isfunction(predicate) and predicate.__code__ in _true_outside.__code__.co_consts:
+        predicate = inspect.getclosurevars(predicate).nonlocals["predicate"]
+    return prop if predicate is prop.predicate else evolve(prop, predicate=predicate)
+
+
 def judged_at_boundary(prop: Property) -> Property | None:
     """Return a property that is violated if a run leaves the boundary with this one's goal unmet.
 
@@ -116,12 +133,9 @@ def judged_at_boundary(prop: Property) -> Property | None:
             return None
         # Only runs that leave the boundary count. They are finite, so a reduced graph need not preserve fairness.
         return evolve(prop, formula=Either(stated, negated(prop.formula.right)))
-    predicate = prop.predicate
-    while inspect.isfunction(predicate) and predicate.__code__ in _true_outside.__code__.co_consts:
-        predicate = inspect.getclosurevars(predicate).nonlocals["predicate"]
-    if predicate is prop.predicate:
+    goal = without_boundary(prop)
+    if goal is prop:
         return None
-    goal = evolve(prop, predicate=predicate)
 
     def is_met(world: Any) -> bool:
         try:

@@ -49,7 +49,7 @@ def unused_promises(system: TransitionSystem, checked: Sequence[Property] = ()) 
                     f"{Path(file).name} defines the promise '{promise.name}', but nothing uses it, so it was not "
                     f"checked: add {name} to promises()"
                 )
-                found.append(Finding("promise-never-used", text, rests_on=Basis.SOURCE))
+                found.append(Finding("promise-never-used", text, rests_on=Basis.SOURCE, subject=promise.name))
     return tuple(found)
 
 

@@ -19,6 +19,7 @@ from everyway.cli.progress import spinner
 from everyway.cli.summary import COLUMN, MARKS, STYLES, print_section
 from everyway.cli.terminal import console, print_json, say
 from everyway.explorer import Outcome
+from everyway.explorer.conclusion.rules import fails_strict
 from everyway.invariants.machinery.property import claim_of
 from everyway.language import FAULT_KINDS, Protocol, UsageError
 from everyway.models.catalogue import library_name
@@ -199,7 +200,7 @@ class _Printer:
         if proof.skipped:
             self._section("skipped", [f"{enumerated(proof.skipped)}: only safety promises can be proved"])
         print_findings(self._out, (finding for result in proof.promises for finding in result.findings))
-        if self._options.strict and proof.notices:
+        if self._options.strict and fails_strict(proof.notices, is_interrupted=proof.is_interrupted):
             self._section("strict", [f"--strict fails because of {counted(len(proof.notices), 'notice')}"])
         if self._options.strict and proof.is_conditional:
             self._section("strict", ["--strict fails, because a proof leaves open whether some lines raise"])

@@ -76,7 +76,7 @@ def symbolic(
         raise UsageError(
             f"{system} has no invariant (always, never), the only kind that symbolic checking supports."
         )
-    verdicts = [decide(system, prop, depth=depth, max_seconds=max_seconds) for prop in wanted]
+    verdicts = [decide(system, prop, depth=depth, max_seconds=max_seconds, others=wanted) for prop in wanted]
     if output.json:
         print_json([verdict_as_json(one) for one in verdicts], ascii_only=output.ascii)
     else:

@@ -8,6 +8,7 @@ from typing import Any
 
 import attrs
 
+from everyway.explorer.conclusion.rules import fails_strict
 from everyway.invariants.machinery.property import claim_of
 from everyway.language import Protocol, Timeouts
 from everyway.language.faults import FAULTS
@@ -219,8 +220,9 @@ def _next_steps(protocol: Protocol, result: PromiseProof) -> list[str]:
 def exit_code(proof: ProtocolProof, *, is_strict: bool) -> int:
     """Return the exit code. A notice or a conditional proof fails a strict run."""
     code = exit_code_of(proof.outcome, is_interrupted=proof.is_interrupted)
-    has_caveat = proof.is_conditional or bool(proof.notices)
-    return VIOLATED if code == SUCCESS and is_strict and has_caveat else code
+    is_conditional = code == SUCCESS and proof.is_conditional
+    has_notices = fails_strict(proof.notices, is_interrupted=proof.is_interrupted)
+    return VIOLATED if is_strict and (is_conditional or has_notices) else code
 
 
 def as_json(proof: ProtocolProof, *, is_strict: bool = False) -> dict[str, Any]:

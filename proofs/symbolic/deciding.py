@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import builtins
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from attrs import frozen
 
 from everyway.explorer import Outcome, Visit
-from everyway.explorer.mistakes.admission import admit
+from everyway.explorer.conclusion.admission import admit
 from everyway.invariants.machinery.property import Broken, Property
 from everyway.language import System
 from everyway.language.finding import Finding
@@ -72,6 +72,7 @@ def decide(
     max_k: int = MAX_K,
     max_seconds: Duration | None = None,
     on_progress: Callable[[str], None] | None = None,
+    others: Sequence[Property] = (),
 ) -> SymbolicVerdict:
     """Search for a shortest violation of an invariant, and for a proof that there is none.
 
@@ -82,6 +83,7 @@ def decide(
         max_k: the largest k for k-induction.
         max_seconds: the overall time limit.
         on_progress: called with progress messages.
+        others: the promises that are checked beside it, so that no notice calls them unused.
 
     Raises:
         ModelError: if the model breaks a rule of the language.
@@ -94,7 +96,7 @@ def decide(
     report = on_progress or (lambda words: None)
     automata = Automata(system)
     claim = Claim(prop, automata)
-    findings = admit(system, prop, max_seconds)
+    findings = admit(system, prop, max_seconds, others=others)
     bounded = BoundedChecker(automata, claim)
     facts: dict[str, Any] = {}
 

@@ -22,15 +22,15 @@ from typing import Any
 from attrs import define, evolve, field, frozen
 
 from everyway.explorer import Limits, Outcome
+from everyway.explorer.conclusion.admission import admit
 from everyway.explorer.copies import confirm, has_reached_bound
-from everyway.explorer.mistakes.admission import admit
 from everyway.explorer.timed.search import Assumptions, TimedSearch
 from everyway.invariants.machinery.property import Property
 from everyway.language.boundary import boundary_of
 from everyway.language.system import System
 from everyway.language.time.timing import with_timing
 from everyway.proofs.solver import Answer, Engine, answer_of, new_context, new_solver
-from everyway.support.errors import EverywayError
+from everyway.support.errors import EverywayError, ModelError
 from everyway.support.quantity import Count, Duration, parse_count, parse_duration
 
 from .feasibility import feasible
@@ -296,14 +296,19 @@ def region(
     space = _Space(parameters)
     limits = limits or Limits()
     decisions = zones = 0
-    findings = admit(system, prop, max_seconds)
+    unknown = space.unknown()
+    try:
+        findings = admit(system, prop, max_seconds)
+    except ModelError:  # the given bounds may exclude its run; if not, a timed search raises it again
+        if unknown is None:
+            raise
+        findings = admit(system, prop, max_seconds, timing=parameters.timing(unknown))
     notices = tuple(finding.text for finding in findings if not finding.is_assumption)
     assumptions = {finding.text for finding in findings if finding.is_assumption}
     if boundary_of(system) is not None:  # a cell also covers timings whose runs no search has taken
         assumptions.add("within_boundary prunes the search: nothing beyond the boundary was checked")
     is_relevant = relevant_states(system, prop, None if max_seconds is None else max_seconds / 4)
     stopped = ""
-    unknown = space.unknown()
     while unknown is not None:
         if decisions >= max_decisions:
             stopped = f"stopped after {decisions} decisions"

@@ -25,7 +25,7 @@ from everyway import (
     simulate,
     timeout,
 )
-from everyway.api import more_copies
+from everyway.explorer.conclusion import more_copies
 
 
 class Request(Message): ...

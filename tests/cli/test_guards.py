@@ -1,7 +1,7 @@
 """Every command that gives a verdict on a model's promises has the guards of ``check``, and names promises as it does.
 
 A new command fails the first test until it is listed here. If no search by ``decide`` gives its verdict, it needs
-``explorer.mistakes.admission.admit``.
+``explorer.conclusion.admission.admit``.
 """
 
 import runpy

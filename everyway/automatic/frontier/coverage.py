@@ -19,7 +19,6 @@ from everyway.explorer.mistakes.vacuity import (
     established,
     faults_that_never_struck,
     notices,
-    static_notices,
     vacuity,
 )
 from everyway.explorer.statistics import CountedAction, Statistics
@@ -225,12 +224,11 @@ class TotalCoverage:
             check: the first check.
             properties: the properties of all checks.
         """
-        found = static_notices(check.system, list(properties))
         if not self._checks:
-            return tuple(found)
+            return ()
         system = self._with_allowed_faults(check.system) if isinstance(check.system, System) else check.system
         of_code = {*_node_findings(system), *(one for each in self._checks for one in each.code_findings)}
-        found += [
+        found = [
             one
             for one in vacuity(system, self._statistics(system, properties), list(properties))
             if self._is_established(one) and one not in of_code and one.code != UNUSED_BUDGET

@@ -1,0 +1,8 @@
+"""Turns searches into verdicts. Every command and assertion ends in ``conclude``.
+
+- ``rules.py``: ``conclude``, and the rules for a promise that was seen broken and for a strict check.
+- ``single_check.py``: the way there for one check or simulation, with the further searches of ``more_copies.py``.
+- ``admission.py``: the way there for the verdict of a solver.
+
+The automatic search plans its own searches, and passes their merged results to ``conclude``.
+"""

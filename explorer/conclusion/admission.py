@@ -1,0 +1,131 @@
+"""Admission: applies the guards of ``check`` to a model whose verdict comes from a solver.
+
+A proof must not be easier to get for a mistaken model than a check is. So small searches examine the model as a
+check does. Their verdicts are not used.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from attrs import evolve
+
+from everyway.explorer.check import Check
+from everyway.explorer.control.interrupts import propagating_interrupts
+from everyway.explorer.control.limits import Limits
+from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.decide import AuditLevel, Decision, decide
+from everyway.explorer.engine import Explored
+from everyway.explorer.mistakes.vacuity import UNMET_PREMISE, UNUSED_BUDGET, notices
+from everyway.explorer.portfolio import PORTFOLIO
+from everyway.explorer.verdict import Outcome
+from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
+from everyway.language.faults import Faults
+from everyway.language.finding import Basis, Finding
+from everyway.language.system import System
+from everyway.language.time.timing import Timing
+from everyway.language.transition_system import TransitionSystem
+from everyway.support.naming import counted
+
+from .rules import MAX_PROBE_STATES, conclude
+from .single_check import findings_of
+
+MAX_STATES = 2_000
+"""The size of the search that is audited."""
+MAX_FURTHER_STATES = 50_000
+"""The size of each search for something that has not happened in that one."""
+TIME_SHARE = 0.15
+"""The part of the caller's time limit that each search may take."""
+
+
+def admit(
+    system: TransitionSystem,
+    promise: Property,
+    max_seconds: float | None = None,
+    *,
+    others: Sequence[Property] = (),
+    are_faults_given: bool = True,
+    timing: Timing | None = None,
+) -> tuple[Finding, ...]:
+    """Return the findings that must accompany a solver's verdict on a promise about states or steps.
+
+    Args:
+        system: the system to examine.
+        promise: the promise.
+        max_seconds: the time limit of the caller.
+        others: the other promises that the caller uses.
+        are_faults_given: whether the user has chosen the faults, and so wants to know of those that cannot occur.
+        timing: one of the time bounds that the solver covers, if the model cannot be searched without any.
+
+    Raises ``ModelError`` if the model is impure, or breaks another rule of the language.
+    """
+    seconds = None if max_seconds is None else TIME_SHARE * max_seconds
+    limits = Limits(max_states=MAX_STATES, max_seconds=seconds)
+    check = Check(system, [promise], timing, limits=limits, symmetry=False)
+    decision = _search(check, AuditLevel.FULL)
+    findings = list(decision.audit.findings)
+    if timing is None:  # what never happens under these bounds may happen under others
+        ignored = [UNMET_PREMISE] if are_faults_given else [UNMET_PREMISE, UNUSED_BUDGET]
+        findings += _never_happened(check, decision, ignored)
+        if promise.when is not None:
+            findings += _unmet_premise(check, promise)
+    probe = evolve(check, limits=evolve(limits, max_states=MAX_PROBE_STATES))
+    asked = evolve(check, properties=[promise, *others])
+    return conclude(asked, decision.verdicts, findings, doubts={}, probe=probe).findings
+
+
+def _never_happened(check: Check, first: Decision[Explored], ignored: Sequence[str]) -> list[Finding]:
+    """Return the notices that a complete search establishes and no search refutes, except those with some codes.
+
+    As in the automatic search, a complete search without faults is enough if those with faults are too large.
+    """
+
+    def suspects_in(searched: Check, decision: Decision[Explored]) -> list[Finding]:
+        found = notices(findings_of(searched, decision))
+        return [
+            notice
+            for notice in found
+            if notice.rests_on is Basis.COMPLETE_SEARCH and notice.code not in ignored
+        ]
+
+    suspects = suspects_in(check, first)
+    if first.search.is_complete or not suspects:
+        return suspects
+    larger = evolve(check, properties=[], limits=evolve(check.limits, max_states=MAX_FURTHER_STATES))
+    further = [evolve(larger, search="dfs")]
+    if isinstance(check.system, System) and check.system.faults != Faults():
+        further += [larger, evolve(larger, system=check.system.replace(faults=Faults()))]
+    for searched in further:
+        decision = _search(searched, AuditLevel.NONE)
+        found = suspects_in(searched, decision)
+        if decision.search.is_complete and searched.system is check.system:
+            return found
+        suspects = [notice for notice in suspects if notice in found]
+        if decision.search.is_complete or not suspects:
+            return suspects
+    return []
+
+
+def _unmet_premise(check: Check, promise: Property) -> Iterator[Finding]:
+    """Yield a notice unless a search finds the premise to be true."""
+    violating_answer = promise.kind is PropertyKind.NEVER
+    probe = evolve(promise, predicate=lambda *_: violating_answer)
+    limits = evolve(check.limits, max_states=MAX_FURTHER_STATES)
+    check = evolve(check, properties=[probe], limits=limits, stop_when_decided=True)
+    decision = _search(check, AuditLevel.NONE)
+    if decision.verdicts[0].outcome is Outcome.UNKNOWN:  # many premises become true only late in a run
+        decision = _search(evolve(check, search="dfs"), AuditLevel.NONE)
+    if decision.verdicts[0].outcome is not Outcome.VIOLATED:
+        states = counted(decision.search.statistics.states, "state")
+        yield Finding(
+            UNMET_PREMISE,
+            f"the premise of '{claim_of(promise)}' was never true in a check of {states}, so it may say nothing",
+        )
+
+
+@propagating_interrupts()
+def _search(check: Check, audit_level: AuditLevel) -> Decision[Explored]:
+    decision = decide(check, PORTFOLIO, audit_level=audit_level)
+    if decision.search.stopped_by == StopReason.INTERRUPT:
+        raise KeyboardInterrupt
+    return decision

@@ -1,0 +1,91 @@
+"""Takes one check or simulation from its first search to its conclusion."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Sequence
+
+from attrs import evolve
+
+from everyway.explorer.check import Check
+from everyway.explorer.control.memory import peak
+from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.decide import Decision
+from everyway.explorer.engine import Allowance, Explored, SearchEngine
+from everyway.explorer.implicit import is_implicit
+from everyway.explorer.mistakes.vacuity import assumptions, established, vacuity
+from everyway.explorer.searching import RESUMABLE_REASONS
+from everyway.explorer.verdict import Outcome, Verdict
+from everyway.language.finding import Finding
+
+from .more_copies import Searches
+from .rules import MAX_PROBE_STATES, Conclusion, conclude
+
+
+def search_and_conclude(
+    check: Check,
+    engine: SearchEngine[Explored],
+    allowance: Allowance,
+    *,
+    is_saved: bool = False,
+    is_distributed: bool = False,
+) -> tuple[Check, Decision[Explored], Conclusion]:
+    """Return the check to report, its search and the conclusion. It has more copies if they decide or break a promise.
+
+    Args:
+        check: the check as it was asked for.
+        engine: the engine of the first search.
+        allowance: the time that was spent before, and the progress callback. All searches share one time limit.
+        is_saved: whether the engine writes checkpoints. A search that can be resumed is not repeated.
+        is_distributed: whether the engine runs on several ranks. Such a search is too large to repeat in one process.
+    """
+    began = time.monotonic() - allowance.spent_seconds
+    searches = Searches(check, engine, allowance, may_repeat=not is_distributed)
+    if not (is_saved and searches.decision.search.stopped_by in RESUMABLE_REASONS):
+        searches.try_more_copies()
+    check, decision = searches.check, searches.decision
+    findings = (
+        *searches.qualify(findings_of(check, decision)),
+        *_undecided_implicit_promises(decision.verdicts),
+    )
+    if decision.search.stopped_by == StopReason.DECIDED:
+        findings = established(findings, is_complete=False)
+    probe = _probe_check(check, decision.search, time.monotonic() - began)
+    conclusion = conclude(check, decision.verdicts, findings, doubts=searches.doubts, probe=probe)
+    decision.search.statistics.peak = peak()
+    return check, decision, conclusion
+
+
+def findings_of(check: Check, decision: Decision[Explored]) -> tuple[Finding, ...]:
+    """Return what one search and its audit have seen, and what has not happened in it so far."""
+    search, audited = decision.search, decision.audit
+    found = vacuity(
+        check.system,
+        search.statistics,
+        check.properties,
+        is_complete=search.is_complete,
+        applied_rules=decision.applied_rules,
+    )
+    if audited.difference:  # what never happened in a faulty search means nothing
+        found = assumptions(found)
+    return found + audited.findings
+
+
+def _probe_check(check: Check, search: Explored, spent_seconds: float) -> Check | None:
+    """Return the check for the probes of a search that has reached its end, within the rest of its time."""
+    limits = check.limits
+    if limits.max_seconds is not None:
+        limits = evolve(limits, max_seconds=max(0, limits.max_seconds - spent_seconds))
+    if check.search == "walks" and not search.time_limit.reason:
+        return evolve(check, search="bfs", limits=evolve(limits, max_depth=None, max_states=MAX_PROBE_STATES))
+    return evolve(check, limits=limits) if search.is_complete else None
+
+
+def _undecided_implicit_promises(verdicts: Sequence[Verdict]) -> Iterator[Finding]:
+    """If all requested properties hold, yield an assumption for each implicit promise that is still undecided."""
+    asked = [one for one in verdicts if not is_implicit(one.property)]
+    if asked and all(one.outcome is Outcome.HOLDS for one in asked):
+        for one in verdicts:
+            if one.outcome is Outcome.UNKNOWN:
+                text = f"'{one.property.name}' was checked only in the states that were visited"
+                yield Finding("implicit-promise-undecided", text, is_assumption=True)
