@@ -183,7 +183,7 @@ def _approximations(protocol: Protocol, result: PromiseProof) -> list[str]:
     ignored = [f"at most {words}" for words in _faults(limits)]
     if any(network.is_ordered for network in coverage.networks):
         ignored.append("the order of messages")
-    if coverage.timeouts is Timeouts.LATE and not coverage.has("premature"):
+    if coverage.timeouts.is_late and not coverage.has("premature"):
         ignored.append("late timeouts")
     if hasattr(protocol, "within_boundary"):
         ignored.append("within_boundary")
