@@ -2,5 +2,5 @@
 
 Handlers are pure, so each can be called again (``calls.py``) with code that reports its conditions
 (``instrumentation.py``, ``recorders.py``). ``selection.py`` chooses the few that a report shows by default, and
-``idle.py`` finds those that keep a handler from ever doing anything.
+``idle.py`` finds those that keep a handler from ever doing anything. ``coverage.py`` finds the steps that never ran.
 """

@@ -109,6 +109,8 @@ class Log:
     """By its ``id()``, each step with the lines that have built it. Keeping the step keeps that id unique."""
     writes: set[Place] = field(factory=set)
     """The lines that have assigned to shared variables."""
+    executed: set[Place] = field(factory=set)
+    """The lines that might have built a step or assigned to a variable, whether they did or not."""
 
     def lines_of(self, step: object) -> frozenset[Place]:
         """Return the lines that have built a step; none for any other value."""
@@ -240,6 +242,7 @@ def building(method: Callable[..., Any], place: Place) -> Callable[..., Any]:
     """Wrap a method such as ``send``, so that its step has this line, and those of the step that it extends."""
 
     def call(*arguments: Any, **named: Any) -> Any:
+        _log().executed.add(place)
         step = method(*arguments, **named)
         if isinstance(step, Step):
             extended = getattr(method, "__self__", None)
@@ -258,6 +261,7 @@ def returned(step: Any, statement: tuple[Place, ...]) -> Any:
 
 def written(owner: Any, place: Place) -> Any:
     """Record an assignment to an attribute or an item of ``owner``, if that holds shared variables."""
+    _log().executed.add(place)
     if isinstance(owner, (Now, Cells)):
         _log().writes.add(place)
     return owner

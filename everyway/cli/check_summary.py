@@ -19,6 +19,7 @@ from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import System
 from everyway.reports.check_json import as_json
 from everyway.reports.notices import describe_notices
+from everyway.reports.unreached import describe_unreached
 from everyway.reports.wording import (
     describe_action,
     describe_coverage,
@@ -96,9 +97,13 @@ def printing_report(
 
 
 def _runs(report: Report, *, is_verbose: bool) -> Iterator[ShownRun]:
-    """Yield the run of the first violation, which pictures show too; if verbose, those of all violations and goals."""
+    """Yield the run of the first violation, which pictures show too; if verbose, those of all violations and goals.
+
+    A goal that is the only promise has its run too.
+    """
     reached = [verdict for verdict in report.verdicts if verdict.outcome is Outcome.HOLDS and verdict.length]
-    for verdict in [*_failures(report), *reached] if is_verbose else _failures(report)[:1]:
+    shows_goals = is_verbose or len(report.verdicts) == 1
+    for verdict in [*_failures(report), *reached] if shows_goals else _failures(report)[:1]:
         from everyway.api.explanation import explain_variant  # a passing check does not load this
 
         trace = report.trace(verdict)
@@ -135,6 +140,8 @@ def more_hints(report: Report) -> list[str]:
     if _failures(report):
         return [MORE_HINT]
     has_witness = any(verdict.length for verdict in report.verdicts)
+    if has_witness and len(report.verdicts) == 1:
+        return [MORE_HINT]
     return ["-v prints the run to each goal; everyway explore steps through runs"] if has_witness else []
 
 
@@ -158,7 +165,7 @@ def _established(report: Report, verdict: Verdict) -> str:
     """Return what a search that a limit has stopped says about an undecided promise."""
     depth = report.check.limits.max_depth
     if depth is None or report.stopped_by != StopReason.MAX_DEPTH:
-        return "unknown"
+        return "undecided"
     if not is_safety(verdict):
         return "needs longer runs"
     return f"no violation within {counted(depth, 'step')}"
@@ -182,6 +189,7 @@ def _findings(report: Report, runs: Sequence[ShownRun]) -> Sections:
         shown = {(condition.file, condition.line) for run in runs for condition in run.trace.deciding}
         notices = describe_notices(report.check, report.notices, shown)
     return {
+        "never ran": describe_unreached(report),
         "assumes": other_assumptions(report.assumptions),
         "notice" if is_final else "so far": notices if is_news else [],
     }

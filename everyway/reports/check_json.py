@@ -14,6 +14,7 @@ from everyway.api.simulate import Simulation
 from everyway.explorer import Verdict
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.language import System
+from everyway.reports.unreached import unreached_lines
 from everyway.support.naming import shown
 
 from .exit_codes import exit_code_of
@@ -85,6 +86,7 @@ def as_json(report: Report) -> dict[str, Any]:
         "findings": [attrs.asdict(finding) for finding in report.findings],
         "assumptions": [finding.text for finding in report.assumptions],
         "notices": [finding.text for finding in report.notices],
+        "never_ran": [attrs.asdict(line) for line in unreached_lines(report)],
         "strict": report.check.strict,
         "growth": report.growth.as_json() if report.growth else None,
     }

@@ -155,10 +155,12 @@ def _messages(system: System, statistics: Statistics) -> Iterator[tuple[type, Fi
             hint = f": {message.__name__} is a class of nodes" if issubclass(message, Node) else ""
             yield message, Finding(UNSENT_MESSAGE, text + hint, subject="" if hint else name)
     for message in sorted(statistics.sent, key=lambda kind: kind.__name__):
-        if message in taken:
-            continue
         name = hyphenated(message.__name__)
-        if not any(issubclass(message, known) for known in handled):
+        if message in taken:
+            for role in _receivers_without_handler(system, statistics, message):
+                text = f"message {name} reached {role}, which has no handler for it. Is that the right recipient?"
+                yield message, Finding("message-without-handler", text, rests_on=Basis.SAMPLE)
+        elif not any(issubclass(message, known) for known in handled):
             yield (
                 message,
                 Finding(

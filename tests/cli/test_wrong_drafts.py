@@ -145,15 +145,18 @@ def test_the_run_of_a_missed_goal_is_drawn_but_is_no_regression_test(report, tmp
     assert not (tmp_path / "test.py").exists()
 
 
-def test_a_reached_goal_offers_its_run(report):
-    assert "more -v prints the run to each goal; everyway explore" in report(DRAFT, exit_code=0)
+def test_the_run_to_a_goal_is_printed_if_that_is_the_only_promise(report):
+    assert "served: reached in 7 steps" in report(DRAFT, exit_code=0)
+    assert "lock receives release" in report(DRAFT, exit_code=0)
+    two_promises = DRAFT.replace("[served]", "[served, always(lambda world: world['lock'].token < 50)]")
+    assert "-v prints the run to each goal; everyway explore" in report(two_promises, exit_code=0)
     assert "release.token >= self.token is true: 41 >= 41" in report(DRAFT, "-v", exit_code=0)
 
 
 def test_a_goal_that_is_missed_within_a_boundary_stays_undecided_but_has_a_run(report):
     boundary = "    def within_boundary(self, world):\n        return world['lock'].holder != 'bob'\n"
     text = report(STRICT + boundary, exit_code=3)
-    assert "? served: unknown: not reached within the boundary" in text
+    assert "? served: undecided: not reached within the boundary" in text
     assert f":36 {MISTAKE}" in text
 
 
@@ -232,3 +235,60 @@ def test_an_action_without_its_decorator_is_named(tmp_path):
     (tmp_path / "lamp.py").write_text(LAMP)
     with pytest.warns(NoticeWarning, match=r"line 11: brighten builds a step, but never runs.*@action"):
         assert_holds(load_module(tmp_path / "lamp.py").Lamp())
+
+
+MISDIRECTED = DRAFT.replace('send("lock", Acquire())', 'send(["lock", "bob"], Acquire())')
+
+
+def test_a_wrong_recipient_is_named_although_other_copies_are_handled(report):
+    assert "message acquire reached worker, which has no handler for it" in report(MISDIRECTED, "--strict")
+
+
+def test_a_message_may_be_meant_for_only_some_of_its_recipients(report):
+    report(MISDIRECTED + "    may_be_unused = (Acquire,)\n", "--strict", exit_code=0)
+
+
+def with_guard(guard):
+    method = "    def is_ok(self): return True\n"
+    source = DRAFT.replace("release.token >= self.token", guard)
+    source = source.replace("    token: int\n\n", f"    token: int\n{method}")
+    members = f"    last: Release = Release(0)\n    has_token = property(lambda self: True)\n{method}"
+    return source.replace("durable(40)\n", f"durable(40)\n{members}")
+
+
+@pytest.mark.parametrize("method", ["self.is_ok", "release.is_ok", "self.last.is_ok"])
+@pytest.mark.parametrize("guard", ["{}", "self.holder and {}", "not {} or self.holder"])
+def test_a_guard_that_does_not_call_its_method_is_named(report, guard, method):
+    assert f"line 39: `{method}` is a method" in report(with_guard(guard.format(method)), "--strict")
+
+
+@pytest.mark.parametrize("guard", ["self.is_ok()", "self.has_token", "release.token", "not self.last.token"])
+def test_a_call_a_property_and_a_field_are_proper_guards(report, guard):
+    report(with_guard(guard), "--strict", exit_code=0)
+
+
+DEAD_BRANCH = DRAFT.replace("(holder=None)\n", "(holder=None)\n        return self.stay()\n")
+
+
+@pytest.mark.parametrize(
+    "options",
+    [[], ["--engine", "reference"], ["--engine", "diagrams"], ["--search", "dfs"], ["--delay", "1..2ms"]],
+    ids=" ".join,
+)
+def test_a_step_that_never_ran_is_scope_and_no_notice(report, options):
+    assert "never ran the step at draft.py:38 " in report(DEAD_BRANCH, "--strict", *options, exit_code=0)
+
+
+def test_a_step_that_only_a_fault_runs_is_covered_under_that_fault(report):
+    for duplicates, lines in [("0", [{"file": "draft.py", "line": 38}]), ("1", [])]:
+        text = report(DEAD_BRANCH, "--duplicates", duplicates, "--json", exit_code=0)
+        assert json.loads(text)["never_ran"] == lines
+
+
+def test_an_incomplete_search_calls_no_step_unreached(report):
+    assert json.loads(report(DEAD_BRANCH, "--max-depth", "2", "--json", exit_code=3))["never_ran"] == []
+
+
+def test_an_assignment_of_an_action_that_never_ran_is_named(tmp_path, everyway):
+    (tmp_path / "lamp.py").write_text(LAMP.replace("def brighten(self, now):\n", "    if now.level:\n    "))
+    assert "the step at lamp.py:12\n" in everyway("check", tmp_path / "lamp.py", "--max-depth", 9).stdout
