@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+import io
 import json
 import os
 import sys
@@ -42,6 +43,27 @@ def model_output_to_stderr() -> Iterator[None]:
             yield
     finally:
         _results = None
+
+
+@contextmanager
+def holding_results() -> Iterator[None]:
+    """Print the results of a block only at its end, so that a reader who leaves, as ``head`` does, cannot abort it.
+
+    A terminal does not leave, so it gets each line at once.
+    """
+    global _results
+    out, previous = results(), _results
+    if out.isatty():
+        yield
+        return
+    _results = held = io.TextIOWrapper(io.BytesIO(), out.encoding or "utf-8", out.errors, newline="")
+    try:
+        yield
+    finally:
+        _results = previous
+        held.seek(0)
+        out.write(held.read())
+        out.flush()
 
 
 def results() -> TextIO:

@@ -78,13 +78,11 @@ def prove_model(kind: type, name: str, words: list[str], options: ProofOptions, 
             saved=read_lemmas(options.lemmas) if options.lemmas else None,
             settings=settings,
         )
-    try:
-        if options.json:
-            print_json(as_json(proof, is_strict=options.strict), ascii_only=options.ascii)
-        else:
-            _Printer(proof, options).print_all()
-    finally:  # a closed pipe must not lose the lemmas
-        _save(proof, queries, options)
+    if options.json:
+        print_json(as_json(proof, is_strict=options.strict), ascii_only=options.ascii)
+    else:
+        _Printer(proof, options).print_all()
+    _save(proof, queries, options)
     return exit_code(proof, is_strict=options.strict)
 
 
