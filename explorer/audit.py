@@ -20,6 +20,7 @@ from everyway.language.finding import Basis, Finding
 from everyway.language.system import System
 from everyway.language.time.timing import Timing
 from everyway.language.transition_system import TransitionSystem
+from everyway.support.errors import ModelError
 from everyway.support.naming import counted, hyphenated
 
 from .engine import Explored
@@ -104,7 +105,13 @@ def audit(
         if claims:
             purity.clear_cached_states()
         if untimed or tests_predicates:
-            sample.draw(work, math.inf if untimed else statistics.states, starts)
+            try:
+                sample.draw(work, math.inf if untimed else statistics.states, starts)
+            except ModelError:
+                if (
+                    timing is None
+                ):  # otherwise the time bounds, which this sample ignores, may exclude the run
+                    raise
         purity.confirm(sample.with_steps() if tests_predicates else [])
         if timing is not None and claims:
             assert isinstance(system, System)  # only protocols have time bounds
