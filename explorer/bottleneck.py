@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 import attrs
-from attrs import frozen
+from attrs import field, frozen
 
 from everyway.language.network import Link
 from everyway.support.naming import enumerated
@@ -46,6 +46,8 @@ class Bottleneck:
     fields: tuple[str, ...]
     """The fields that account for most of them; empty if the part has no fields."""
     advice: str
+    is_link: bool = field(default=False, kw_only=True, eq=False)
+    """Whether the part is the messages between two nodes."""
 
     @property
     def cause(self) -> str:
@@ -97,9 +99,9 @@ def diagnose(part: str, count: int, sample: Sequence[Any], *, is_variable: bool)
         return Bottleneck(part, count, (), SPLIT_VARIABLE)
     if is_one_field:
         advice = _advice(latest[ranked[0]], is_variable=is_variable and not named)
-        return Bottleneck(part, count, tuple(named), advice)
+        return Bottleneck(part, count, tuple(named), advice, is_link=is_channel)
     if is_channel:
-        return Bottleneck(part, count, (), BOUND_MESSAGES)
+        return Bottleneck(part, count, (), BOUND_MESSAGES, is_link=True)
     return Bottleneck(part, count, tuple(named), RESET_FIELDS)
 
 

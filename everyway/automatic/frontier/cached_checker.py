@@ -24,7 +24,6 @@ from everyway.explorer.copies import needs_copies
 from everyway.explorer.decide import AuditLevel, Decision, decide
 from everyway.explorer.engine import Allowance, Explored
 from everyway.explorer.growth import Growth
-from everyway.explorer.liveness.boundary import GOAL_UNMET, GOAL_UNREACHED
 from everyway.explorer.sample import MAX_FIRST_STATES, MAX_WALK_STATES
 from everyway.explorer.tables.properties import PropertyTables
 from everyway.explorer.time_limit import ProgressCallback
@@ -142,6 +141,8 @@ class CheckResult:
     """For each ``possible`` promise that was reached, how many faults of each kind the run to it has."""
     needs_copies: Mapping[str, str] = field(factory=dict, eq=False)
     """The promises that are undecided because their violation may need a withheld copy, each with that reason."""
+    unconfirmed: Mapping[str, Violation] = field(factory=dict, eq=False, kw_only=True)
+    """Those violations."""
 
     @property
     def has_withheld_copy(self) -> bool:
@@ -180,11 +181,14 @@ class CheckResult:
             boundary_notes={
                 verdict.property.name: verdict.why
                 for verdict in decision.verdicts
-                if verdict.why in (GOAL_UNMET, GOAL_UNREACHED)
+                if verdict.rests_on_boundary
             },
             needs_copies={
                 verdict.property.name: verdict.why for verdict in decision.verdicts if needs_copies(verdict)
             },
+            unconfirmed=violations_in(
+                verdict.unconfirmed.verdict for verdict in decision.verdicts if verdict.unconfirmed
+            ),
             witness_faults={
                 verdict.property.name: _count_faults(verdict.path)
                 for verdict in decision.verdicts

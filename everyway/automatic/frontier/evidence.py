@@ -8,8 +8,10 @@ from typing import NamedTuple
 from attrs import evolve
 
 from everyway.explorer.check import Check
+from everyway.explorer.conclusion.rules import removes_doubt
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.implicit import is_implicit
+from everyway.explorer.mistakes.vacuity import SEARCH_PRUNED
 from everyway.explorer.timed.search import DECIDED as DECIDED_BY_ZONES
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import EverywayError, Faults, Model, System
@@ -33,6 +35,14 @@ class LoweredViolation(NamedTuple):
     config: Configuration
     violation: Violation
     original: Violation
+
+
+class Doubt(NamedTuple):
+    """A violation that may exist only because a copy of a message was withheld."""
+
+    why: str
+    violation: Violation | None
+    """None if it comes from a journal."""
 
 
 class Evidence:
@@ -99,6 +109,9 @@ class Evidence:
         """The ``parameters_of`` each configuration in which a search has reached the bound on copies."""
         self.needs_copies: dict[Configuration, dict[str, str]] = {}
         """For a configuration with the default bound on copies: the promises that a bound left undecided, and why."""
+        self._doubts: dict[str, dict[Configuration, Doubt]] = {}
+        self._pruned: set[Configuration] = set()
+        """The configurations in which some run leaves the boundary."""
         self.difference = ""
         """How a check differed from the reference semantics, if an audit found that. Nothing holds after that."""
         self.unreached: dict[str, set[Configuration]] = {}
@@ -136,12 +149,12 @@ class Evidence:
             self._add_occurrences(config, result.coverage)
         if result.has_withheld_copy:
             self.withheld.add(parameters)
-        if result.needs_copies:
-            self.needs_copies.setdefault(self.space.with_default_copies(config), {}).update(
-                result.needs_copies
-            )
+        if result.coverage and any(finding.code == SEARCH_PRUNED for finding in result.coverage.findings):
+            self._pruned.add(config)
         if not {*result.broken, *result.held, *result.needs_copies} <= self.properties.keys():
             self._add_properties(self.check_at(config).properties)
+        for name, why in result.needs_copies.items():
+            self.add_doubt(name, config, Doubt(why, result.unconfirmed.get(name)))
         self._add_reads(result.parts_read)
         added = [self.add_violation(name, config, violation) for name, violation in result.broken.items()]
         for name in result.held:
@@ -257,6 +270,48 @@ class Evidence:
         used = tuple(counts.get(axis.name, 0) if axis.is_fault else level for axis, level in levels)
         # An unspent restart can matter: messages to a crashed node are dropped only while it may restart.
         return config if used in self.unreached[name] else used
+
+    # Unconfirmed violations.
+
+    def add_doubt(self, name: str, config: Configuration, doubt: Doubt) -> None:
+        """Record that the bound on copies has left a promise undecided."""
+        self.needs_copies.setdefault(self.space.with_default_copies(config), {})[name] = doubt.why
+        if self.properties[name].kind is not PropertyKind.POSSIBLE:  # any witness decides a goal
+            self._doubts.setdefault(name, {}).setdefault(config, doubt)
+
+    def open_doubts(self, name: str) -> dict[Configuration, Doubt]:
+        """Return the unconfirmed violations of a promise that no pass with more copies outweighs."""
+        return {
+            config: doubt
+            for config, doubt in self._doubts.get(name, {}).items()
+            if not any(self._outweighs(name, held, config) for held in self.held[name])
+        }
+
+    def _outweighs(self, name: str, held: Configuration, doubted: Configuration) -> bool:
+        if self.space.copies(held) == self.space.copies(doubted) or not self._covers(name, held, doubted):
+            return False
+        rests_on_boundary = held in self.boundary_notes.get(name, ())
+        return removes_doubt(
+            self.properties[name], is_pruned=held in self._pruned, rests_on_boundary=rests_on_boundary
+        )
+
+    def undoubted_passes(self, name: str) -> set[Configuration]:
+        """Return the configurations in which a promise holds, except those that allow the faults of an open doubt."""
+        doubted = list(map(self.space.with_default_copies, self.open_doubts(name)))
+        return {
+            held
+            for held in self.held[name]
+            if not any(self._covers(name, held, config) for config in doubted)
+        }
+
+    def rests_on_boundary(self, name: str) -> bool:
+        """Return whether some result for a promise needs the boundary. A mere repetition with more copies does not."""
+        noted = self.boundary_notes.get(name, {})
+        independent = self.held[name] - noted.keys()
+        return not all(
+            any(self._covers(name, held, self.space.with_default_copies(config)) for held in independent)
+            for config in noted
+        )
 
     # Bugs.
 
@@ -385,13 +440,16 @@ class Evidence:
         """Return whether a promise is known to hold in a configuration, from a check there or under more faults."""
         if self.properties[name].kind is PropertyKind.POSSIBLE:
             return config in self.held[name]
+        return any(self._covers(name, held, config) for held in self.held[name])
+
+    def _covers(self, name: str, held: Configuration, config: Configuration) -> bool:
+        """Return whether a promise that holds in one configuration must hold in another."""
         space, repairs = self.space, self.restarts_repair[name]
         crashes, restarts = space.level("crashes", config), space.level("restarts", config)
-        return any(
+        return (
             self.includes(name, held, config)
             and not (repairs and min(space.level("restarts", held), crashes) > restarts)
             and space.is_same_model(config, held)
-            for held in self.held[name]
         )
 
     def includes(self, name: str, larger: Configuration, smaller: Configuration) -> bool:

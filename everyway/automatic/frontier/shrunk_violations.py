@@ -12,6 +12,7 @@ from attrs import evolve
 from everyway.automatic.novelty.search import Sample
 from everyway.explorer.check import Check, find_property
 from everyway.explorer.control.deadline import try_until
+from everyway.explorer.copies import as_unconfirmed
 from everyway.explorer.shrinking.bounds import (
     CheckFactory,
     Counterexample,
@@ -22,7 +23,7 @@ from everyway.explorer.shrinking.bounds import (
 )
 from everyway.explorer.shrinking.steps import shrink_path
 from everyway.explorer.shrinking.violations import SAFETY, ViolationTest, explain_violation
-from everyway.explorer.verdict import Path, Visit, as_path
+from everyway.explorer.verdict import Outcome, Path, Verdict, Visit, as_path
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import EverywayError, System
 from everyway.language.action import is_fault
@@ -37,7 +38,7 @@ from everyway.language.time.timed_system import TimedSystem
 from .axes import ANY, Axis
 from .cached_checker import Violation, normalize_path
 from .configurations import Configuration, is_below
-from .evidence import Evidence, LoweredViolation
+from .evidence import Doubt, Evidence, LoweredViolation
 from .withheld_copies import is_real
 
 OVERTIME_SECONDS = 0.3
@@ -49,7 +50,8 @@ def add_sample(
 ) -> Configuration | None:
     """Replay, shrink and record a violation of the novelty search. Return its configuration, if it was recorded.
 
-    It is dropped if it needs a parameter below its default, such as fewer retries, or a withheld copy.
+    It is dropped if it needs a parameter below its default, such as fewer retries. One that may need a withheld copy
+    is recorded as a doubt.
     Raises ``ModelError`` if it cannot be replayed.
     """
     check = evidence.check_at(config)
@@ -57,7 +59,14 @@ def add_sample(
     found: Counterexample | None = Counterexample(check.system, prop, sample.replay(check.system, prop))
     if found is not None and evidence.space.is_lowered(config):
         found = transfer(found, evidence.check_at(evidence.space.restored(config)))
-    return None if found is None or not is_real(evidence, found) else _add_shrunk(evidence, found, deadline)
+    if found is None:
+        return None
+    if is_real(evidence, found):
+        return _add_shrunk(evidence, found, deadline)
+    why = as_unconfirmed(check.system, Verdict(prop, Outcome.VIOLATED, found.path)).why
+    doubt = Doubt(why, Violation(found.path, is_shortest=False))
+    evidence.add_doubt(prop.name, _configuration_of(evidence, found), doubt)
+    return None
 
 
 def add_with_numbers(
