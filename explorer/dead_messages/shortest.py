@@ -46,6 +46,8 @@ class ShortestRuns(TableSearch):
     @property
     def finds_shortest(self) -> bool:
         """Whether no late timeout was missed. A complete reduced search knows whether to look ahead for livelocks."""
+        if len(self._reduced.worker.expander.retries):
+            return False
         return self._reduced.is_complete or super().finds_shortest
 
     def shortened(self, max_trap_states: int) -> Iterator[Verdict]:

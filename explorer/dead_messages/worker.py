@@ -27,9 +27,9 @@ class ReducingExpander(Expander):
         self.timeout_moves: set[int] = set()
         """The moves of late timeouts. One that is never due may still make another one wait."""
 
-    def own_steps(self, rows: Rows) -> Steps:
+    def making_progress(self, rows: Rows, steps: Steps) -> Steps:
         """Return the steps that make progress, with reduced targets."""
-        steps = super().own_steps(rows)
+        steps = super().making_progress(rows, steps)
         return evolve(steps, rows=self._dead.reduce(steps.rows))
 
     def timeouts(self, rows: Rows, sources: Sequence[Source]) -> Steps:

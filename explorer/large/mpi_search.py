@@ -53,6 +53,8 @@ class SyncState(NamedTuple):
     """The queries that rank 0 has evaluated alone."""
     livelocks: Rows
     """The states that rank 0 has analysed for livelocks alone."""
+    retries: Rows
+    """The states in which rank 0 has found a starved timeout."""
     size: tuple[int, int]
     """The expected size of the tables after catching up; see ``_size``."""
     decided: Collection[int]
@@ -203,6 +205,7 @@ class RankWorker:
             if model.layout is not self.shard.layout:
                 model.change_layout(LayoutChange(model.layout, self.shard.layout))
             worker.expander.livelocks.learn_again(sync.livelocks)
+            worker.expander.retries.add(sync.retries)
             if _size(worker) != sync.size:
                 raise ModelError(
                     "the model behaves differently in different processes: a handler depends on more than its state "
@@ -398,6 +401,7 @@ class MpiSearch(TableSearch):
         sync = SyncState(
             journal[self._sent_queries :],
             livelocks.rows[self._sent_livelock_states :],
+            self.worker.expander.retries.rows,
             _size(self.worker),
             set(self.tally.found),
             self.time_limit.left,

@@ -18,7 +18,7 @@ from .layout import LayoutChange
 
 Column = Literal["rows", "parents", "found_by", "onward"]
 """The data stored for each state: its row; its parent, and the source of the step from there; and, with late timeouts,
-``onward``: one successor that is reached without a timeout, fault or repair."""
+``onward``: one successor that is reached by an ordinary step, or by a timeout that holds another."""
 
 
 class Successors(NamedTuple):

@@ -10,7 +10,7 @@ It takes from ``System`` only which messages stem from a poll; ``test_withheld_c
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterator
-from functools import cached_property
+from functools import cache, cached_property
 from itertools import combinations, groupby, product
 from typing import Any, NamedTuple
 
@@ -32,6 +32,8 @@ from everyway import Envelope
 
 MAX_LOOKAHEAD_STATES = 1_000
 """A look-ahead that finds more states than this counts as infinite."""
+MAX_RETRY_STATES = 200
+"""The same for a look-ahead that includes timeouts."""
 KINDS = (
     "losses",
     "duplicates",
@@ -135,6 +137,8 @@ class Model:
         self.numbers: dict[State, int] = {}
         self.futures: dict[int, set[int] | None] = {}
         self.nexts: dict[int, list[int]] = {}
+        for name in ("late_timeouts", "starved", "held", "moves_with_timeouts"):
+            setattr(self, name, cache(getattr(self, name)))
 
     def initial(self) -> list[State]:
         left = tuple(0 if self.budgets[kind] is None else self.budgets[kind].count for kind in KINDS)
@@ -298,14 +302,14 @@ class Model:
                     offered += replies
         return offered, is_for_later
 
-    def signs_of_life(self, state: State) -> Iterator[tuple[str, str]]:
+    def signs_of_life(self, state: State, with_replies: bool = False) -> Iterator[tuple[str, str]]:
         """Yield (receiver, sender) for deliveries whose handler does more than reply, or that answer a call."""
         for letter in self.deliverable(state):
             if letter.to in self.up(state) and self.connected(state, letter.sender, letter.to):
                 for reply in self.offered(state, letter)[0]:
                     is_silent = not (reply.sends or reply.calls or self.letters(state, letter.to, reply))
                     is_changed = not self.is_same(state, state, letter.to, reply)
-                    is_noted = is_silent or not reply.only_sends
+                    is_noted = with_replies or is_silent or not reply.only_sends
                     sent = self.letters(state, letter.to, self.said(state, state, letter.to, reply))
                     is_step = (
                         self.network_of(letter) != "set" or reply.writes or self.posted(state, sent) != state
@@ -325,7 +329,8 @@ class Model:
                 for reply in self.offered(state, Letter(call.caller, call.callee, call.note))[0]:
                     is_silent = not self.letters(received, call.callee, reply)
                     if (
-                        is_silent
+                        with_replies
+                        or is_silent
                         or not reply.only_sends
                         or not self.is_same(state, received, call.callee, reply)
                     ):
@@ -397,18 +402,67 @@ class Model:
 
     def timeouts_together(self, state: State, ringing: frozenset, is_busy: bool) -> Iterator[NaiveStep]:
         """A late timeout leaves those of the other nodes ringing, and one of them may fire next."""
-        late = {move.timer for move in self.late_timeouts(state)}
-        first = set() if self.timeouts == "staggered" or (ringing and is_busy) else late
+        late = {move.timer for move in self.late_timeouts(state)[0]}
+        starved = self.starved(state._replace(ledger=None), level=len(self.names))
+        first = set() if ringing and is_busy else late
         for name in self.names:
             for _, _, move in self.timeouts_of(state, name):
-                if move.timer in first and not move.writes and not self.is_void(state, move):
-                    others = frozenset(timer for timer in first if timer[0] != name)
+                is_alone = self.timeouts == "staggered" or move.writes or self.is_void(state, move)
+                beside = late | starved if move.timer in starved and not ringing else first
+                if move.timer in beside and not is_alone:
+                    others = frozenset(timer for timer in beside if timer[0] != name)
                     yield move._replace(after=move.after._replace(ringing=others))
-                elif move.timer in late | ringing:
+                elif move.timer in late | starved | ringing:
                     yield move
 
-    def late_timeouts(self, state: State) -> list[NaiveStep]:
-        """Late timeouts fire only in a bottom SCC: a livelock or a quiescent state.
+    def held(self, state: State, level: int) -> dict[tuple, tuple[set[str], set[int]]]:
+        """Return the timers that wait only for other timeouts, each with its awaited nodes and its cells."""
+        timers = {move.timer for move in self.late_timeouts(state)[1]} - self.starved(state, level)
+        running = (one for name in self.names if timers for one in self.timeouts_of(state, name))
+        return {move.timer: (awaited, cells) for awaited, cells, move in running if move.timer in timers}
+
+    def moves_with_timeouts(self, state: State, level: int) -> list[NaiveStep]:
+        ready, held = self.late_timeouts(state)
+        timeouts = ready + [move for move in held if move.timer in self.starved(state, level)]
+        moves = self.own_moves(state) + [move for move in timeouts if move.timer[1] not in self.optional]
+        return [move for move in moves if self.has_effect(state, move)]
+
+    def ahead_while_held(self, state: State, level: int) -> set[State]:
+        """Return the states reachable with timeouts; none if they are too many, or no timer stays held."""
+        states = [state]
+        for here in states:
+            if len(states) > MAX_RETRY_STATES or (self.bottom_component(here) and not self.held(here, level)):
+                return set()
+            states += {move.after for move in self.moves_with_timeouts(here, level)} - set(states)
+        return set(states)
+
+    def starved(self, state: State, level: int) -> set[tuple]:
+        """Return the held timers that fire because all else only cycles, with those starved at lower levels."""
+        if level == 0:
+            return set()
+        held = self.held(state, level - 1)
+        cycle = self.ahead_while_held(state, level - 1) if held else set()
+        if not cycle or any(state not in self.ahead_while_held(other, level - 1) for other in cycle):
+            return self.starved(state, level - 1)
+        heard = {pair for here in cycle for pair in self.signs_of_life(here, with_replies=True)}
+        moves = [move for here in cycle for move in self.moves_with_timeouts(here, level - 1)]
+        written = {(move.who, cell) for move in moves for cell, _ in move.writes}
+        starved = {
+            timer: {other for other in awaited if self.connected(state, other, timer[0])}
+            for timer, (awaited, cells) in held.items()
+            if all(
+                self.held(here, level - 1).get(timer) == held[timer]
+                for here in cycle
+                if self.bottom_component(here)
+            )
+            and heard.isdisjoint(product([timer[0]], awaited))
+            and written.isdisjoint(product(awaited - {timer[0]}, cells))
+        }
+        first = {timer for timer, awaited in starved.items() if not awaited & {other[0] for other in starved}}
+        return self.starved(state, level - 1) | (first or set(starved))
+
+    def late_timeouts(self, state: State) -> tuple[list[NaiveStep], list[NaiveStep]]:
+        """Return the timeouts that fire, and those that wait for another. Both need a livelock or a quiescent state.
 
         A timeout does not fire if its node hears from an awaited node, or from any node if it names none. A write to a
         cell that the timeout reads or writes also counts as hearing. A timeout waits for awaited nodes that can reach
@@ -449,8 +503,11 @@ class Model:
             for some in combinations(futile, size)
         )
         if not self.bottom_component(state):
-            return []
-        return [move for _, awaited, move in expiring(state) if not (is_anybody_first and awaited & acting)]
+            return [], []
+        ready, held = [], []
+        for _, awaited, move in expiring(state):
+            (held if is_anybody_first and awaited & acting else ready).append(move)
+        return ready, held
 
     def surviving(self, state: State) -> tuple[Any, ...]:
         """Return the nodes, the table and the messages in flight, without those that a crashed node will drop."""

@@ -1,0 +1,166 @@
+"""Retry cycles on tables; see ``language/semantics/retry_cycles.py`` for the rule.
+
+The tables find the few cycles in which a held timeout hears nothing. The reference semantics says which fire there.
+"""
+
+from __future__ import annotations
+
+import math
+
+import numpy as np
+
+from everyway.language.semantics.due_timeouts import timer_of
+from everyway.language.semantics.livelocks import MAX_LOOKAHEAD_WORLDS
+from everyway.language.semantics.retry_cycles import MAX_RETRY_CYCLE_WORLDS
+from everyway.language.world import Timer
+
+from .arrays import NONE, RowSet
+from .kernel import Mask, Numbers, Rows
+from .livelocks import BLOCK_SIZE, LivelockTable, number_bottom_components
+from .steps import Steps
+from .timeouts import TimeoutFinder, as_matrix
+
+MAX_PROBE_BLOCKS = 64
+"""Number of blocks that ``look_ahead`` expands, which bounds the length of the cycles that it finds."""
+PROBE_STATES_PER_START = 4
+"""Number of states that it may expand for each given one, besides those of one cycle."""
+
+
+class RetryTable:
+    """The states found so far in which a timeout starves.
+
+    Args:
+        finder: finds the steps out of states.
+        livelocks: the known livelocks. A cycle through an unknown one is not found.
+    """
+
+    def __init__(self, finder: TimeoutFinder, livelocks: LivelockTable) -> None:
+        self._finder, self._livelocks = finder, livelocks
+        self._tables, self._model = finder.tables, finder.model
+        self._states = self._model.row_set()
+        self._probed = self._model.row_set()
+        self._fingerprints, self._fingerprinted = RowSet(1), (0, 0)
+        """With symmetry: the fingerprints of the states, and the numbers of states and parts at that time."""
+        self.undecided: Timer | None = None
+        """A timer that is held in a cycle with more states than the reference semantics explores."""
+
+    def __len__(self) -> int:
+        return self._states.count
+
+    @property
+    def rows(self) -> Rows:
+        """The states, without observers and due timeouts."""
+        return self._states.rows
+
+    def add(self, rows: Rows) -> None:
+        """Add the ``rows`` of another table."""
+        if len(rows):
+            self._states.add(rows)
+
+    def are_released(self, rows: Rows, held: Steps) -> Mask:
+        """Return which of the held timeouts out of some states fire."""
+        rows = self._finder.protocol_states(rows.take(held.at, 0))
+        found = self._contains(rows)
+        for step in np.flatnonzero(found).tolist():
+            found[step] = timer_of(self._model.actions[held.moves[step]]) in self._released(rows[step])
+        return found
+
+    def _released(self, row: Rows) -> set[Timer]:
+        with self._tables.time_limit:
+            return self._tables.system.released_timers(self._tables.world(row))
+
+    def _contains(self, rows: Rows) -> Mask:
+        """Return which states are in the table, or may be renamed copies of one that is."""
+        if self._tables.symmetry is None or not len(self):
+            return self._states.find(rows) >= 0
+        fingerprints = self._tables.symmetry.canonicalizer.fingerprints
+        theirs = fingerprints(rows)
+        if self._fingerprinted != (now := (len(self), len(self._model.parts))):
+            self._fingerprints = RowSet(1)
+            self._fingerprints.add(fingerprints(self.rows))
+            self._fingerprinted = now
+        return self._fingerprints.find(theirs) >= 0
+
+    def look_ahead(self, rows: Rows) -> None:
+        """Find the short retry cycles near some states, for searches that do not visit all states."""
+        if self._probed.count > MAX_LOOKAHEAD_WORLDS:
+            self._probed = self._model.row_set()
+        rows = self._finder.protocol_states(rows)
+        if len(rows := rows[self._probed.find(rows) == NONE]):
+            max_states = MAX_RETRY_CYCLE_WORLDS + PROBE_STATES_PER_START * len(rows)
+            reached = self._search(rows, max_states, MAX_PROBE_BLOCKS)
+            self._probed.add(rows)
+            self._probed.add(
+                reached[: len(reached) // 2]
+            )  # a cycle through a later one may have been cut off
+
+    def learn(self, rows: Rows, *, max_states: float = math.inf) -> bool:
+        """Find the retry cycles reachable from some states; return whether a timeout starves in a new one.
+
+        Raises ``RowOverflowError`` if the rows need a wider layout first.
+        """
+        known = len(self)
+        if len(rows) and any(awaited for awaited, _, _ in self._tables.awaited):
+            self._model.sync()
+            self._search(self._finder.protocol_states(rows), max_states, math.inf)
+        return len(self) > known
+
+    def _search(self, starts: Rows, max_states: float, max_blocks: float) -> Rows:
+        """Add the states with a starved timeout that some states lead to; return all that were reached."""
+        ahead = RowSet(starts.shape[1])
+        ahead.add(starts)
+        edges: list[tuple[Numbers, Numbers, Numbers]] = []
+        held_blocks, done = [], 0
+        while done < min(ahead.count, max_states) and len(edges) < max_blocks:
+            self._tables.time_limit.check()
+            numbers = np.arange(done, min(done + BLOCK_SIZE, ahead.count))
+            steps, held = self._expand(ahead.rows[numbers])
+            edges.append((numbers[steps.at], ahead.add(steps.rows)[0], steps.moves))
+            held.at = numbers[held.at]
+            held_blocks.append(held)
+            done += len(numbers)
+        before, after, moves = (np.concatenate(column) for column in zip(*edges, strict=True))
+        cycle_of = number_bottom_components(ahead.count, before, after)
+        held = Steps.joined(held_blocks)
+        if len(held := held.only(cycle_of[held.at] != NONE)):
+            is_inside = cycle_of[before] != NONE
+            heard = self._heard(cycle_of[before[is_inside]], moves[is_inside])
+            awaited = as_matrix([nodes for nodes, _, _ in self._tables.awaited], len(self._tables.names))
+            awaits = self._model.moves.items["awaits"][held.moves]
+            is_reset = (awaited[awaits] & heard[cycle_of[held.at], held.sources]).any(axis=1)
+            self._add_confirmed(ahead.rows, cycle_of, held.only(~is_reset))
+        return ahead.rows
+
+    def _expand(self, rows: Rows) -> tuple[Steps, Steps]:
+        """Return the steps out of some states that make progress, and the held timeouts.
+
+        A state in which nothing is held gets no timeouts, because nothing starves in a cycle through it.
+        """
+        finder = self._finder
+        ordinary = finder.own_steps(rows)
+        is_quiet = np.bincount(ordinary.at, minlength=len(rows)) == 0
+        timeouts, is_enabled, is_held = self._livelocks.classify_timeouts(rows, is_quiet)
+        is_retry = is_enabled & np.isin(timeouts.at, timeouts.at[is_held])
+        retries = finder.making_progress(rows, timeouts.only(is_retry))
+        return Steps.joined([ordinary, retries]), timeouts.only(is_held)
+
+    def _heard(self, cycles: Numbers, moves: Numbers) -> Mask:
+        """Return for each cycle, receiver and sender whether a message is handled, given the moves in the cycles."""
+        position = self._tables.system.roster.position
+        heard = np.zeros((cycles.max() + 1, len(position), len(position)), np.bool_)
+        for cycle, move in set(zip(cycles.tolist(), moves.tolist(), strict=True)):
+            action = self._model.actions[move]
+            if action.is_sign_of_life or action.is_mere_reply:
+                heard[cycle, position[action.node], position[action.envelope.sender]] = True
+        return heard
+
+    def _add_confirmed(self, rows: Rows, cycle_of: Numbers, held: Steps) -> None:
+        """Add the states of some held timeouts, in the cycles for which the reference semantics releases any."""
+        cycles = cycle_of[held.at]
+        _, examples = np.unique(cycles, return_index=True)
+        starving = [cycles[step] for step in examples if self._released(rows[held.at[step]])]
+        self.add(rows[held.at[np.isin(cycles, starving)]])
+        is_large = np.bincount(cycle_of[cycle_of != NONE])[cycles] > MAX_RETRY_CYCLE_WORLDS
+        for move in np.unique(held.moves[is_large]).tolist():
+            if (timer := timer_of(self._model.actions[move])) in self._tables.system.undecided_timers:
+                self.undecided = timer

@@ -1,0 +1,155 @@
+"""Finds the timeouts that would starve behind the retries of a node that they await.
+
+A late timeout is *held* while a node that it awaits is about to time out itself, because that timeout may produce the
+awaited message. A node that retries on a timer is always about to time out. A *retry cycle* is a bottom SCC of the
+graph that has the enabled timeouts as well as the ordinary steps. A timeout *starves* in one if it is held wherever
+timeouts fire, and its node handles nothing from the awaited nodes. It is then released.
+
+Starved timeouts keep their order: one that awaits the node of another stays held. That other timeout may be a retry
+too, so the rule is applied again to the graph that includes the released timeouts.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Mapping, Sequence
+from functools import cached_property, lru_cache
+from typing import NamedTuple
+
+from everyway.language.action import Action
+from everyway.language.message import NodeId
+from everyway.language.world import Timer, World
+from everyway.support.components import components_of
+
+from .livelocks import BottomComponent
+
+MAX_RETRY_CYCLE_WORLDS = 1_000
+"""A larger cycle releases no timeout. The limit ends the look-ahead where retries are counted, and so never cycle."""
+MAX_CACHED_WORLDS = 10_000
+"""Number of worlds whose steps are kept for the look-ahead of other timers. It affects speed, not results."""
+
+Steps = Sequence[tuple[Action, World]]
+
+
+class HeldTimeout(NamedTuple):
+    """A held timer, with what would reset it."""
+
+    timer: Timer
+    awaited: frozenset[NodeId]
+    touched: frozenset[int]
+    """The cells that it reads or writes."""
+
+    def is_reset_by(self, world: World, steps: Steps) -> bool:
+        """Return whether in one of some steps its node hears from an awaited node, even if it only replies."""
+        activity = BottomComponent.of([world], [action for action, _ in steps])
+        node = self.timer.node
+        return activity.is_heard(node, self.awaited, self.touched) or any(
+            envelope.to == node and envelope.sender in self.awaited for envelope in activity.answered
+        )
+
+
+class Expansion(NamedTuple):
+    """A world's part of the graph."""
+
+    steps: Steps
+    """The steps that make progress."""
+    held: Mapping[HeldTimeout, Steps] | None
+    """The held timeouts, each with the steps that it would add; None if all timeouts wait for ordinary steps."""
+
+
+class RetryCycles:
+    """Decides which held timeouts are released, and caches the results.
+
+    Args:
+        expand: returns a world's part of the graph. No world has observers or a record of due timeouts.
+        on_limit: called with a timer that stays held in more than ``MAX_RETRY_CYCLE_WORLDS`` worlds.
+    """
+
+    def __init__(self, expand: Callable[[World], Expansion], on_limit: Callable[[Timer], None]) -> None:
+        self._expand = lru_cache(MAX_CACHED_WORLDS)(expand)
+        self._on_limit = on_limit
+        self._known: defaultdict[HeldTimeout, dict[World, bool]] = defaultdict(dict)
+        """Whether each timeout starves in each world."""
+
+    def released(self, world: World) -> set[Timer]:
+        """Return the held timers that fire in a world."""
+        first = {timeout.timer for timeout in self._first_starved(world)}
+        return first | self._next_level.released(world) if first else first
+
+    def _first_starved(self, world: World) -> list[HeldTimeout]:
+        """Return the starved timeouts that wait for no other starved one; all of them, if each does."""
+        starved = [timeout for timeout in self._expand(world).held or () if self._starves(timeout, world)]
+        nodes = {timeout.timer.node for timeout in starved}
+        first = [
+            timeout
+            for timeout in starved
+            if not any(world.can_reach(node, timeout.timer.node) for node in timeout.awaited & nodes)
+        ]
+        return first or starved
+
+    @cached_property
+    def _next_level(self) -> RetryCycles:
+        return RetryCycles(self._expand_with_released, self._on_limit)
+
+    def _expand_with_released(self, world: World) -> Expansion:
+        steps, held = expansion = self._expand(world)
+        if not held:
+            return expansion
+        steps, held = list(steps), dict(held)
+        for timeout in self._first_starved(world):
+            steps += held.pop(timeout)
+        return Expansion(steps, held)
+
+    def _starves(self, timeout: HeldTimeout, world: World) -> bool:
+        if world not in self._known[timeout]:
+            self._known[timeout] |= self._search(timeout, world)
+        return self._known[timeout][world]
+
+    def _search(self, timeout: HeldTimeout, start: World) -> dict[World, bool]:
+        """Return whether a timeout starves in ``start``, and in the other worlds that a depth-first search settles.
+
+        All that a world of a bottom SCC reaches is in that SCC. So one world in which the timeout does not starve
+        settles the whole path to it. So does any known world, because the worlds of a retry cycle become known at once.
+        """
+        numbers: dict[World, int] = {}
+        edges: list[tuple[World, World]] = []
+        path: list[World] = []
+        untried = [[start]]  # before the path, and for each of its worlds
+        while untried:
+            if not untried[-1]:
+                del untried[-1], path[-1:]
+                continue
+            world = untried[-1].pop()
+            if world in numbers:
+                continue
+            if world in self._known[timeout]:
+                return dict.fromkeys(path, False)
+            if len(numbers) >= 2 * MAX_RETRY_CYCLE_WORLDS:
+                # A world on the path reaches all that were found after it. Settling half keeps the total cost linear.
+                self._on_limit(timeout.timer)
+                return {passed: False for passed in path if numbers[passed] < MAX_RETRY_CYCLE_WORLDS}
+            numbers[world] = len(numbers)
+            path.append(world)
+            steps, held = self._expand(world)
+            if (held is not None and timeout not in held) or timeout.is_reset_by(world, steps):
+                return dict.fromkeys(path, False)
+            untried.append([after for _, after in steps])
+            edges += [(world, after) for _, after in steps]
+        return self._in_cycles(timeout.timer, numbers, edges)
+
+    def _in_cycles(
+        self, timer: Timer, numbers: Mapping[World, int], edges: Sequence[tuple[World, World]]
+    ) -> dict[World, bool]:
+        """Return which worlds of a closed graph are in bottom SCCs within the limit."""
+        sources = [numbers[before] for before, _ in edges]
+        targets = [numbers[after] for _, after in edges]
+        component = components_of(len(numbers), sources, targets).tolist()
+        sizes = Counter(component)
+        for source, target in zip(sources, targets, strict=True):
+            if component[source] != component[target]:
+                del sizes[component[source]]
+        if max(sizes.values()) > MAX_RETRY_CYCLE_WORLDS:
+            self._on_limit(timer)
+        return {
+            world: 0 < sizes[component[number]] <= MAX_RETRY_CYCLE_WORLDS for world, number in numbers.items()
+        }
