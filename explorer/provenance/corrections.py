@@ -15,6 +15,7 @@ from everyway.inspection.classes import with_subclasses
 from everyway.inspection.references import names_in
 from everyway.invariants.machinery.fair_runs import properties_to_evaluate
 from everyway.invariants.machinery.property import Property, PropertyKind
+from everyway.language.action import Kind
 from everyway.language.faults import Faults
 from everyway.language.handler import Occasion, handlers_for, message_types
 from everyway.language.map import Map
@@ -250,6 +251,21 @@ def _has_invariant_of_asserts(subject: Subject) -> bool:
     return any(prop.only_asserts for prop in subject.properties)
 
 
+def _awaits_a_retry(subject: Subject) -> bool:
+    """Return whether a timeout of the user's awaits a node that retries on a timer, and sends it nothing."""
+    system = subject.system
+    if not (isinstance(system, System) and system.has_late_timeouts and system.code.functions):
+        return False
+    timeouts = [outcome for _, outcome in system.polls.steps if outcome.action.kind is Kind.TIMEOUT]
+    waits = {(outcome.state.id, awaited) for outcome in timeouts for awaited in outcome.awaited}
+    return any(
+        retry.state.id == awaited and all(sent.to != waiter for sent in retry.action.sent)
+        for retry in timeouts
+        if retry.only_resends
+        for waiter, awaited in waits
+    )
+
+
 CORRECTIONS = (
     Correction(2, "messages to a crashed node held back late timeouts", _has_late_timeouts_and_restarts),
     Correction(2, "the model's bound on its states was ignored", _has_boundary),
@@ -289,6 +305,7 @@ CORRECTIONS = (
         _stopped_merging_in_revision_6,
         shows_in_tables=True,
     ),
+    Correction(7, "a timeout could wait for ever for a node that retries", _awaits_a_retry, False),
 )
 
 
