@@ -53,6 +53,7 @@ def printing_report(
     coverage: Sections | None = None,
     advice: Sections | None = None,
     caveat: str = "",
+    under_faults: Sequence[ResultLine] = (),
 ) -> Iterator[None]:
     """Print a report as JSON or as text, in which the output of the block comes before the verdict.
 
@@ -63,6 +64,7 @@ def printing_report(
         coverage: the sections that replace "visited" and "covered".
         advice: further sections.
         caveat: an addition to the verdict.
+        under_faults: lines on promises that further faults break. They replace the ticks of these promises.
     """
     if options.brief or options.json:
         from everyway.reports.brief_json import report_in_brief
@@ -77,10 +79,12 @@ def printing_report(
     others = [verdict for verdict in report.verdicts if verdict.property not in drawn]
     if coverage is None:
         coverage = _coverage(report, is_verbose=options.verbose)
+    results = [_result(report, verdict, out, is_verbose=options.verbose) for verdict in others]
+    replaced = {result.name for result in under_faults}
     summary = Summary(
         scope=describe_scope(report.check, report.assumptions, describe_faults(report.system)),
         runs=runs,
-        results=[_result(report, verdict, out, is_verbose=options.verbose) for verdict in others],
+        results=[*(result for result in results if result.name not in replaced), *under_faults],
         remarks={
             **coverage,
             **(_details(report) if options.verbose else {}),

@@ -19,9 +19,9 @@ def test_the_report_of_a_simulation(everyway):
     assert (result.exit_code, result.stderr) == (1, "")
     assert re.sub(r"\d+\.\d s", "0.1 s", result.stdout) == (
         "2pc, 2 participants; crashes ≤ 1\n"
-        "no early timeouts; messages may be reordered; up to 1 copy of a retry\n"
+        "no early timeouts; messages may be reordered; up to 1 copy of a retry in flight\n"
         "\n"
-        "? agreement, commit validity, decision stability: unknown: not violated in 500\n"
+        "? agreement, commit validity, decision stability: undecided: not violated in 500\n"
         "  random walks of at most 200 steps\n"
         "✗ non-blocking: violated in 2 steps: P1 and P2 wait for ever while C is down\n"
         "✓ commit is possible: reached in 7 steps\n"

@@ -38,7 +38,7 @@ def test_promises_that_zones_do_not_decide_stay_unknown(everyway) -> None:
         "check", "3pc", "--variant", "as-noted", "--delay", "1..10ms", "--timeout-of", "participant=30ms"
     )
     assert result.exit_code == 3
-    assert "non-blocking: unknown: time bounds decide promises about states and" in result.stdout
+    assert "non-blocking: undecided: time bounds decide promises about states" in result.stdout
 
 
 @pytest.mark.slow

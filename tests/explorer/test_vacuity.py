@@ -186,7 +186,7 @@ class Infallible(Actor):
         (
             Actor,
             {"premature": 1},
-            "premature timeouts cannot occur in this model: no node has a timeout",
+            "early timeouts cannot occur in this model: no node has a timeout",
         ),
         (Silent, {"losses": 1}, "losses cannot occur in this model: no node sends a message"),
         (Silent, {"duplicates": 1}, "duplicates cannot occur in this model: no node sends a message"),

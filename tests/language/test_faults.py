@@ -439,7 +439,7 @@ def test_a_late_timeout_may_fire_too_soon_within_a_budget():
     assert all(action.is_fault and not action.is_late for action, _ in soon)
     assert all(after.faults_left("premature") == 0 for _, after in soon)
     with pytest.raises(
-        UsageError, match="premature timeouts need timeouts='late'; early timeouts may fire at any time"
+        UsageError, match="needs timeouts='late'; with 'early', timeouts may fire at any time"
     ):
         System(ThreePhaseCommit(), Faults(premature=1), timeouts="early")
 
