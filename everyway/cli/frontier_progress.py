@@ -38,12 +38,21 @@ class SearchProgress:
     def __init__(self, live: Live | None = None, *, ascii_only: bool = False) -> None:
         self._live, self._ascii_only = live, ascii_only
         self._table: list[Text] = []
-        self._shows_scope = True
+        self._shows_scope = self._shows_table = True
         self._checks, self._updated, self._shown = -1, -math.inf, -math.inf
         if live is not None:
             from rich.spinner import Spinner
 
             self._spinner = Spinner("line" if ascii_only else "dots", style="green")
+
+    @property
+    def is_visible(self) -> bool:
+        """Whether there is a display."""
+        return self._live is not None
+
+    def hide_table(self) -> None:
+        """Show only the status line from now on, because the table has been printed."""
+        self._shows_table, self._table = False, []
 
     def show_search(self, climb: Climb) -> None:
         """The progress callback of a search."""
@@ -52,7 +61,7 @@ class SearchProgress:
         if self._live is None:
             return
         is_due = climb.checks <= FIRST_RESULTS or climb.seconds >= self._updated + TABLE_SECONDS
-        if is_due and climb.checks != self._checks:
+        if is_due and self._shows_table and climb.checks != self._checks:
             self._checks, self._updated = climb.checks, climb.seconds
             self._set_table(preview_of(climb))
         elif climb.seconds < self._shown + STATUS_SECONDS:
@@ -84,6 +93,8 @@ class SearchProgress:
         from .frontier_summary import summarize_standings
         from .summary import print_body
 
+        if not self._shows_table:
+            return
         out = console(sys.stderr, ascii_only=self._ascii_only)
         with out.capture() as captured:
             summary = summarize_standings(frontier, out)
@@ -112,6 +123,12 @@ def describe_progress(climb: Climb) -> str:
     if climb.plan.looks_for:
         return f"{clock} · table done, Ctrl-C keeps it · looking for {climb.plan.looks_for}"
     return " · ".join([clock, climb.plan.stage, counted(climb.checks, "check"), "Ctrl-C reports now"])
+
+
+def describe_next_step(climb: Climb) -> str:
+    """Return what a search looks for after its table, for output that has no status line."""
+    has_sizes = any(axis.is_parameter and axis.usual < axis.highest for axis in climb.axes)
+    return f"Now looking for bugs under mixed faults{' and in larger sizes' if has_sizes else ''} ..."
 
 
 @contextmanager

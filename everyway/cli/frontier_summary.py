@@ -2,29 +2,30 @@
 
 from __future__ import annotations
 
-import textwrap
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
-from attrs import evolve, frozen
+from attrs import Factory, define, evolve
 
 from everyway.api.explanation import explain_variant
 from everyway.api.frontier import run_of
 from everyway.automatic.frontier.frontier import Break, Frontier, Standing
+from everyway.automatic.frontier.inference import REPAIRABLE
 from everyway.explorer import Outcome
-from everyway.invariants.machinery.property import claim_of
+from everyway.invariants.machinery.property import PropertyKind, claim_of
+from everyway.language import System, World
 from everyway.reports.frontier_brief_json import frontier_in_brief
 from everyway.reports.frontier_json import as_json
-from everyway.reports.frontier_table import cell, columns, footnote, heading, legend, rows
+from everyway.reports.frontier_table import cell, columns, footnotes, rows, title
+from everyway.reports.frontier_verdict import describe_outcome
 from everyway.reports.frontier_wording import (
-    PARTIAL_MARK,
     LineKind,
+    also_tried,
     commands,
     deciding_commands,
-    describe_beyond_table,
     describe_design,
-    describe_outcome,
     describe_standing,
     exempt_nodes,
     extent_sections,
@@ -34,19 +35,17 @@ from everyway.reports.frontier_wording import (
     strength_lines,
     timing_lines,
     undecided_faults,
+    unstated_exemptions,
     untried_faults,
     visited_lines,
 )
 from everyway.reports.notices import describe_notices
 from everyway.reports.wording import describe_scope, other_assumptions
-from everyway.support.glyphs import for_encoding
-from everyway.support.printable import printable
 
+from .frontier_grid import mark_of, table_lines
 from .options import ReportOptions
 from .summary import (
-    MARKS,
     MORE_HINT,
-    STYLES,
     ResultLine,
     Sections,
     ShownRun,
@@ -54,38 +53,49 @@ from .summary import (
     print_body,
     printing,
 )
-from .terminal import console, print_json
+from .terminal import console, print_json, say
 
 if TYPE_CHECKING:
     from rich.console import Console
-    from rich.text import Text
 
     from everyway.automatic.mutation.strength import Strength
     from everyway.counterexamples.explanation import Explanation
 
-KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE = "!", "magenta"
-_UNBROKEN_EQUALS = "\N{NO-BREAK SPACE}=\N{NO-BREAK SPACE}"
-_LINE_STYLES = {
-    LineKind.PLAIN: "",
-    LineKind.BUG: STYLES[Outcome.VIOLATED],
-    LineKind.KNOWN_LIMIT: KNOWN_LIMIT_STYLE,
-    LineKind.UNDECIDED: STYLES[Outcome.UNKNOWN],
-}
 
-
-@frozen
+@define
 class Opening:
-    """The beginning of a report, which was printed while the search was running."""
+    """The beginning of a report, which is printed while the search is running."""
 
-    frontier: Frontier
-    """The results at that time."""
-    drawn: Break
+    options: ReportOptions
+    scope_from: Frontier | None = None
+    """The results at the time when the scope was printed."""
+    drawn: Break | None = None
+    table_from: Frontier | None = None
+    """The results at the time when the table was printed."""
+    goals: list[ResultLine] = Factory(list)
 
+    def print_run(self, frontier: Frontier) -> None:
+        """Print the scope and the most important run, unless they were printed before."""
+        to_draw = [] if self.drawn is not None else _breaks_to_draw(frontier, is_verbose=False)
+        scope = []
+        if self.scope_from is None:
+            self.scope_from, scope = frontier, _scope(frontier)
+        if to_draw:
+            self.drawn = to_draw[0]
+        print_body(Summary(scope, _runs(frontier, to_draw, None)), console(ascii_only=self.options.ascii))
 
-def print_opening(frontier: Frontier, drawn: Break, options: ReportOptions) -> Opening:
-    """Print the scope and the first counterexample of a running search."""
-    print_body(Summary(_scope(frontier), _runs(frontier, [drawn], None)), console(ascii_only=options.ascii))
-    return Opening(frontier, drawn)
+    def print_table(self, frontier: Frontier, next_step: str) -> None:
+        """Print the table, the goals that were reached, and a line on what the search does next, if one is given."""
+        self.print_run(frontier)
+        self.table_from, out = frontier, console(ascii_only=self.options.ascii)
+        for standing in frontier.standings:
+            if standing.property.kind is PropertyKind.POSSIBLE and standing.outcome is Outcome.HOLDS:
+                self.goals += _results(frontier, standing, (), is_verbose=False)
+        table = list(table_lines(frontier, rows(frontier), title(frontier), out))
+        print_body(Summary((), table=table, results=self.goals), out)
+        out.print()
+        if next_step:
+            say(out, next_step, "dim")
 
 
 @contextmanager
@@ -109,7 +119,7 @@ def printing_frontier(
         options: how to print it.
         words: the arguments that name the model, for the suggested commands.
         strength: the result of mutation testing, if it ran.
-        timing: a promise that only premature timeouts break, and the alternative conditions under which it holds.
+        timing: a promise that only early timeouts break, and the alternative conditions under which it holds.
         base: the JSON fields from the base check.
         proof: a line that suggests a proof, if one may succeed.
         explanation: the explanation of the first bug.
@@ -132,31 +142,41 @@ def printing_frontier(
         return
     out = console(ascii_only=options.ascii)
     drawn = [] if options.quiet else _breaks_to_draw(frontier, is_verbose=options.verbose)
-    hint = f"{MORE_HINT}, --within 5m" if drawn and not has_pictures else "-v, --within 5m"
+    opening = opening or Opening(options)
     scope, to_draw = _scope(frontier), drawn
     late_rules: list[str] = []  # those that the search applied only after the scope was printed
-    if opening is not None:
-        printed = "; ".join(describe_scope(frontier.check, opening.frontier.findings)).split("; ")
+    if opening.scope_from is not None:
+        printed = "; ".join(describe_scope(frontier.check, opening.scope_from.findings)).split("; ")
         rules = "; ".join(describe_scope(frontier.check, frontier.findings)).split("; ")
         scope, late_rules = [], [rule for rule in rules if rule not in printed]
+    if opening.drawn is not None:
         # The bug that the verdict names is always drawn, even if another run was found first.
         if not frontier.mistakes or _is_same(frontier.mistakes[0], opening.drawn):
             to_draw = []
         drawn = [*to_draw, *(found for found in frontier.mistakes if _is_same(found, opening.drawn))]
     remarks = {
-        "undecided": undecided_faults(frontier) if rows(frontier) else (),
+        "undecided": undecided_faults(frontier) if rows(frontier) or not frontier.mistakes else (),
         **_coverage(frontier, is_verbose=options.verbose),
+        "not tried": untried_faults(frontier),
         "strength": strength_lines(strength),
         "timing": timing_lines(timing),
-        "faults": [*exempt_nodes(frontier), *impossible_faults(frontier), *untried_faults(frontier)],
-        "assumes": [*late_rules, *other_assumptions(frontier.findings)],
+        "faults": [*exempt_nodes(frontier), *impossible_faults(frontier)],
+        "assumes": [*late_rules, *other_assumptions(frontier.findings), *unstated_exemptions(frontier)],
         "notice": _notices(frontier, drawn),
         "try": deciding_commands(frontier, words),
         "prove": proof,
-        "more": commands(frontier, words) if options.verbose else [hint],
+        "more": commands(frontier, words) if options.verbose else _hints(frontier, has_pictures=has_pictures),
     }
+    summary = summarize_standings(frontier, out, drawn, is_verbose=options.verbose)
+    if opening.table_from is not None:
+        changed = _changed_rows(opening.table_from, frontier)
+        summary = evolve(
+            summary,
+            table=list(table_lines(frontier, changed, "The rest of the search has changed these rows:", out)),
+            results=[result for result in summary.results if result not in opening.goals],
+        )
     summary = evolve(
-        summarize_standings(frontier, out, drawn, is_verbose=options.verbose),
+        summary,
         scope=scope,
         runs=_runs(frontier, to_draw, explanation),
         remarks=remarks,
@@ -173,23 +193,52 @@ def summarize_standings(
     frontier: Frontier, out: Console, drawn: Sequence[Break] = (), *, is_verbose: bool = False
 ) -> Summary:
     """Return the scope, the table, and what else is known of each promise. A running search shows only these."""
-    has_table = bool(rows(frontier) and columns(frontier))
-    results = []
-    for standing in frontier.standings:
-        mark, style = _mark(frontier, standing)
-        is_short = has_table and not is_verbose
-        for text, kind in describe_standing(frontier, standing, is_beside_table=is_short, drawn=drawn):
-            is_in_table = is_short and standing in rows(frontier) and kind is LineKind.KNOWN_LIMIT
-            if not is_in_table:
-                lead = " " if standing.breaks and kind is LineKind.PLAIN else mark
-                name = claim_of(standing.property)
-                results.append(ResultLine(lead, style, name, "reached" if text == "possible" else text))
     return Summary(
         scope=_scope(frontier),
-        table=list(_table(frontier, out)) if has_table else (),
-        results=results,
+        table=list(table_lines(frontier, rows(frontier), title(frontier), out, is_verbose=is_verbose)),
+        results=[
+            result
+            for standing in frontier.standings
+            for result in _results(frontier, standing, drawn, is_verbose=is_verbose)
+        ],
         is_verbose=is_verbose,
     )
+
+
+def _results(
+    frontier: Frontier, standing: Standing, drawn: Sequence[Break], *, is_verbose: bool
+) -> Iterator[ResultLine]:
+    """Yield the facts about a promise that neither its row nor a drawn run shows."""
+    mark, style = mark_of(frontier, standing)
+    name = claim_of(standing.property)
+    has_row = standing in rows(frontier)
+    is_short = not is_verbose and (has_row or bool(frontier.mistakes))
+    if is_short and not has_row and not standing.breaks and frontier.scope_of(standing).undecided:
+        yield ResultLine(mark, style, name, "no violation found before the bug ended the search")
+        return
+    is_short &= has_row or bool(standing.breaks)
+    for text, kind in describe_standing(frontier, standing, is_beside_table=is_short, drawn=drawn):
+        if not (is_short and has_row and kind is LineKind.KNOWN_LIMIT):
+            lead = " " if standing.breaks and kind is LineKind.PLAIN else mark
+            yield ResultLine(lead, style, name, "reached" if text == "possible" else text)
+
+
+def _changed_rows(earlier: Frontier, frontier: Frontier) -> list[Standing]:
+    """Return the promises whose rows differ from those of a table that was printed earlier."""
+
+    def row(results: Frontier, standing: Standing) -> tuple[object, ...]:
+        kinds = columns(results)
+        cells = {kind: cell(standing, kind) for kind in kinds}
+        return standing.property.name, mark_of(results, standing), cells, list(footnotes(standing, kinds))
+
+    printed = [row(earlier, standing) for standing in rows(earlier)]
+    return [standing for standing in rows(frontier) if row(frontier, standing) not in printed]
+
+
+def _hints(frontier: Frontier, *, has_pictures: bool) -> list[str]:
+    if frontier.mistakes:
+        return [] if has_pictures else [MORE_HINT]
+    return ["--within 10m searches longer"] if frontier.scope.undecided else []
 
 
 def _scope(frontier: Frontier) -> list[str]:
@@ -212,75 +261,32 @@ def _is_same(found: Break, other: Break) -> bool:
 def _coverage(frontier: Frontier, *, is_verbose: bool) -> Sections:
     if is_verbose:
         return {"visited": visited_lines(frontier), **extent_sections(frontier)}
-    extent = {} if rows(frontier) else extent_sections(frontier)
-    return {"covered": [*extent.get("covered", ()), *obstacle_lines(frontier)]}
-
-
-def _table(frontier: Frontier, out: Console) -> Iterator[Text]:
-    """Yield the promises against the kinds of faults. A name that does not fit gets a line of its own."""
-    from rich.cells import cell_len
-    from rich.text import Text
-
-    def wrapped(words: str, style: str, margin: int = 2) -> Iterator[Text]:
-        words = for_encoding(printable(words), out.encoding).replace(" = ", _UNBROKEN_EQUALS)
-        for line in textwrap.wrap(words, max(out.width - margin, 1)):
-            yield Text(" " * margin + line.replace(_UNBROKEN_EQUALS, " = "), style)
-
-    kinds, standings = columns(frontier), rows(frontier)
-    widths = {kind: 2 + max(3, *map(len, heading(kind))) for kind in kinds}
-    longest = max(cell_len(printable(claim_of(one.property))) for one in standings)
-    indent = max(2, min(2 + longest, out.width - sum(widths.values())))
-    for line in zip(*map(heading, kinds), strict=True):
-        if any(line):
-            yield Text(" " * indent + "".join(map(str.rjust, line, widths.values())).rstrip(), style="dim")
-
-    def row(standing: Standing) -> Iterator[Text]:
-        mark, style = _mark(frontier, standing)
-        name = for_encoding(printable(claim_of(standing.property)), out.encoding)
-        text = Text.assemble((f"{mark} ", style), (name, "bold"))
-        if text.cell_len > indent:
-            yield text
-            text = Text()
-        text.pad_right(indent - text.cell_len)
-        for kind, width in widths.items():
-            one = cell(standing, kind)
-            text.append(one.text.rjust(width), _LINE_STYLES[one.kind])
-        yield text
-        if (note := footnote(standing, kinds)) is not None:
-            yield from wrapped(note[0], _LINE_STYLES[note[1]])
-
-    # Promises with the same note stand together above it. A preview has no notes, so that its rows stay in place.
-    groups: dict[str, list[Standing]] = {}
-    for standing in standings:
-        beyond = describe_beyond_table(frontier, standing) if frontier.ended_by else ""
-        groups.setdefault(beyond, []).append(standing)
-    for beyond, group in groups.items():
-        for standing in group:
-            yield from row(standing)
-        if beyond:
-            subject = "also" if len(group) == 1 else f"these {len(group)} also"
-            yield from wrapped(f"{subject}: {beyond}", "", margin=4)
-    cells = [cell(standing, kind) for standing in standings for kind in kinds]
-    has_parameters = bool(frontier.grown) or any(one.combination.parameters for one in frontier.all_breaks)
-    yield from wrapped(legend(cells, has_parameters=has_parameters), "dim")
-
-
-def _mark(frontier: Frontier, standing: Standing) -> tuple[str, str]:
-    """Return the mark of a promise, and its style."""
-    if standing.outcome is Outcome.HOLDS and standing.known_limits:
-        return KNOWN_LIMIT_MARK, f"bold {KNOWN_LIMIT_STYLE}"
-    if frontier.scope_of(standing).undecided:
-        return PARTIAL_MARK, STYLES[Outcome.UNKNOWN]
-    return MARKS[standing.outcome], STYLES[standing.outcome]
+    if rows(frontier):
+        return {"stopped": obstacle_lines(frontier), "also tried": also_tried(frontier)}
+    return {"stopped": obstacle_lines(frontier), "covered": extent_sections(frontier).get("covered", ())}
 
 
 def _breaks_to_draw(frontier: Frontier, *, is_verbose: bool) -> list[Break]:
-    """Return the smallest bug, or else the first known limit; if verbose, one for each promise."""
+    """Return the smallest bug, or else the first known limit that shows something; if verbose, one for each promise."""
     first: dict[str, Break] = {}
     for found in frontier.mistakes or frontier.known_limits:
-        if (is_verbose or not first) and run_of(found) is not None:
+        is_wanted = is_verbose or not (first or _only_lacks_majority(found))
+        if is_wanted and run_of(found) is not None:
             first.setdefault(found.verdict.property.name, found)
     return list(first.values())
+
+
+def _only_lacks_majority(found: Break) -> bool:
+    """Return whether a known limit only says that nothing progresses once most of several like nodes are down."""
+    system, path = found.check.system, found.verdict.path
+    if found.is_mistake or path is None or found.verdict.property.kind not in REPAIRABLE:
+        return False
+    end = path[-1].state
+    if not isinstance(system, System) or not isinstance(end, World):
+        return False
+    sizes = Counter(system.roles.values())
+    down = Counter(role for name, role in system.roles.items() if not end.is_up(name))
+    return any(count > 1 and 2 * count >= sizes[role] for role, count in down.items())
 
 
 def _runs(frontier: Frontier, drawn: Sequence[Break], explanation: Explanation | None) -> Iterator[ShownRun]:

@@ -92,8 +92,11 @@ def print_body(summary: Summary, out: Console) -> None:
     for row in summary.table:
         out.print(row)
     _print_results(summary.results, out)
-    for label, lines in summary.remarks.items():
-        print_section(out, label, lines, _SECTION_STYLES.get(label, ""))
+    remarks = {label: list(lines) for label, lines in summary.remarks.items()}
+    longest = max((len(label) for label, lines in remarks.items() if lines), default=0)
+    column = COLUMN if longest < COLUMN else longest + 2
+    for label, lines in remarks.items():
+        print_section(out, label, lines, _SECTION_STYLES.get(label, ""), column)
 
 
 def _print_shown_run(run: ShownRun, out: Console, *, is_verbose: bool) -> None:
@@ -102,7 +105,7 @@ def _print_shown_run(run: ShownRun, out: Console, *, is_verbose: bool) -> None:
     title = describe_violation(run.verdict.property, run.trace, run.faults)
     is_undecided = run.verdict.outcome is Outcome.UNKNOWN
     if is_undecided:
-        title = f"{run.trace.property}: unknown: {run.verdict.why}. {run.trace.sentence}"
+        title = f"{run.trace.property}: undecided: {run.verdict.why}. {run.trace.sentence}"
     caption = Caption(title, run.is_known_limit, is_verbose, is_undecided=is_undecided)
     print_run(out, run.trace, run.explanation, caption)
     out.print()
@@ -128,8 +131,10 @@ def print_run(
     console.print(TerminalDiagram(trace, explanation=explanation, caption=caption))
 
 
-def print_section(console: Console, lead: str, lines: Iterable[str], style: str = "") -> None:
+def print_section(
+    console: Console, lead: str, lines: Iterable[str], style: str = "", column: int = COLUMN
+) -> None:
     """Print lines in a column, with a label before the first."""
     for number, line in enumerate(lines):
         head = "" if number else lead
-        say(console, line, style, lead=head, lead_style="dim", column=COLUMN)
+        say(console, line, style, lead=head, lead_style="dim", column=column)

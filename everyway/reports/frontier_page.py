@@ -20,12 +20,12 @@ from everyway.explorer.control.deadline import try_until
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.support.naming import counted, enumerated
 
+from .frontier_verdict import describe_outcome
 from .frontier_wording import (
     PARTIAL_MARK,
     LineKind,
     cause,
     describe_goal,
-    describe_outcome,
     describe_setting,
     describe_standing,
     exempt_nodes,
@@ -33,6 +33,7 @@ from .frontier_wording import (
     impossible_faults,
     survived,
     title_of,
+    unstated_exemptions,
     untried_faults,
 )
 from .run_page import framed
@@ -44,7 +45,7 @@ _CELLS = {
     "holds": ("✓", "survives"),
     "broken": ("✗", "is broken by"),
     "limit": ("!", "known limit: broken by"),
-    "unknown": ("", "not decided:"),
+    "unknown": ("", "undecided:"),
     "unused": ("–", "never occurred:"),
 }
 """The mark and the description of each kind of cell."""
@@ -116,11 +117,11 @@ def frontier_page(frontier: Frontier, *, command: str = "", runs: Runs | None = 
         _STYLE,
         [
             f"<h1>{escaped(title)}</h1>",
-            f'<p class="verdict{" bad" if frontier.mistakes else ""}">{escaped(verdict[0].upper() + verdict[1:])}</p>',
+            f'<p class="verdict{" bad" if frontier.mistakes else ""}">{escaped(verdict)}</p>',
             f'<p class="soft">{escaped(" · ".join(filter(None, facts)))}</p>',
             '<p class="soft">✓ holds in all states · <span class="bad">✗</span> bug · <span class="limit">!</span> '
             "known limit: broken, but only outside the protocol's assumptions · – that many faults never occurred · "
-            "empty: not decided</p>",
+            "empty: undecided</p>",
             *_caveats(frontier),
             *(line for standings in _group(frontier) for line in _article(frontier, standings, runs)),
             *_extent(frontier),
@@ -133,8 +134,9 @@ def frontier_page(frontier: Frontier, *, command: str = "", runs: Runs | None = 
 def _caveats(frontier: Frontier) -> Iterator[str]:
     """Yield what the verdicts assume, and what never happened."""
     sections = {
-        "Assumes": frontier.assumptions,
-        "Faults": [*exempt_nodes(frontier), *impossible_faults(frontier), *untried_faults(frontier)],
+        "Assumes": [*frontier.assumptions, *unstated_exemptions(frontier)],
+        "Faults": [*exempt_nodes(frontier), *impossible_faults(frontier)],
+        "Not tried": list(untried_faults(frontier)),
         "Notice": frontier.notices,
     }
     if frontier.fails_on_notices:

@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import NamedTuple
 
 from everyway.automatic.frontier.axes import ANY
-from everyway.automatic.frontier.frontier import Frontier, Standing
+from everyway.automatic.frontier.frontier import Frontier, Standing, plural
+from everyway.automatic.frontier.inference import REPAIRABLE
 from everyway.invariants.machinery.property import PropertyKind
+from everyway.language import Network, System, Timeouts
 from everyway.language.faults import FAULTS
+from everyway.language.handler import Occasion
+from everyway.support.naming import enumerated
 
 from .frontier_wording import LineKind, needs
 
-_MARKS = {LineKind.BUG: "✗ ", LineKind.KNOWN_LIMIT: "! "}
 _HEADINGS = {"restarts": ("crash +", "restart")}
 
 
@@ -26,12 +30,30 @@ class Cell(NamedTuple):
 
     @property
     def text(self) -> str:
-        """The cell as it is shown: "any", a number, a number after the mark of a violation, "?" or "-"."""
+        """The cell as it is shown, such as "any", "ok to 3" or "fails at 1"."""
         if self.is_excluded:
-            return "-"
+            return "excluded"
         if self.kind is LineKind.UNDECIDED:
             return "?"
-        return f"{_MARKS.get(self.kind, '')}{'any' if self.number == ANY else self.number}"
+        if self.kind is LineKind.PLAIN:
+            return "any" if self.number == ANY else f"ok to {self.number}"
+        return f"fails at {self.number}"
+
+
+def title(frontier: Frontier) -> str:
+    """Return what the cells count. It names the faults that have no column because every search has them."""
+    system, always = frontier.check.system, []
+    if isinstance(system, System):
+        if system.networks == {Network.SET}:
+            always += [kind for kind in ("losses", "duplicates") if kind not in frontier.kinds]
+        if (
+            system.timeouts is Timeouts.EARLY
+            and system.has_handlers(Occasion.TIMEOUT)
+            and not frontier.check.timing
+        ):
+            always.append("premature")
+    besides = f", on top of any number of {enumerated([plural(kind) for kind in always])}" if always else ""
+    return f"How many faults of one kind each promise survives{besides}:"
 
 
 def columns(frontier: Frontier) -> list[str]:
@@ -40,10 +62,19 @@ def columns(frontier: Frontier) -> list[str]:
 
 
 def rows(frontier: Frontier) -> list[Standing]:
-    """Return the promises that have a row; none if the table would say nothing."""
-    found = [one for one in frontier.standings if one.property.kind is not PropertyKind.POSSIBLE]
-    cells = (cell(one, kind) for one in found for kind in columns(frontier))
-    return found if frontier.ended_by is None or any(one.number for one in cells) else []
+    """Return the promises that have a row; none if the table would say nothing, or little after a bug."""
+    found = [
+        standing
+        for standing in frontier.standings
+        if standing.property.kind is not PropertyKind.POSSIBLE
+        and all(run.combination.size for run in standing.breaks)  # else it fails without any fault
+    ]
+    cells = [cell(standing, kind) for standing in found for kind in columns(frontier)]
+    if cells and frontier.ended_by is None:
+        return found
+    decided = sum(bool(known.number) for known in cells)
+    is_mostly_open = 2 * decided < sum(not known.is_excluded for known in cells)
+    return [] if not decided or (frontier.mistakes and is_mostly_open) else found
 
 
 def heading(kind: str) -> tuple[str, str]:
@@ -63,29 +94,18 @@ def cell(standing: Standing, kind: str) -> Cell:
     return Cell(most, LineKind.PLAIN if most else LineKind.UNDECIDED)
 
 
-def footnote(standing: Standing, kinds: list[str]) -> tuple[str, LineKind] | None:
-    """Return what breaks a promise if no cell of its row shows that: a combination of faults, or other parameters."""
-    if not standing.breaks:
-        return None
-    first = standing.breaks[0]
-    kind = LineKind.BUG if first.is_mistake else LineKind.KNOWN_LIMIT
-    is_shown = any(cell(standing, one).kind is kind for one in kinds)
-    return None if is_shown else (f"{_MARKS[kind]}{needs(first)}", kind)
-
-
-def legend(cells: list[Cell], *, has_parameters: bool) -> str:
-    """Explain the kinds of cells that a table has."""
-    meanings = {
-        LineKind.PLAIN: "N: survives N, and more are not decided",
-        LineKind.BUG: "✗ N: broken by N",
-        LineKind.KNOWN_LIMIT: "! N: broken by N, outside the design",
-        LineKind.UNDECIDED: "?: not decided",
-    }
-    shown = {one.kind for one in cells if one.number != ANY and not one.is_excluded}
-    scope = "one kind of fault at a time" + ", with the default parameters" * has_parameters
-    parts = [scope, *(text for kind, text in meanings.items() if kind in shown)]
-    if any(found.kind in _MARKS and not found.number for found in cells):
-        parts.append("0: even without faults")
-    if any(found.is_excluded for found in cells):
-        parts.append("-: no node stays down")
-    return "; ".join(parts)
+def footnotes(standing: Standing, kinds: list[str]) -> Iterator[tuple[str, LineKind]]:
+    """Yield what a row would leave unexplained."""
+    for first in standing.breaks[:1]:  # it may need mixed faults, or other parameters
+        kind = LineKind.BUG if first.is_mistake else LineKind.KNOWN_LIMIT
+        if not any(cell(standing, fault).kind is kind for fault in kinds):
+            yield f"but broken {needs(first)}", kind
+    # Nothing makes progress with all nodes down, so the promise itself must excuse that.
+    prop = standing.property
+    if (
+        prop.kind in REPAIRABLE
+        and prop.promise
+        and "crashes" in kinds
+        and standing.most_survived("crashes") == ANY
+    ):
+        yield f"it says: {prop.promise}", LineKind.PLAIN

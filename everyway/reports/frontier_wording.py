@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterator, Sequence
 from enum import Enum, auto
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from everyway.api.frontier import trace_of
 from everyway.automatic.frontier.axes import ANY
@@ -22,9 +22,8 @@ from everyway.automatic.frontier.frontier import (
     plural,
 )
 from everyway.automatic.frontier.work import DEFAULT_WORK
-from everyway.explorer import Outcome
+from everyway.explorer import Check, Outcome
 from everyway.explorer.audit import AUDIT_FAILED
-from everyway.explorer.control.limits import DEFAULT_MAX_STATES
 from everyway.explorer.copies import MAX_COPIES
 from everyway.explorer.liveness.boundary import GOAL_UNREACHED
 from everyway.explorer.mistakes.growth_probe import describe_growth
@@ -36,7 +35,7 @@ from everyway.language.arguments import given_parameters, is_default
 from everyway.language.faults import FAULTS
 from everyway.language.time.timing import Bounds
 from everyway.language.transition_system import TransitionSystem, fault_assumptions, fault_budgets, model_of
-from everyway.support.naming import counted, enumerated
+from everyway.support.naming import counted, enumerated, singular_of
 from everyway.support.shell import command_line
 
 from .wording import fairness_arguments, outside_arguments, short_subject
@@ -52,8 +51,10 @@ MAX_MIXED = 2
 """How many combinations of several faults or sizes are listed as covered, and as not covered."""
 
 PARTIAL_MARK = "~"
-"""The mark of a promise that holds only without some kinds of faults, because these are not decided."""
+"""The mark of a promise that holds only without some kinds of faults, because these are undecided."""
 
+_FAULTS_ON_REQUEST = {"cuts": "one-way link failures", "wipes": "lost disks"}
+"""What these are, for a reader who has not asked for them."""
 _ENDINGS = {
     Ending.BUG: "ended soon after finding a bug: --within 1m keeps searching",
     Ending.MAX_WORK: "the work budget is used up: --max-work {work} or --within 5m goes further",
@@ -72,6 +73,11 @@ class LineKind(Enum):
     UNDECIDED = auto()
 
 
+def quoted(name: str) -> str:
+    """Return the name of a promise for use in a sentence."""
+    return f'"{name}"'
+
+
 def impossible_faults(frontier: Frontier) -> list[str]:
     """Return which faults never occurred and why, except those that a notice reports already."""
     by_reason: dict[str, list[str]] = {}
@@ -82,10 +88,17 @@ def impossible_faults(frontier: Frontier) -> list[str]:
 
 
 def undecided_faults(frontier: Frontier) -> list[str]:
-    """Return the reason for each "?" in the table."""
+    """Return the reason for each "?" in the table, and for a limit on duplicates that no search can lift."""
     by_reason: dict[str, list[str]] = {}
     for kind, reason in frontier.undecided_reasons.items():
         by_reason.setdefault(reason, []).append(plural(kind))
+    is_limited = any(
+        0 < standing.most_survived("duplicates") < ANY and not standing.violations_under("duplicates", ANY)
+        for standing in frontier.standings
+        if standing.property.kind is not PropertyKind.POSSIBLE
+    )
+    if is_limited and (growth := frontier.growth_by_duplicates) is not None:
+        by_reason[f"each copy gives {growth.name} a new value"] = ["any number of duplicates"]
     return [f"{enumerated(kinds)}: {reason}" for reason, kinds in by_reason.items()]
 
 
@@ -93,19 +106,48 @@ def exempt_nodes(frontier: Frontier) -> Iterator[str]:
     """Yield why faults do not strike some nodes, which the verdict names, and how to exempt them from fewer."""
     if frontier.scope.never_fail and frontier.kinds and not frontier.mistakes:
         yield (
-            f"can_fail = False exempts {enumerated(frontier.scope.never_fail)} from all of them; can_crash = False "
+            f"can_fail = False exempts {enumerated(frontier.scope.never_fail)} from all faults; can_crash = False "
             f"would rule out only crashes"
         )
+
+
+def unstated_exemptions(frontier: Frontier) -> list[str]:
+    """Return the nodes that faults do not strike, if some promise survives faults and the verdict omits them."""
+    has_passed = all(standing.outcome is Outcome.HOLDS for standing in frontier.standings)
+    if has_passed or not any(standing.survived for standing in frontier.standings):
+        return []
+    return list(frontier.scope.exemptions(occurring_faults(frontier)))
+
+
+def also_tried(frontier: Frontier) -> Iterator[str]:
+    """Yield one line on what a search without a bug has tried beyond its table."""
+    largest: dict[str, Any] = {}
+    for standing in frontier.standings:
+        for size in standing.sizes:
+            largest[size.parameter] = max(size.value, largest.get(size.parameter, size.value))
+    parts = ["mixed faults"] if frontier.has_mixed_faults else []
+    if sizes := [_describe_size(name, value) for name, value in largest.items() if type(value) is int]:
+        parts.append(f"up to {enumerated(sizes, 'or')}")
+    if parts and not frontier.mistakes:
+        yield f"{', and '.join(parts)} (-v has the details)"
+
+
+def _describe_size(parameter: str, value: int) -> str:
+    """Return "4 participants" if the name of a parameter is a plural, and otherwise "quorum = 4"."""
+    name = parameter.lstrip("_").replace("_", " ")
+    singular = None if " " in name else singular_of(name)
+    return counted(value, singular, name) if singular and singular != name else f"{name} = {value}"
 
 
 def untried_faults(frontier: Frontier) -> Iterator[str]:
     """Yield which faults a search without a bug has left out, and the options that include further kinds."""
     if exceeded := _exceeded_assumptions(frontier):
         limits = ", ".join(f"{kind} ≤ {most}" for kind, most in exceeded.items())
-        yield f"the search started outside the protocol's assumptions ({limits}), so it may have missed a bug"
+        yield f"the assumed faults ({limits}): the search started above them, and may have missed a bug"
     if frontier.not_tried and not frontier.mistakes:
         options = " ".join(f"--{kind} 1" for kind in frontier.not_tried)
-        yield f"{enumerated([plural(kind) for kind in frontier.not_tried])} were not tried: add --climb {options}"
+        names = ", ".join(_FAULTS_ON_REQUEST.get(kind, plural(kind)) for kind in frontier.not_tried)
+        yield f"{names}: add --climb {options}"
 
 
 def _exceeded_assumptions(frontier: Frontier) -> dict[str, int]:
@@ -140,7 +182,7 @@ def _describe_sizes(frontier: Frontier, sizes: Sequence[Size]) -> str:
     by_faults: dict[str, list[str]] = {}
     for size in sorted(sizes, key=lambda size: (not size.is_unlimited, -len(size.single))):
         value = f"{size.parameter.lstrip('_').replace('_', ' ')} = {size.value}"
-        by_faults.setdefault(_faults_at(size, _occurring(frontier)), []).append(value)
+        by_faults.setdefault(_faults_at(size, occurring_faults(frontier)), []).append(value)
     text = "; ".join(f"{enumerated(values, 'or')} {faults}" for faults, values in by_faults.items())
     return f"up to {text}"
 
@@ -151,7 +193,7 @@ def describe_beyond_table(frontier: Frontier, standing: Standing) -> str:
         return ""
     parts = []
     if any(len(set(together) - {"restarts"}) > 1 for together in standing.budgets.unlimited()[:1]):
-        parts.append(f"{_unlimited(standing, _occurring(frontier))[0]} together")
+        parts.append(f"{_unlimited(standing, occurring_faults(frontier))[0]} together")
     if standing.sizes:
         parts.append(_describe_sizes(frontier, standing.sizes))
     return "; ".join(parts)
@@ -184,18 +226,22 @@ def title_of(frontier: Frontier) -> str:
 
 
 def describe_design(frontier: Frontier) -> Iterator[str]:
-    """Yield the faults that the protocol declares that it is designed for."""
+    """Yield the limits on faults that the protocol declares, for the promises that are checked."""
     parts = []
     for assumption in fault_assumptions(frontier.check.system):
-        relevant = [(kind, most) for kind, most in assumption.at_most if kind in _occurring(frontier)]
-        limits = [f"{plural(kind)} ≤ {most}" for kind, most in relevant if most]
+        relevant = [(kind, most) for kind, most in assumption.at_most if kind in occurring_faults(frontier)]
+        limits = [f"at most {counted_faults(most, kind)}" for kind, most in relevant if most]
         if excluded := [plural(kind) for kind, most in relevant if not most]:
             limits.insert(0, f"no {enumerated(excluded, 'or')}")
-        if limits and any(assumption.applies_to(prop.name) for prop in frontier.check.properties):
-            promises = f" ({', '.join(assumption.promises)})" if assumption.promises else ""
-            parts.append(", ".join(limits) + promises)
+        names = [
+            quoted(claim_of(prop)) for prop in frontier.check.properties if assumption.applies_to(prop.name)
+        ]
+        if limits and names:
+            subjects = names if assumption.promises else ["the model"]
+            verb = "assumes" if len(subjects) == 1 else "assume"
+            parts.append(f"{enumerated(subjects)} {verb} {', and '.join(limits)}")
     if parts:
-        yield f"designed for: {'; '.join(parts)}"
+        yield "; ".join(parts)
 
 
 def describe_setting(frontier: Frontier) -> str:
@@ -206,66 +252,6 @@ def describe_setting(frontier: Frontier) -> str:
     timing = frontier.check.timing
     timeouts = system.timeouts.description if timing is None else Bounds(system, timing).describe()
     return f"{timeouts}; {system.network_conditions}"
-
-
-def describe_outcome(frontier: Frontier) -> str:
-    """Return the verdict of the whole search in one sentence."""
-    if frontier.mistakes:
-        first = frontier.mistakes[0]
-        name = claim_of(first.verdict.property)
-        others = {claim_of(one.verdict.property) for one in frontier.mistakes} - {name}
-        also = f"; {counted(len(others), 'other promise')} broken too"
-        what = "was never reached" if first.verdict.path is None else f"is broken {needs(first)}"
-        # The result still says what the promises survive, so it names the nodes that these faults do not strike.
-        has_claims = any(standing.survived for standing in frontier.standings)
-        exemptions = frontier.scope.exemptions(_occurring(frontier)) if has_claims else ()
-        assumed = [f"assuming that {exemption}" for exemption in exemptions]
-        return "; ".join(
-            [f"bug found: “{name}” {what}" + also * bool(others), *assumed, *_safety_limits(frontier)]
-        )
-    if frontier.fails_on_notices:
-        return "no bug found, but --strict makes the check fail because of its notices"
-    undecided = [claim_of(one.property) for one in frontier.standings if one.outcome is Outcome.UNKNOWN]
-    if frontier.is_interrupted:
-        parts = ["interrupted; no bug found so far"]
-    elif cut_by := _safety_limits(frontier):
-        parts = [f"no bug found, but {enumerated(cut_by)}"]
-    else:
-        parts = ["no bug found" if undecided else "no bug found within the covered bounds"]
-    if not frontier.is_interrupted:
-        parts += _partial_promises(frontier)
-    if frontier.fails_on_scope:
-        parts.append("--strict makes that a failure")
-    parts += frontier.scope.exemptions(_occurring(frontier))
-    if undecided:
-        parts.append(f"not decided: {', '.join(undecided)}")
-    if limits := [claim_of(one.verdict.property) for one in frontier.known_limits]:
-        parts[0] = re.sub("no bug found( within the covered bounds)?", "no violation found inside", parts[0])
-        parts.insert(
-            0, f"{enumerated(limits)} {'breaks' if len(limits) == 1 else 'break'} outside the design"
-        )
-    return "; ".join(parts)
-
-
-def _safety_limits(frontier: Frontier) -> list[str]:
-    """Describe the limits that have made the result depend on the machine."""
-    limits = {
-        "a safety time limit ended the search early": frontier.ended_by is Ending.SLOW_MODEL,
-        "some checks ran out of memory": frontier.is_out_of_memory,
-    }
-    return [text for text, applies in limits.items() if applies]
-
-
-def _partial_promises(frontier: Frontier) -> list[str]:
-    """Return which promises hold only without some kinds of faults."""
-    by_scope: dict[str, list[str]] = {}
-    for standing in frontier.standings:
-        if limited := frontier.scope_of(standing).without_undecided:
-            by_scope.setdefault(limited, []).append(claim_of(standing.property))
-    return [
-        f"{enumerated(names)} {'is' if len(names) == 1 else 'are'} known to hold {limited}"
-        for limited, names in by_scope.items()
-    ]
 
 
 def describe_standing(
@@ -296,7 +282,7 @@ def describe_standing(
     if standing.survived:
         scope = _scope_of_survival(frontier, standing)
         if not is_beside_table or not any(one.size for one in standing.survived):
-            yield scope + survived(standing, _occurring(frontier)), LineKind.PLAIN
+            yield scope + survived(standing, occurring_faults(frontier)), LineKind.PLAIN
     elif not standing.breaks or standing.outcome is Outcome.UNKNOWN:
         yield _why_undecided(frontier, standing), LineKind.UNDECIDED
     if standing.outcome is Outcome.HOLDS and standing.boundary_note:
@@ -336,7 +322,7 @@ def describe_goal(standing: Standing) -> tuple[str, LineKind]:
         faults = f" with {standing.needs.describe()}" if standing.needs else ""
         return f"possible{faults.replace('any number of', 'enough')}", LineKind.PLAIN
     if not standing.breaks:
-        return f"not decided: {standing.why}" if standing.why else "not seen yet", LineKind.UNDECIDED
+        return f"undecided: {standing.why}" if standing.why else "not seen yet", LineKind.UNDECIDED
     first, tried = standing.breaks[0], _each_kind(standing.unreached)
     start = f"with {first.combination.describe()}" if first.combination.faults else "without faults"
     text = f"not reached {start}, nor with {enumerated(tried, 'or')}" if tried else f"not reached {start}"
@@ -352,7 +338,8 @@ def _each_kind(most: Counts) -> list[str]:
     return [*numbered, *([f"any number of {enumerated(unlimited, 'or')}"] if unlimited else [])]
 
 
-def _occurring(frontier: Frontier) -> list[str]:
+def occurring_faults(frontier: Frontier) -> list[str]:
+    """Return the kinds of faults that were tried and can occur."""
     return [kind for kind in frontier.kinds if kind not in frontier.impossible]
 
 
@@ -360,22 +347,24 @@ def _why_undecided(frontier: Frontier, standing: Standing) -> str:
     if frontier.ended_by is None:
         return "no violation so far; not all states searched yet" if frontier.checks else "checking"
     if frontier.ended_by is Ending.AUDIT:
-        return f"not decided: {AUDIT_FAILED}"
+        return f"undecided: {AUDIT_FAILED}"
     if frontier.check.timing is not None and standing.property.kind not in DECIDED:
-        return "not decided: time bounds apply only to promises about states and steps"
+        return "undecided: time bounds apply only to promises about states and steps"
     if standing.boundary_note == GOAL_UNREACHED:
-        return f"not decided: {GOAL_UNREACHED}"
+        return f"undecided: {GOAL_UNREACHED}"
     if frontier.stuck_call:
-        return f"not decided: {frontier.stuck_call}"
+        return f"undecided: {frontier.stuck_call}"
     if standing.why:
-        return f"not decided: {standing.why}"
+        return f"undecided: {standing.why}"
     if not frontier.checks:
-        return "not decided: no check finished within the limits"
+        return "undecided: no check finished within the limits"
     if standing.known_limits:
-        return "not decided within the protocol's assumptions"
+        return "undecided within the protocol's assumptions"
     if frontier.ended_by is Ending.BUG:
-        return "not decided: the search ended soon after finding a bug"
-    return "not decided: no violation in a sample, but there are too many states to search them all"
+        return "undecided: the search ended soon after finding a bug"
+    if frontier.growth is not None:
+        return "undecided: no violation in the states that were searched"
+    return "undecided: no violation in a sample, but there are too many states to search them all"
 
 
 def cause(found: Break) -> str:
@@ -539,12 +528,32 @@ def deciding_commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]
     elif frontier.ended_by is Ending.AUDIT:
         options += ["--engine", "reference"]
     else:
-        options += [*["--reduce"] * frontier.is_reducible, "--max-states", str(10 * DEFAULT_MAX_STATES)]
+        if isinstance(system, System) and "--crashes" not in options:
+            options += ["--crashes", "0"]  # this selects a single check
+        if frontier.is_reducible:
+            options.append("--reduce")
     if len(undecided) < len(frontier.standings) and not exceeded:
         options += [word for prop in undecided for word in ("-p", frontier.check.word_for(prop.name))]
     else:
         options += outside_arguments(frontier.check)
     yield command_line(["everyway", "check", *words, *options, *copies])
+
+
+def whole_search_command(check: Check, words: Sequence[str], promises: Sequence[str]) -> str:
+    """Return the command for the automatic search of the instance that a single check without faults has had."""
+    system = check.system
+    network, timeouts = _environment_arguments(system)
+    options = [
+        *_parameter_arguments(system),
+        *network,
+        *timeouts,
+        *fairness_arguments(system),
+        *_copies_arguments(system),
+    ]
+    if options:
+        options.append("--climb")
+    selected = [word for promise in promises for word in ("-p", promise)]
+    return command_line(["everyway", "check", *words, *selected, *options])
 
 
 def commands(frontier: Frontier, words: Sequence[str], output: Sequence[str] = ()) -> Iterator[str]:
@@ -587,13 +596,13 @@ def timing_lines(found: tuple[str, tuple[str, ...]] | None) -> Iterator[str]:
 
 
 def timing_break(frontier: Frontier) -> Break | None:
-    """Return the most important break that needs only premature timeouts, if there is one."""
+    """Return the most important break that needs only early timeouts, if there is one."""
     breaks = [one for standing in frontier.standings for one in standing.breaks]
     return next((one for one in (*frontier.mistakes[:1], *breaks) if _is_timing_dependent(one)), None)
 
 
 def _is_timing_dependent(found: Break) -> bool:
-    """Return whether a break needs only premature timeouts, so that longer timeouts may prevent it."""
+    """Return whether a break needs only early timeouts, so that longer timeouts may prevent it."""
     if set(found.combination.faults) != {"premature"}:
         return False
     return found.verdict.property.kind in DECIDED and Network.SET not in found.check.system.networks

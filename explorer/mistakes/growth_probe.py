@@ -66,11 +66,8 @@ class GrowthWatch:
 
 
 def describe_growth(growth: Growth) -> str:
-    """Return the result of a probe, with what to do about it."""
-    return (
-        f"in one run of {RUN_STEPS} steps, {growth}. If that has no end, no search can finish: "
-        f"bound it with a parameter or within_boundary"
-    )
+    """Return what kept growing, with what to do about it."""
+    return f"{growth}. If that has no end, no search can finish: bound it with a parameter or within_boundary"
 
 
 def log_growth(growth: Growth) -> None:

@@ -18,7 +18,7 @@ from everyway import (
     timeout,
 )
 from everyway.reports.check_json import as_json
-from everyway.reports.frontier_wording import describe_outcome
+from everyway.reports.frontier_verdict import describe_outcome
 
 
 class Charge(Message): ...

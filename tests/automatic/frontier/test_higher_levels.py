@@ -21,7 +21,7 @@ from everyway import (
     restart,
 )
 from everyway.automatic.frontier import plan
-from everyway.reports.frontier_table import cell, columns, footnote
+from everyway.reports.frontier_table import cell, columns
 from everyway.reports.frontier_wording import describe_standing, visited_lines
 
 

@@ -29,7 +29,8 @@ from everyway.cli.frontier_progress import describe_progress
 from everyway.language import System
 from everyway.models.paxos import Paxos
 from everyway.reports.frontier_json import as_json
-from everyway.reports.frontier_wording import describe_outcome, describe_standing
+from everyway.reports.frontier_verdict import describe_outcome
+from everyway.reports.frontier_wording import describe_standing
 
 
 def search(model, *properties, max_work=10, **options):

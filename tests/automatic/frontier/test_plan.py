@@ -28,7 +28,8 @@ from everyway.automatic.frontier import plan, requests
 from everyway.automatic.frontier.frontier import combination
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.reports.frontier_json import as_json
-from everyway.reports.frontier_wording import deciding_commands, describe_outcome, describe_standing
+from everyway.reports.frontier_verdict import describe_outcome
+from everyway.reports.frontier_wording import deciding_commands, describe_standing
 
 
 def search(model, *properties, max_work=5, **options):

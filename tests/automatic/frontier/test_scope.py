@@ -32,7 +32,8 @@ from everyway.explorer import Limits
 from everyway.language import Faults
 from everyway.reports.frontier_json import as_json, exit_code
 from everyway.reports.frontier_page import frontier_page
-from everyway.reports.frontier_wording import describe_beyond_table, describe_outcome
+from everyway.reports.frontier_verdict import describe_outcome
+from everyway.reports.frontier_wording import describe_beyond_table
 
 
 def search(model, *properties, max_work=1, **options):

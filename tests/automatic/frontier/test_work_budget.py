@@ -19,7 +19,8 @@ from everyway.automatic.frontier.frontier import preview_of
 from everyway.explorer import Check
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.reports.frontier_json import as_json
-from everyway.reports.frontier_wording import describe_outcome, describe_standing
+from everyway.reports.frontier_verdict import describe_outcome
+from everyway.reports.frontier_wording import describe_standing
 
 
 def search(model, max_work, workers=1, **options):

@@ -1,0 +1,130 @@
+"""Lays out the table of an automatic search for the terminal."""
+
+from __future__ import annotations
+
+import textwrap
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from everyway.automatic.frontier.frontier import Frontier, Standing
+from everyway.explorer import Outcome
+from everyway.invariants.machinery.property import claim_of
+from everyway.reports.frontier_table import cell, columns, footnotes, heading
+from everyway.reports.frontier_wording import PARTIAL_MARK, LineKind, describe_beyond_table
+from everyway.support.glyphs import for_encoding
+from everyway.support.printable import printable
+
+from .summary import MARKS, STYLES
+
+if TYPE_CHECKING:
+    from rich.console import Console
+    from rich.text import Text
+
+KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE = "!", "magenta"
+GAP = 2
+"""The number of spaces between two columns."""
+NOTE_MARGIN = 4
+_UNBROKEN_EQUALS = "\N{NO-BREAK SPACE}=\N{NO-BREAK SPACE}"
+_LINE_STYLES = {
+    LineKind.PLAIN: "",
+    LineKind.BUG: STYLES[Outcome.VIOLATED],
+    LineKind.KNOWN_LIMIT: KNOWN_LIMIT_STYLE,
+    LineKind.UNDECIDED: STYLES[Outcome.UNKNOWN],
+}
+
+
+class _Column(NamedTuple):
+    kind: str
+    heading: tuple[str, str]
+    width: int
+    """It includes the gap before the column."""
+
+
+def mark_of(frontier: Frontier, standing: Standing) -> tuple[str, str]:
+    """Return the mark of a promise, and its style."""
+    if standing.outcome is Outcome.HOLDS and standing.known_limits:
+        return KNOWN_LIMIT_MARK, f"bold {KNOWN_LIMIT_STYLE}"
+    if frontier.scope_of(standing).undecided:
+        return PARTIAL_MARK, STYLES[Outcome.UNKNOWN]
+    return MARKS[standing.outcome], STYLES[standing.outcome]
+
+
+def table_lines(
+    frontier: Frontier, standings: Sequence[Standing], title: str, out: Console, *, is_verbose: bool = False
+) -> Iterator[Text]:
+    """Yield some promises against the kinds of faults; if verbose, with the mixed faults and sizes they survive."""
+    from rich.text import Text
+
+    if not standings:
+        return
+    longest = max(_label(frontier, standing, out).cell_len for standing in standings)
+    shown = _columns(frontier, standings, out.width - longest)
+    indent = max(0, min(longest, out.width - sum(column.width for column in shown)))
+    yield from _wrapped(title, "", 0, out)
+    for line in range(2):
+        if words := "".join(column.heading[line].rjust(column.width) for column in shown).rstrip():
+            yield Text(" " * indent + words, style="dim")
+    # Promises with the same note stand together above it.
+    groups: dict[str, list[Standing]] = {}
+    for standing in standings:
+        groups.setdefault(describe_beyond_table(frontier, standing) if is_verbose else "", []).append(
+            standing
+        )
+    for beyond, group in groups.items():
+        for standing in group:
+            yield from _row(frontier, standing, shown, indent, out)
+        if beyond:
+            subject = "also survives" if len(group) == 1 else f"these {len(group)} also survive"
+            yield from _wrapped(f"{subject}: {beyond}", "", NOTE_MARGIN, out)
+
+
+def _columns(frontier: Frontier, standings: Sequence[Standing], room: int) -> list[_Column]:
+    """Return the columns. If they do not fit, equal ones for crashes with and without restart are merged."""
+
+    def column(kind: str, lines: tuple[str, str]) -> _Column:
+        texts = [*lines, *(cell(standing, kind).text for standing in standings)]
+        return _Column(kind, lines, GAP + max(map(len, texts)))
+
+    shown = {kind: column(kind, heading(kind)) for kind in columns(frontier)}
+    may_merge = {"crashes", "restarts"} <= shown.keys() and all(
+        cell(standing, "crashes") == cell(standing, "restarts") for standing in standings
+    )
+    if may_merge and sum(column.width for column in shown.values()) > room:
+        shown["crashes"] = column("crashes", ("crash, also", "with restart"))
+        del shown["restarts"]
+    return list(shown.values())
+
+
+def _label(frontier: Frontier, standing: Standing, out: Console) -> Text:
+    from rich.text import Text
+
+    mark, style = mark_of(frontier, standing)
+    name = for_encoding(printable(claim_of(standing.property)), out.encoding)
+    return Text.assemble((f"{mark} ", style), (name, "bold"))
+
+
+def _row(
+    frontier: Frontier, standing: Standing, shown: Sequence[_Column], indent: int, out: Console
+) -> Iterator[Text]:
+    """Yield the lines of one promise. A name that would touch its first cell gets a line of its own."""
+    from rich.text import Text
+
+    text, right_edge = _label(frontier, standing, out), indent
+    for column in shown:
+        found = cell(standing, column.kind)
+        right_edge += column.width
+        if text.cell_len + GAP + len(found.text) > right_edge:
+            yield text
+            text = Text()
+        text.append(found.text.rjust(right_edge - text.cell_len), _LINE_STYLES[found.kind])
+    yield text
+    for note, kind in footnotes(standing, columns(frontier)):
+        yield from _wrapped(note, _LINE_STYLES[kind], NOTE_MARGIN, out)
+
+
+def _wrapped(words: str, style: str, margin: int, out: Console) -> Iterator[Text]:
+    from rich.text import Text
+
+    words = for_encoding(printable(words), out.encoding).replace(" = ", _UNBROKEN_EQUALS)
+    for line in textwrap.wrap(words, max(out.width - margin, 1)):
+        yield Text(" " * margin + line.replace(_UNBROKEN_EQUALS, " = "), style)
