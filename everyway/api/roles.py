@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Sequence
-from typing import Any, Unpack
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any, TypeVar, Unpack
 
 from everyway.counterexamples import narration
 from everyway.counterexamples.drawing.role_diagram import RoleDiagram
@@ -21,6 +21,8 @@ from everyway.language.transition_system import SearchedSystem
 from everyway.support.errors import UndeclaredFieldError
 from everyway.support.naming import counted
 from everyway.support.quantity import Count
+
+T = TypeVar("T")
 
 MAX_STEPS = 10_000
 """The default limit of each search. It is a count, so that every machine draws the same picture."""
@@ -55,11 +57,18 @@ def role_diagram(
     limit = Limits(max_states=max_states).max_states
     if isinstance(subject, System) or any(options.get(name) is not None for name in ("faults", *FAULT_KINDS)):
         return derive_diagram(system, fields, limit)
+    return under_default_faults(
+        system, lambda faults: derive_diagram(system.replace(faults=faults), fields, limit)
+    )
+
+
+def under_default_faults(system: System, search: Callable[[Faults], T]) -> T:
+    """Return the result of a search under the faults that ``show`` and ``explore`` allow if no budget is named."""
     budgets = _default_budgets(system)
     try:
-        return derive_diagram(system.replace(faults=Faults(**budgets)), fields, limit)
+        return search(Faults(**budgets))
     except UndeclaredFieldError:  # the model does not say what survives a crash
-        return derive_diagram(system.replace(faults=Faults(losses=budgets["losses"])), fields, limit)
+        return search(Faults(losses=budgets["losses"]))
 
 
 def _default_budgets(system: System) -> dict[str, Any]:

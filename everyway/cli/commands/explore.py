@@ -8,6 +8,8 @@ from typing import Annotated, Any
 import typer
 
 from everyway.api.check import run
+from everyway.api.report import Report
+from everyway.api.roles import under_default_faults
 from everyway.cli.command import command
 from everyway.cli.options import (
     EnvironmentOptions,
@@ -20,6 +22,7 @@ from everyway.cli.preparation import WORDS, ModelCommand, check_of, environment_
 from everyway.cli.progress import progress
 from everyway.cli.terminal import results
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
+from everyway.language import Faults, Protocol
 from everyway.support.shell import command_line
 
 DEFAULT_SECONDS = 10.0
@@ -31,7 +34,8 @@ DEFAULT_SECONDS = 10.0
     more_words=True,
     examples=["everyway explore 2pc --crashes 1", "everyway explore raft --variant no-up-to-date-check"],
     notes=[
-        "The model, parameters, faults, timeouts and network are as for `everyway check`. Press Ctrl-C to stop."
+        "The model, parameters, faults, timeouts and network are as for `everyway check`. Without any fault budget, "
+        "one crash, restart and loss are offered; --crashes 0 offers none. Press Ctrl-C to stop."
     ],
 )
 def explore(
@@ -60,9 +64,17 @@ def explore(
     )
     subject = subject_of(context, model)
     options: Any = {**environment_of(context, environment), "limits": limits}
-    asked = check_of(subject, property, None, options)
-    with progress(is_wanted=True) as show_progress:
-        found = run(asked, on_progress=show_progress)
+
+    def search(faults: Faults | None) -> Report:
+        with_faults: Any = {**options, "faults": faults}
+        asked = check_of(subject, property, None, with_faults)
+        with progress(is_wanted=True) as show_progress:
+            return run(asked, on_progress=show_progress)
+
+    if options["faults"] is None and isinstance(subject, Protocol):
+        found = under_default_faults(check_of(subject, property, None, options).system, search)
+    else:
+        found = search(options["faults"])
     words = [word for word in context.meta.get(WORDS, []) if word not in ("--browser", "--no-browser")]
     backend = PageBackend(found, command_line(["everyway", "explore", *words]))
     with create_server(backend, port) as server:

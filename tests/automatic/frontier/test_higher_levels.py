@@ -21,7 +21,7 @@ from everyway import (
     restart,
 )
 from everyway.automatic.frontier import plan
-from everyway.reports.frontier_table import cell, columns
+from everyway.reports.frontier_table import cell, columns, footnotes
 from everyway.reports.frontier_wording import describe_standing, visited_lines
 
 
@@ -123,7 +123,7 @@ class Sized(Protocol):
 
 def test_a_parameter_grows_by_one_and_the_table_names_it():
     found = search(Sized(), fewer_than(6))
-    assert footnote(found.standings[0], columns(found))[0] == "✗ without faults (pings = 6)"
+    assert next(footnotes(found.standings[0], columns(found)))[0] == "but broken without faults (pings = 6)"
     assert found.grown == {"pings": 5}
 
 
@@ -150,7 +150,10 @@ class Announcing(Protocol):
 def test_a_fault_that_needs_another_is_decided_alone_and_the_table_names_both():
     found = search(Announcing(), fewer_than(2))
     assert set(row(found).values()) == {"any"}
-    assert footnote(found.standings[0], columns(found))[0] == "✗ by 1 duplicate + 1 crash with restart"
+    assert (
+        next(footnotes(found.standings[0], columns(found)))[0]
+        == "but broken by 1 duplicate + 1 crash with restart"
+    )
 
 
 def test_a_promise_about_messages_is_also_checked_with_a_restart():

@@ -238,9 +238,7 @@ def test_a_check_that_hits_its_limit_is_continued(monkeypatch, checked, tmp_path
     monkeypatch.setattr(plan, "DEEP_ATTEMPTS", 0)
     stopped = search(Dials(), max_work=0.4, checkpoints=tmp_path)
     assert stopped.outcome is Outcome.UNKNOWN
-    assert list(deciding_commands(stopped, ["m.py"])) == [
-        "everyway check m.py --reduce --max-states 200000000"
-    ]
+    assert list(deciding_commands(stopped, ["m.py"])) == ["everyway check m.py --crashes 0 --reduce"]
     assert len(checked) >= 2
     assert search(Dials(), checkpoints=tmp_path, resumes=True).outcome is Outcome.HOLDS
 

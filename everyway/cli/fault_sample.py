@@ -1,0 +1,89 @@
+"""Samples single faults after a check that passed without any, so that an option does not hide what they break.
+
+Only the text report has this. The exit code and the JSON are those of the single check.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any
+
+from attrs import frozen
+
+from everyway.api.frontier import sample_single_faults, trace_of
+from everyway.explorer.control.deadline import overtime
+from everyway.invariants.machinery.property import claim_of
+from everyway.language import EverywayError
+
+from .summary import ResultLine
+from .time_bounds import declared_timing
+
+if TYPE_CHECKING:
+    from everyway.api.report import Report
+    from everyway.automatic.frontier.frontier import Break
+
+MAX_WORK = 2.0
+MAX_SECONDS = 30.0
+"""A safety limit for slow models. ``--max-seconds`` may leave less."""
+
+
+@frozen
+class FaultSample:
+    """What the sample adds to a report."""
+
+    results: Sequence[ResultLine] = ()
+    """One line for each promise that a fault breaks."""
+    remarks: Sequence[str] = ()
+    """What was searched."""
+
+
+def sample_faults(subject: Any, report: Report, options: Mapping[str, Any]) -> FaultSample:
+    """Run the first stage of the automatic search on the instance of a check. ``options`` are as for ``climb``."""
+    limits = report.check.limits
+    deadline = time.monotonic() + MAX_SECONDS
+    if limits.max_seconds is not None:
+        deadline = min(deadline, report.began + limits.max_seconds)
+    if (seconds := deadline - time.monotonic()) <= 0:
+        return FaultSample()
+    try:
+        found = sample_single_faults(
+            subject,
+            max_work=MAX_WORK,
+            within=seconds,
+            memory=limits.max_memory,
+            timing=report.check.timing,
+            **options,
+        )
+        firsts = [standing.breaks[0] for standing in found.standings if standing.breaks]
+        breaks = [run for run in firsts if run.combination.faults and trace_of(run, overtime(deadline))]
+    except EverywayError as error:
+        return FaultSample(remarks=[f"single faults, until an error: {str(error).splitlines()[0]}"])
+    if not found.checks:
+        return FaultSample()
+    outcome = "" if breaks else ", and found no violation"
+    return FaultSample([_result(run) for run in breaks], [f"a sample of the runs with one fault{outcome}"])
+
+
+def describe_whole_search(subject: Any, report: Report, words: Sequence[str], promises: Sequence[str]) -> str:
+    """Return the last line of the report: how to try all faults on the same instance."""
+    from everyway.reports.frontier_wording import whole_search_command
+
+    if report.check.timing not in (
+        None,
+        declared_timing(subject),
+    ):  # the automatic search has no options for these
+        return "To check faults under these time bounds, name them: --crashes 1 --losses 1"
+    return f"To try all faults: {whole_search_command(report.check, words, promises)}"
+
+
+def _result(found: Break) -> ResultLine:
+    from everyway.reports.frontier_verdict import what_breaks
+
+    from .frontier_grid import KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE
+
+    options = [f"--{kind} {count}" for kind, count in found.combination.faults.items()]
+    if found.combination.copies is not None:
+        options.append(f"--copies {found.combination.copies}")
+    text = f"holds without faults, but {what_breaks([found], 'it')}: add {' '.join(options)}"
+    return ResultLine(KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE, claim_of(found.verdict.property), text)
