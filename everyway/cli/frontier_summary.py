@@ -40,6 +40,7 @@ from everyway.reports.frontier_wording import (
     visited_lines,
 )
 from everyway.reports.notices import describe_notices
+from everyway.reports.unreached import describe_unreached_in
 from everyway.reports.wording import describe_scope, other_assumptions
 
 from .frontier_grid import mark_of, table_lines
@@ -76,7 +77,9 @@ class Opening:
 
     def print_run(self, frontier: Frontier) -> None:
         """Print the scope and the most important run, unless they were printed before."""
-        to_draw = [] if self.drawn is not None else _breaks_to_draw(frontier, is_verbose=False)
+        # A later check may still refute an unconfirmed run.
+        must_wait = self.drawn is not None or (frontier.unconfirmed and not frontier.mistakes)
+        to_draw = [] if must_wait else _breaks_to_draw(frontier, is_verbose=False)
         scope = []
         if self.scope_from is None:
             self.scope_from, scope = frontier, _scope(frontier)
@@ -151,7 +154,8 @@ def printing_frontier(
         scope, late_rules = [], [rule for rule in rules if rule not in printed]
     if opening.drawn is not None:
         # The bug that the verdict names is always drawn, even if another run was found first.
-        if not frontier.mistakes or _is_same(frontier.mistakes[0], opening.drawn):
+        named = frontier.mistakes or frontier.unconfirmed
+        if not named or _is_same(named[0], opening.drawn):
             to_draw = []
         drawn = [*to_draw, *(found for found in frontier.mistakes if _is_same(found, opening.drawn))]
     remarks = {
@@ -162,6 +166,7 @@ def printing_frontier(
         "timing": timing_lines(timing),
         "faults": [*exempt_nodes(frontier), *impossible_faults(frontier)],
         "assumes": [*late_rules, *other_assumptions(frontier.findings), *unstated_exemptions(frontier)],
+        "never ran": describe_unreached_in(frontier),
         "notice": _notices(frontier, drawn),
         "try": deciding_commands(frontier, words),
         "prove": proof,
@@ -267,9 +272,9 @@ def _coverage(frontier: Frontier, *, is_verbose: bool) -> Sections:
 
 
 def _breaks_to_draw(frontier: Frontier, *, is_verbose: bool) -> list[Break]:
-    """Return the smallest bug, or else the first known limit that shows something; if verbose, one for each promise."""
+    """Return the first bug, unconfirmed run or known limit that shows something; if verbose, one for each promise."""
     first: dict[str, Break] = {}
-    for found in frontier.mistakes or frontier.known_limits:
+    for found in frontier.mistakes or frontier.unconfirmed or frontier.known_limits:
         is_wanted = is_verbose or not (first or _only_lacks_majority(found))
         if is_wanted and run_of(found) is not None:
             first.setdefault(found.verdict.property.name, found)

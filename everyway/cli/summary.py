@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from attrs import field, frozen
 
 from everyway.explorer import Outcome, Verdict
+from everyway.invariants.machinery.property import PropertyKind
 from everyway.reports.wording import describe_violation
 
 from .terminal import say
@@ -105,7 +106,9 @@ def _print_shown_run(run: ShownRun, out: Console, *, is_verbose: bool) -> None:
     title = describe_violation(run.verdict.property, run.trace, run.faults)
     is_undecided = run.verdict.outcome is Outcome.UNKNOWN
     if is_undecided:
-        title = f"{run.trace.property}: undecided: {run.verdict.why}. {run.trace.sentence}"
+        is_goal = run.verdict.property.kind is PropertyKind.POSSIBLE
+        status = "undecided" if is_goal else "undecided, unconfirmed run"
+        title = f"{run.trace.property}: {status}: {run.verdict.why}. {run.trace.sentence}"
     caption = Caption(title, run.is_known_limit, is_verbose, is_undecided=is_undecided)
     print_run(out, run.trace, run.explanation, caption)
     out.print()

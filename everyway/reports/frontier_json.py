@@ -104,12 +104,14 @@ def comparison_as_json(comparison: Comparison) -> dict[str, Any]:
 def _standing(frontier: Frontier, standing: Standing) -> dict[str, Any]:
     is_possible = standing.property.kind is PropertyKind.POSSIBLE
     number, kinds = standing.any_of
+    unconfirmed = None if standing.unconfirmed is None else trace_of(standing.unconfirmed)
     return {
         "property": standing.property.name,
         "kind": standing.property.kind.value,
         "promise": standing.property.promise,
         "outcome": standing.outcome.value,
         "boundary_note": standing.boundary_note or None,
+        "unconfirmed_run": None if unconfirmed is None else trace_as_json(unconfirmed),
         "has_known_limit": bool(standing.known_limits),
         "broken_by": [_break(one) for one in standing.breaks],
         "survives": [_combination(one) for one in standing.survived],

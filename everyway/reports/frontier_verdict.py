@@ -72,6 +72,9 @@ def _without_bug(frontier: Frontier) -> Iterator[str]:
 def _describe_undecided(frontier: Frontier, undecided: Sequence[Standing]) -> str:
     if frontier.ended_by is Ending.AUDIT:
         return AUDIT_FAILED
+    if frontier.unconfirmed:
+        found = frontier.unconfirmed[0]
+        return f"{what_breaks([found], quoted(claim_of(found.verdict.property)))} in an unconfirmed run"
     if frontier.growth is not None:
         return f"no search finished for {_names(undecided)}, because {frontier.growth.name} keeps growing"
     return f"{_names(undecided)} could be neither confirmed nor refuted"

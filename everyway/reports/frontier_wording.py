@@ -25,7 +25,6 @@ from everyway.automatic.frontier.work import DEFAULT_WORK
 from everyway.explorer import Check, Outcome
 from everyway.explorer.audit import AUDIT_FAILED
 from everyway.explorer.copies import MAX_COPIES
-from everyway.explorer.liveness.boundary import GOAL_UNREACHED
 from everyway.explorer.mistakes.growth_probe import describe_growth
 from everyway.explorer.mistakes.vacuity import cannot_occur
 from everyway.explorer.timed.search import DECIDED
@@ -283,7 +282,8 @@ def describe_standing(
         scope = _scope_of_survival(frontier, standing)
         if not is_beside_table or not any(one.size for one in standing.survived):
             yield scope + survived(standing, occurring_faults(frontier)), LineKind.PLAIN
-    elif not standing.breaks or standing.outcome is Outcome.UNKNOWN:
+    is_undecided = standing.outcome is Outcome.UNKNOWN or not (standing.survived or standing.breaks)
+    if is_undecided and standing.unconfirmed not in drawn:
         yield _why_undecided(frontier, standing), LineKind.UNDECIDED
     if standing.outcome is Outcome.HOLDS and standing.boundary_note:
         yield standing.boundary_note, LineKind.UNDECIDED
@@ -350,8 +350,8 @@ def _why_undecided(frontier: Frontier, standing: Standing) -> str:
         return f"undecided: {AUDIT_FAILED}"
     if frontier.check.timing is not None and standing.property.kind not in DECIDED:
         return "undecided: time bounds apply only to promises about states and steps"
-    if standing.boundary_note == GOAL_UNREACHED:
-        return f"undecided: {GOAL_UNREACHED}"
+    if standing.boundary_note and standing.outcome is Outcome.UNKNOWN and not standing.why:
+        return f"undecided: {standing.boundary_note}"
     if frontier.stuck_call:
         return f"undecided: {frontier.stuck_call}"
     if standing.why:
@@ -501,7 +501,7 @@ def deciding_commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]
     ]
     exceeded = _exceeded_assumptions(frontier)
     may_be_endless = frontier.stuck_call or frontier.growth
-    if may_be_endless or not (exceeded or (undecided and not frontier.mistakes)):
+    if may_be_endless or frontier.unconfirmed or not (exceeded or (undecided and not frontier.mistakes)):
         return
     system = frontier.check.system
     network, timeouts = _environment_arguments(system)

@@ -51,8 +51,8 @@ def test_a_known_limit_has_its_own_mark_and_counterexample(everyway, transfer):
     assert result.exit_code == 0
     assert "! no money from nowhere: violated by 1 duplicate in 4 steps" in result.stdout
     assert "known limit: broken by 1 duplicate, 4 steps:" in result.stdout
-    assert "designed for: no duplicates\n" in result.stdout
-    assert "no money from nowhere breaks outside the design; no violation found inside" in result.stdout
+    assert "the model assumes no duplicates\n" in result.stdout
+    assert result.stdout.endswith('No bug found. Known limit: 1 duplicate breaks "no money from nowhere".\n')
     assert "transfer.py --variant careful --duplicates 1 -p no-money-from-nowhere" in " ".join(
         result.stdout.replace("'", "").split()
     )
@@ -72,11 +72,13 @@ def test_the_sample_in_the_manual_is_the_end_of_the_report(everyway):
 def test_combinations_are_listed_only_with_verbose(everyway, transfer):
     arguments = ("check", transfer, "--variant", "careful", "--ascii", "--max-work", 1, "--on", 1)
     plain, verbose = (" ".join(everyway(*arguments, *more).stdout.split()) for more in ([], ["--verbose"]))
-    table = "crash + loss duplicate crash restart partition ! no money from nowhere any ! 1 any any any"
+    table = (
+        "crash + loss duplicate crash restart partition ! no money from nowhere any fails at 1 any any any"
+    )
     assert table in plain
     assert table in verbose
     assert ("covered up to" in plain, "covered up to" in verbose) == (False, True)
-    assert "cuts and wipes were not tried: add --climb --cuts 1 --wipes 1" in plain
+    assert "not tried one-way link failures, lost disks: add --climb --cuts 1 --wipes 1" in plain
 
 
 @pytest.mark.slow
@@ -154,8 +156,8 @@ def test_json_also_has_the_base_check(everyway, transfer):
 
 def test_the_verdict_and_the_table_come_last(everyway, transfer):
     lines = everyway("check", transfer, "--on", 1).stdout.splitlines()
-    assert lines[-1] == "bug found: “no money from nowhere” is broken by 1 duplicate"
-    assert "✗ no money from nowhere   any        ✗ 1    any      any        any" in lines[-8:]
+    assert lines[-1] == 'Bug found: 1 duplicate breaks "no money from nowhere".'
+    assert "✗ no money from nowhere   any  fails at 1    any      any        any" in lines[-8:]
 
 
 def test_the_first_counterexample_is_printed_once_and_before_the_search_goes_on(
@@ -353,10 +355,10 @@ class Crowd(Protocol):
 
 def test_too_many_nodes_for_partitions_leave_only_that_column_undecided(everyway):
     options = [f"{__file__}:Crowd", "--on", 1, "--max-work", 1, "-p"]
-    assert everyway("check", *options, "up").stdout.endswith("bug found: “up” is broken by 1 crash\n")
+    assert everyway("check", *options, "up").stdout.endswith('Bug found: 1 crash breaks "up".\n')
     text = " ".join(everyway("check", *options, "true").stdout.split())
     assert "undecided partitions: 17 nodes of crowd may be cut off, but the limit is 16." in text
-    assert text.endswith("true is known to hold only without partitions")
+    assert text.endswith('No bug found. Undecided under partitions: "true".')
 
 
 class Forbidding(accounts.Transfer):
@@ -378,7 +380,7 @@ def test_a_never_promise_can_be_selected_by_its_printed_name(everyway):
 def test_the_table_aligns_wide_characters_and_no_line_repeats_its_cells(everyway):
     lines = everyway("check", f"{__file__}:Forbidding", "--on", 1).stdout.splitlines()
     heading = next(number for number, line in enumerate(lines) if line.endswith("partition"))
-    assert lines[heading + 1].split()[-2:] == ["✗", "1"]
+    assert lines[heading + 1].endswith("fails at 1")
     assert cell_len(lines[heading + 1]) == len(lines[heading])
     assert not any("also broken" in line for line in lines)
 

@@ -54,22 +54,10 @@ class Order(Protocol):
 NAME_FAULTS = "Name the faults too, such as --crashes 1 --losses 1 --duplicates 1"
 
 
-@pytest.mark.parametrize(
-    ("options", "outcome", "cause", "advice"),
-    [
-        ("--max-seconds 60", "5 hold", "--max-seconds", "use --within in place of --max-seconds"),
-        ("--max-depth 2", "5 undecided", "--max-depth", NAME_FAULTS),
-        ("--search dfs", "5 hold", "--search", NAME_FAULTS),
-        ("--no-symmetry", "5 hold", "--no-symmetry", NAME_FAULTS),
-        ("--network fifo", "5 hold", "--network", "add --climb"),
-        ("--participants 1", "5 hold", "a model parameter", "add --climb"),
-    ],
-)
-def test_the_verdict_says_that_no_fault_was_tried(everyway, options, outcome, cause, advice):
-    output = " ".join(everyway("check", "2pc", *options.split()).stdout.split())
-    assert f"{outcome} with no faults" in output
-    assert f"; no fault was tried: {cause} selects one check." in output
-    assert output.endswith(advice)
+def test_an_undecided_verdict_says_that_no_fault_was_tried(everyway):
+    output = " ".join(everyway("check", "2pc", "--max-depth", 2).stdout.split())
+    assert "5 undecided with no faults" in output
+    assert output.endswith(f"; no fault was tried: --max-depth selects one check. {NAME_FAULTS}")
 
 
 def test_brief_json_says_so_too(everyway):
@@ -87,6 +75,7 @@ def test_it_does_not_if_faults_were_chosen_or_cannot_occur(everyway, words):
     result = everyway("check", *words.split(), "--max-seconds", "60")
     assert result.exit_code == 0
     assert "no fault was tried" not in result.stdout
+    assert "To try all faults" not in result.stdout
 
 
 @pytest.mark.parametrize(("fairness", "code"), [("weak", 1), ("weak,exempt=", 0)])

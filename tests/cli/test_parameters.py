@@ -116,4 +116,4 @@ def test_a_computed_field_is_no_option_and_a_private_one_has_no_underscore(every
 def test_the_automatic_search_raises_a_private_parameter(everyway):
     lines = everyway("check", f"{__file__}:Quorum", "--on", 1).stdout.splitlines()
     assert lines[0] == "quorum, 3 voters, 2 quorum"
-    assert lines[-1] == "bug found: “two suffice” is broken without faults (voters = 4)"
+    assert lines[-1] == 'Bug found: "two suffice" is broken without faults (voters = 4).'

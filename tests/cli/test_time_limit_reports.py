@@ -74,7 +74,7 @@ def test_the_automatic_search_names_the_handler_that_did_not_return():
 
     frontier = climb(Hanging(), within=1000, workers=1, on_progress=stop)
     [(line, _)] = describe_standing(frontier, frontier["small"])
-    assert line.startswith("not decided: Counter.increment (test_time_limit_reports.py:")
+    assert line.startswith("undecided: Counter.increment (test_time_limit_reports.py:")
 
 
 def test_a_search_with_a_violation_leaves_time_for_its_picture(tmp_path, monkeypatch):

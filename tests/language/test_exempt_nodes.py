@@ -18,7 +18,7 @@ from everyway import (
     timeout,
 )
 from everyway.reports.check_json import as_json
-from everyway.reports.frontier_verdict import describe_outcome
+from everyway.reports.frontier_brief_json import frontier_in_brief
 
 
 class Charge(Message): ...
@@ -108,13 +108,12 @@ def test_the_json_lists_the_exempt_nodes():
 
 
 @pytest.mark.slow
-def test_the_verdict_names_them_also_beside_a_bug():
+def test_the_report_names_them_also_beside_a_bug():
     is_up = always(lambda world: world.is_up("client"), name="the client is up")
     found = climb(Payment(StableClient), [once, is_up], max_work=2)
-    assert (
-        describe_outcome(found)
-        == "bug found: “once” is broken by 1 duplicate; assuming that client does not crash"
-    )
+    brief = frontier_in_brief(found, [], None)
+    assert brief["verdict"] == 'Bug found: 1 duplicate breaks "once".'
+    assert "client does not crash" in brief["assumptions"]
 
 
 def test_a_notice_does_not_deny_the_timeouts_of_an_exempt_node():

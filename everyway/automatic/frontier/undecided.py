@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from everyway.explorer.growth import Growth
-from everyway.explorer.liveness.boundary import GOAL_UNMET, GOAL_UNREACHED
+from everyway.explorer.liveness.boundary import GOAL_UNMET
 from everyway.explorer.mistakes.growth_probe import probe_growth
 from everyway.invariants.machinery.property import PropertyKind
 
@@ -28,7 +28,9 @@ def why_undecided(climb: Climb, config: Configuration) -> str:
 def _limit_reached(climb: Climb, config: Configuration) -> str:
     if (growth := find_growth(climb, config)) is not None:
         return f"{growth.name} keeps growing"
-    if any(notes.get(config) == GOAL_UNREACHED for notes in climb.boundary_notes.values()):
+    if any(
+        config in notes and config not in climb.held[name] for name, notes in climb.boundary_notes.items()
+    ):
         return "a goal is true in no state within the boundary"
     results = climb.history.explicit.items()
     if any(result.is_cut and is_below(other, config) for other, result in results):
