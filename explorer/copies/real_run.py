@@ -1,7 +1,7 @@
 """Repeats a run of a search with every copy sent.
 
 The *surplus* of a real state is what it has in flight beyond the corresponding state of the search. Apart from the
-surplus, the two are always equal.
+surplus and the due timeouts, the two are always equal.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from attrs import evolve
 
 from everyway.explorer.verdict import Visit
 from everyway.language.message import Envelope
+from everyway.language.semantics.due_timeouts import keep_due_if_idle, without_due
 from everyway.language.semantics.node_steps import ordinary_steps
 from everyway.language.semantics.runs import steps_like
 from everyway.language.system import System
@@ -27,6 +28,7 @@ class RealRun:
 
     def __init__(self, system: System, start: World) -> None:
         self._system = system.with_every_copy()
+        self._searched_system = system
         self.path = [Visit(None, start)]
         self.world = start
         """The last state of the path."""
@@ -36,8 +38,13 @@ class RealRun:
         """Take some steps of the search, and return whether each is possible and has the same effect on the nodes."""
         for visit in visits:
             assert isinstance(visit.state, World)
-            self.drain()
-            if self.world == self._searched and not visit.action.is_repeated:
+            if not self._searched_system.fires_second(
+                self._searched, visit.action
+            ):  # else nothing may intervene
+                self.drain()
+            # A late timeout leaves more timers due here: also those whose messages the search withholds.
+            records_due = visit.action.is_late and self._system.has_simultaneous_timeouts
+            if self.world == self._searched and not visit.action.is_repeated and not records_due:
                 steps = [(visit.action, visit.state)]
             else:
                 steps = steps_like(self._system, self.world, visit.action)
@@ -54,8 +61,9 @@ class RealRun:
         if self._system.is_timed:
             return  # the inserted steps might break the time bounds
         seen = {self.world}
-        while self.world != self._searched and len(seen) <= MAX_INSERTED_STEPS:
-            for action, after in ordinary_steps(self._system, self.world, with_interrupted=False):
+        while self.world.mailboxes != self._searched.mailboxes and len(seen) <= MAX_INSERTED_STEPS:
+            steps = ordinary_steps(self._system, without_due(self.world), with_interrupted=False)
+            for action, after in keep_due_if_idle(self.world, steps):
                 if action.envelope is not None and after not in seen and self._corresponds(after):
                     self.path.append(Visit(action, after))
                     self.world = after
@@ -80,7 +88,7 @@ def find_surplus(system: System, real: World, searched: World) -> set[Envelope] 
     """Return the messages of which ``real`` has more in flight; None if the states differ in any other way."""
     if real == searched:
         return set()
-    if evolve(real, mailboxes=searched.mailboxes) != searched:
+    if evolve(real, mailboxes=searched.mailboxes, due_timeouts=searched.due_timeouts) != searched:
         return None
     more, fewer = Counter(real.in_flight()), Counter(searched.in_flight())
     if not fewer <= more:
