@@ -65,7 +65,12 @@ def checked_suffix(path: Path) -> str:
     suffix = path.suffix.lower()
     if suffix not in FORMATS:
         asked = f"'{path.suffix}'" if path.suffix else "a name without a suffix"
+        page = (
+            f" For a page, use `everyway check` with --report {path.name}."
+            if suffix in (".html", ".htm")
+            else ""
+        )
         raise UnknownFormat(
-            f"cannot draw {path.name}: {asked} is not a picture format. Use one of {', '.join(FORMATS)}."
+            f"cannot draw {path.name}: {asked} is not a picture format. Use one of {', '.join(FORMATS)}.{page}"
         )
     return suffix

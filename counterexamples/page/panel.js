@@ -89,6 +89,8 @@ function statusOf(state) {
   if (isFound && loop === taken.length) return say('clock', isEnd ? 'The run may end here' : `The run may end in ${left}`)
   if (isFound && loop !== null) return say('clock', position > loop ? `In the loop: after step ${taken.length} comes step ${loop + 1}` : 'Before the loop')
   if (isFound && outcome === 'violated') return say('clock', `Not violated yet; this run violates it in ${left}`)
+  if (kind === 'possible' && outcome !== 'unknown') return outcome === 'holds' ? say('clock', 'Some run from the start reaches this goal') : say('cross', 'No run reaches this goal', 'bad')
+  if (outcome === 'holds') return say('tick', kind === 'over time' ? 'It holds on every fair run' : 'It holds on every run', 'good')
   return say('question', 'Not computed whether a violation is reachable from here')
 }
 
@@ -152,7 +154,10 @@ function drawDetail(visited, steps) {
   const here = visited[position], step = steps[position - 1]
   const parts = [el('h2', {}, step ? storyOf(step) : 'The start'), statusOf(here)]
   if (step?.source) parts.push(el('code', { class: 'source' }, step.source))
-  const conditions = isOffTrace() && position > commonSteps() ? [] : promise().conditions?.[position - 1] ?? []
+  const isRecorded = !isOffTrace() || position <= commonSteps()
+  const lines = isRecorded && promise().lines?.[position - 1]
+  if (lines) parts.push(el('code', { class: 'source' }, lines))
+  const conditions = (isRecorded && promise().conditions?.[position - 1]) || []
   parts.push(...conditions.map((condition) => el('code', { class: 'source' }, condition)))
   if (data.tabs.length > 1) {
     const judged = data.tabs.map((one, at) => [one, data.distances[data.states[here.number][3]][at]]).filter(([one]) => ['always', 'never'].includes(one.kind))
@@ -168,7 +173,7 @@ function drawDetail(visited, steps) {
     if (sent.length) {
       parts.push(el('h3', {}, 'What it sent'), el('table', {}, sent.map((item) => {
         const [, to, words] = data.messages[item.message]
-        const end = item.end ? el('button', { class: 'more', onclick: () => select(item.end) }, `${item.isLate ? 'too late since' : item.isLost ? 'lost in' : 'arrives in'} step ${item.end}`) : isRepeated ? 'arrives in the next iteration' : 'does not arrive'
+        const end = item.end ? el('button', { class: 'more', onclick: () => select(item.end) }, `${item.isLate ? 'too late since' : item.isLost ? 'lost in' : 'arrives in'} step ${item.end}`) : isRepeated ? 'arrives in the next iteration' : 'in flight'
         return el('tr', {}, el('td', {}, words), el('td', { class: 'field' }, `to ${to}`), el('td', {}, end))
       })))
     }

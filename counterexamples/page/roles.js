@@ -8,7 +8,7 @@ function drawRoles() {
   $('roles').replaceChildren(
     el('h2', {}, 'The roles'), el('div', { class: 'machines' }, pictures),
     el('p', { class: 'small' }, `${data.roles.legend} Highlighted: the selected step, and the nodes’ states after it.`),
-    el('p', { class: 'small' }, data.roles.scope))
+    el('p', { class: 'small' }, `These diagrams come from a separate short search, on which no verdict depends (${data.roles.scope}).`))
 }
 
 function markRoles(here, step) {

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Container, Iterable, Sequence
 from typing import Any
 
@@ -12,6 +13,9 @@ from everyway.language import FAULT_KINDS, Budget, Faults, Model, Parameter, Usa
 _OTHER_NAMES = {
     "--search dfs": "dfs depth_first",
     "--search bfs": "bfs breadth_first",
+    "--search": "strategy algorithm order",
+    "--premature": "early early_timeout early_timeouts",
+    "--on": "j jobs cores processes parallel",
     "--property": "promise promises invariants inv",
     "--losses": "drop drops lose lost lossy message_loss",
     "--duplicates": "dup dups",
@@ -26,6 +30,9 @@ _OTHER_NAMES = {
     "--report": "html",
 }
 """For an option, the words that people try for it. They are no aliases, since a model may use them itself."""
+_OUTPUT_WORDS = ("o", "out", "output", "f", "format", "save", "export")
+_OUTPUT_OPTIONS = ("--json", "--diagram run.svg", "--graph states.svg", "--report run.html")
+_SIZE_WORDS = ("n", "nodes", "size")
 
 
 def build(kind: type, words: Sequence[str], pairs: Iterable[str], known_options: Iterable[str]) -> Any:
@@ -47,6 +54,8 @@ def build(kind: type, words: Sequence[str], pairs: Iterable[str], known_options:
     remaining = list(words)
     while remaining:
         word = remaining.pop(0)
+        if re.fullmatch(r"-[a-zA-Z]\d*", word):
+            raise _unknown_option(word[:2], kind, known_options)
         if not word.startswith("--"):
             raise UsageError(
                 f"unexpected '{word}': a command takes one model, and options that start with --."
@@ -61,12 +70,7 @@ def build(kind: type, words: Sequence[str], pairs: Iterable[str], known_options:
         if name not in parameters and negated in parameters and parameters[negated].kind is bool:
             name, value = negated, "no"
         elif name not in parameters:
-            flags = [flag_of(parameter) for parameter in settable_parameters(kind)] if parameters else []
-            options, own = [*known_options, *flags], ", ".join(flags) or "none"
-            raise UsageError(
-                f"no such option '{word.partition('=')[0]}'.{_suggest_option(name, options)} "
-                f"Parameters of this model: {own}."
-            )
+            raise _unknown_option(word.partition("=")[0], kind, known_options)
         elif not has_value:
             if parameters[name].kind is bool and (not remaining or remaining[0].startswith("--")):
                 value = "yes"
@@ -88,11 +92,29 @@ def build(kind: type, words: Sequence[str], pairs: Iterable[str], known_options:
     return kind.configured(**values)
 
 
+def _unknown_option(flag: str, kind: type, known_options: Iterable[str]) -> UsageError:
+    parameters = settable_parameters(kind) if issubclass(kind, Model) else []
+    own = [flag_of(parameter) for parameter in parameters if not _has_one_value(parameter)]
+    hint = _suggest_option(flag.lstrip("-").replace("-", "_"), [*known_options, *own])
+    return UsageError(f"no such option '{flag}'.{hint} Parameters of this model: {', '.join(own) or 'none'}.")
+
+
+def _has_one_value(parameter: Parameter) -> bool:
+    """Return whether there is nothing to choose, as for the library's deprecated limits on retries."""
+    least, most = parameter.bounds
+    return least is not None and least == most
+
+
 def _suggest_option(name: str, options: Sequence[str]) -> str:
     """Return the sentence that names the option which was probably meant, or an empty string."""
     for meant, words in _OTHER_NAMES.items():
         if name in words.split() and meant.split()[0] in options:
             return f" Did you mean '{meant}'?"
+    outputs = [option for option in _OUTPUT_OPTIONS if option.split()[0] in options]
+    if name in _OUTPUT_WORDS and outputs:
+        return f" Each output has its own option: {', '.join(outputs)}."
+    if name in _SIZE_WORDS:
+        return " The size of a model is set by its parameters."
     return did_you_mean(f"--{name.replace('_', '-')}", options)
 
 

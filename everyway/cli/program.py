@@ -50,6 +50,18 @@ GROUPS = {
 COMMANDS = {name: place for group in GROUPS.values() for name, place in group.items()}
 """The module and function of each command, by name. Modules are imported on demand."""
 _HEADINGS = {name: heading for heading, group in GROUPS.items() for name in group}
+_OTHER_NAMES = {
+    "--help": "help",
+    "--version": "version",
+    "check MODEL": "run verify test search model-check",
+    "check MODEL --diagram run.svg": "draw diagram plot render visualize",
+    "check MODEL --graph states.svg": "graph",
+    "list": "ls models protocols invariants examples",
+    "show MODEL": "describe info",
+    "learn": "docs manual man",
+    "learn tutorial": "tutorial init new",
+}
+"""For a command line, the words that people try as its command."""
 
 SUGGESTIONS = {
     "proof": "everyway.proofs.cli.protocol:proof_suggestion",
@@ -82,10 +94,13 @@ class Program(TyperGroup):
         return command
 
     def resolve_command(self, ctx: Any, args: list[str]) -> Any:
-        """Return the command that the arguments begin with; suggest ``check`` if they begin with a model."""
+        """Return the command that the arguments begin with, or fail with a hint at the one that was meant."""
         if args[0] not in COMMANDS and not ctx.resilient_parsing:
             from .target import may_be_target
 
+            for meant, words in _OTHER_NAMES.items():
+                if args[0] in words.split():
+                    ctx.fail(f"No such command '{args[0]}'. Did you mean '{meant}'?")
             if may_be_target(args[0]):
                 ctx.fail(f"No such command '{args[0]}'. Did you mean 'check {args[0]}'?")
         return super().resolve_command(ctx, args)

@@ -42,7 +42,7 @@ def checked(everyway, *words):
         (["2pc", "--search", "bsf"], ["--search", "Did you mean 'bfs'?"]),
         (["2pc", "--theme", "drak"], ["--theme", "Did you mean 'dark'?"]),
         (["2pc", "extra"], ["unexpected 'extra'"]),
-        (["2pc", "-x"], ["unexpected '-x'"]),
+        (["2pc", "-x"], ["no such option '-x'"]),
     ],
 )
 def test_a_misspelt_name_gets_a_suggestion(everyway, words, text):

@@ -54,3 +54,26 @@ def test_a_report_and_its_picture_name_the_variant_as_it_was_typed(everyway, tmp
     result = everyway("check", "2pc", "--variant", typed, "--crashes", 1, "--diagram", picture)
     assert result.stdout.startswith(f"2pc ({typed})")
     assert f"2pc ({typed})" in picture.read_text(encoding="utf-8")
+
+
+@pytest.mark.parametrize(
+    ("typed", "hint"),
+    [
+        ("help", "Did you mean '--help'?"),
+        ("verify 2pc", "Did you mean 'check MODEL'?"),
+        ("run 2pc", "Did you mean 'check MODEL'?"),
+        ("draw 2pc", "--diagram run.svg"),
+        ("list invariants", "prints all models and invariant modules"),
+        ("check 2pc --strategy dfs", "Did you mean '--search'?"),
+        ("check 2pc --format json", "its own option: --json"),
+        ("check 2pc -o run.svg", "--diagram run.svg"),
+        ("check 2pc -n 3", "set by its parameters. Parameters of this model: --participants"),
+        ("check 2pc --timeouts 1", "use --premature 1"),
+        ("check 2pc --early-timeouts 1", "Did you mean '--premature'?"),
+        ("check 2pc --diagram run.html", "--report run.html"),
+    ],
+)
+def test_a_natural_guess_gets_a_hint(everyway, typed, hint):
+    complaint = everyway.complaint(*typed.split())
+    assert hint in complaint
+    assert "--inquiries" not in complaint  # deprecated

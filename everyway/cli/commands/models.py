@@ -17,9 +17,14 @@ from everyway.language import UsageError, did_you_mean
 from everyway.support.naming import enumerated
 
 
-@command("list", examples=["everyway list"])
-def list_models() -> None:
+@command("list", more_words=True, examples=["everyway list"])
+def list_models(*, context: typer.Context) -> None:
     """List the library's models."""
+    if context.args:
+        raise UsageError(
+            f"unexpected '{context.args[0]}': `everyway list` prints all models and invariant modules. "
+            "For the promises and variants of one model, use `everyway show MODEL`."
+        )
     print_list(console())
 
 
