@@ -18,6 +18,7 @@ from everyway.support.errors import ModelError, UsageError, did_you_mean
 from everyway.support.naming import order_key
 
 from .behaviour import check_hashable
+from .function_fields import with_interned_functions
 
 E = TypeVar("E", bound=Enum)
 
@@ -86,7 +87,7 @@ def _name_nodes(protocol: Protocol, start: Mapping[NodeId, Node]) -> dict[NodeId
                 f"{place}: {type(node).__name__} declares a field 'id', but self.id is the node's name, '{name}'. "
                 f"Rename the field."
             )
-        named[name] = with_fields(node, {"id": name})
+        named[name] = with_fields(with_interned_functions(node), {"id": name})
         check_hashable(named[name], lambda: place)  # noqa: B023  called at once
     return named
 
@@ -123,7 +124,7 @@ def read_observers(protocol: Protocol) -> Mapping[str, Observer]:
             raise ModelError(f"{place}: '{name}' is a {type(observer).__name__}, not an Observer.{hint}")
         check_declared(observer)
         check_hashable(observer, lambda: f"{place}: '{name}'")  # noqa: B023  called at once
-    return observers
+    return {name: with_interned_functions(observer) for name, observer in observers.items()}
 
 
 def read_interchangeable(protocol: Protocol, names: Sequence[NodeId]) -> tuple[tuple[NodeId, ...], ...]:
