@@ -5,14 +5,14 @@ You write a function that returns the operations that a step invokes and complet
     def calls(event):
         if event.action.handler == "ask":
             yield Invoked(Call(event.node, "read"))
-        elif isinstance(event.message, Answer) and event.after.state is not event.before.state:
+        elif event.action.handler == "accept_answer":
             yield Returned(event.node, event.message.value)
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Iterator
-from functools import lru_cache
+from functools import lru_cache, reduce
 from itertools import count
 from typing import Any
 
@@ -28,6 +28,7 @@ from everyway.support.naming import shown
 from .checker import Judgement, sequentially_consistent
 from .history import Call, Gone, Happening, History, Invoked, Operation, Returned
 from .objects import SequentialObject, normalize_for
+from .sessions import WRITES
 from .vacuity import history_probes, replica_probe
 
 Calls = Callable[[Event], Iterable[Happening]]
@@ -58,7 +59,7 @@ class Linearizability(Observer):
     def observe(self, event: Event) -> Linearizability:
         """Return the observer's state after a step."""
         seen = self
-        for happening in self.calls(event):
+        for happening in _happenings(self.calls, event):
             seen = seen.after(happening)
         return seen
 
@@ -84,7 +85,10 @@ class Linearizability(Observer):
     def _returned(self, client: str, result: Any) -> Linearizability:
         call = self._call_of(client)
         if call is None:
-            raise ModelError(f"client {client} got the result {shown(result)}, but has no operation pending.")
+            raise ModelError(
+                f"client {client} got the result {shown(result)}, but has no operation pending.\n"
+                f"Yield Returned only where the client accepts an answer, not for a late or repeated one."
+            )
         entry = (client, normalize_for(self.kind, Operation(call, result)).result)
         explained = frozenset(
             (state, taken - {entry}) for state, taken in self._until(client) if entry in taken
@@ -171,20 +175,61 @@ class Recording(Observer):
     calls: Calls = field(eq=False, repr=False)
     happened: tuple[Happening, ...] = ()
     keeps_time: bool = True
-    """Whether to keep the order between clients; without it there are far fewer histories."""
+    """Whether to keep the order between clients. Without it there are far fewer histories; they show only which of two
+    writes of a key ended before the other began, as the session guarantees need."""
 
     def observe(self, event: Event) -> Recording:
         """Return the history after a step."""
-        more = tuple(self.calls(event))
+        more = tuple(_happenings(self.calls, event))
         if not more:
             return self
-        happened = self.happened + more
-        return evolve(self, happened=happened if self.keeps_time else tuple(sorted(happened, key=_client_of)))
+        happened = self.happened + more if self.keeps_time else reduce(_insert, more, self.happened)
+        return evolve(self, happened=happened)
 
     @property
     def history(self) -> History:
         """The history so far."""
         return History.of(self.happened)
+
+
+def _happenings(calls: Calls, event: Event) -> Iterator[Happening]:
+    """Yield what a step adds to the history. An answer that the network loses or copies has reached no client."""
+    for happening in calls(event):
+        if not (isinstance(happening, Returned) and happening.client is None and event.node is None):
+            yield happening
+
+
+def _insert(happened: tuple[Happening, ...], new: Happening) -> tuple[Happening, ...]:
+    """Add to a history that is sorted by client, as far as program order and the order of the writes allow.
+
+    Histories that agree on these orders get the same form: the lexicographically least one.
+    """
+    *calls, new_call = _calls_of((*happened, new))
+    client, position = _client_of(new), 0
+    for index, (old, old_call) in enumerate(zip(happened, calls, strict=True)):
+        orders_writes = type(old) is not type(new) and _write_the_same_key(old_call, new_call)
+        if orders_writes or _client_of(old) == client:
+            position = index + 1
+    while position < len(happened) and _client_of(happened[position]) < client:
+        position += 1
+    return (*happened[:position], new, *happened[position:])
+
+
+def _calls_of(happened: Iterable[Happening]) -> Iterator[Call | None]:
+    """Yield the call that each happening begins or ends."""
+    pending: dict[str, Call] = {}
+    for happening in happened:
+        if isinstance(happening, Invoked):
+            pending[happening.call.client] = happening.call
+            yield happening.call
+        else:
+            yield pending.pop(happening.client, None)
+
+
+def _write_the_same_key(call: Call | None, other: Call | None) -> bool:
+    if call is None or other is None:
+        return False
+    return call.name in WRITES and other.name in WRITES and call.key == other.key
 
 
 def _client_of(happening: Happening) -> str:

@@ -23,7 +23,7 @@ from .history import History, Operation
 
 Order = Mapping[Hashable, Sequence[Any]]
 """The values written to each key, oldest first."""
-_READS, _WRITES = ("read", "get"), ("write", "put")
+READS, WRITES = ("read", "get"), ("write", "put")
 
 
 class _Versions:
@@ -34,9 +34,9 @@ class _Versions:
         self._age: dict[tuple[Hashable, Any], int] = {}
         writes: dict[Hashable, list[Operation]] = {}
         for one in history:
-            if one.call.name in _WRITES:
+            if one.call.name in WRITES:
                 writes.setdefault(one.call.key, []).append(one)
-            elif one.call.name not in _READS:
+            elif one.call.name not in READS:
                 raise UsageError(f"session guarantees apply only to reads and writes, not {one}.")
         for key, own in writes.items():
             values = self._ordered(key, own) if order is None else list(order.get(key, ()))
@@ -64,7 +64,7 @@ class _Versions:
         return values
 
     def version(self, one: Operation) -> int:
-        value = one.call.argument if one.call.name in _WRITES else one.result
+        value = one.call.argument if one.call.name in WRITES else one.result
         return self._age.get((one.call.key, value), 0)
 
     def invented_reads(self) -> Iterator[tuple[Operation, Any]]:
@@ -72,7 +72,7 @@ class _Versions:
         initial: dict[Hashable, Any] = {}
         for read in self.history:
             key = read.call.key
-            if read.call.name not in _READS or not read.is_complete:
+            if read.call.name not in READS or not read.is_complete:
                 continue
             if self.version(read) or read.result in self._order.get(key, ()):
                 continue
@@ -83,7 +83,7 @@ class _Versions:
     def pairs(self, earlier: Sequence[str], later: Sequence[str]) -> Iterator[tuple[Operation, Operation]]:
         """Yield pairs of operations of these kinds in program order."""
         for own in self.history.by_client().values():
-            done = [one for one in own if one.is_complete or one.call.name in _WRITES]
+            done = [one for one in own if one.is_complete or one.call.name in WRITES]
             for k, second in enumerate(done):
                 if second.call.name in later:
                     for first in done[:k]:
@@ -103,12 +103,12 @@ def _check_order(versions: _Versions, earlier: Sequence[str], later: Sequence[st
 
 def read_your_writes(history: History, order: Order | None = None, *, initial: Any = ...) -> Judgement:
     """Decide whether no client reads a value older than one it wrote before."""
-    return _check_order(_Versions(history, order, initial), _WRITES, _READS)
+    return _check_order(_Versions(history, order, initial), WRITES, READS)
 
 
 def monotonic_reads(history: History, order: Order | None = None, *, initial: Any = ...) -> Judgement:
     """Decide whether no client reads a value older than one it read before."""
-    return _check_order(_Versions(history, order, initial), _READS, _READS)
+    return _check_order(_Versions(history, order, initial), READS, READS)
 
 
 def monotonic_writes(history: History, order: Order | None = None, *, initial: Any = ...) -> Judgement:
@@ -117,8 +117,8 @@ def monotonic_writes(history: History, order: Order | None = None, *, initial: A
     Across keys: a client that has read the later write must not afterwards read a value older than the earlier one.
     """
     versions = _Versions(history, order, initial)
-    judgement = _check_order(versions, _WRITES, _WRITES)
-    return judgement if not judgement else _seen_in_order(versions, _WRITES)
+    judgement = _check_order(versions, WRITES, WRITES)
+    return judgement if not judgement else _seen_in_order(versions, WRITES)
 
 
 def writes_follow_reads(history: History, order: Order | None = None, *, initial: Any = ...) -> Judgement:
@@ -127,15 +127,15 @@ def writes_follow_reads(history: History, order: Order | None = None, *, initial
     Across keys: a client that has read the write must not afterwards read a value older than those its writer had read.
     """
     versions = _Versions(history, order, initial)
-    judgement = _check_order(versions, _READS, _WRITES)
-    return judgement if not judgement else _seen_in_order(versions, _READS)
+    judgement = _check_order(versions, READS, WRITES)
+    return judgement if not judgement else _seen_in_order(versions, READS)
 
 
 def _seen_in_order(versions: _Versions, earlier: Sequence[str]) -> Judgement:
-    for cause, write in versions.pairs(earlier, _WRITES):
+    for cause, write in versions.pairs(earlier, WRITES):
         if cause.call.key == write.call.key:
             continue
-        for seen, later in versions.pairs(_READS, _READS):
+        for seen, later in versions.pairs(READS, READS):
             saw_it = seen.call.key == write.call.key and versions.version(seen) == versions.version(write)
             if (
                 saw_it
