@@ -1,49 +1,58 @@
-"""Probes for the attributes that an invariant module reads: one that is misspelt, or never set."""
+"""Probes for the attributes that an invariant module reads: one that is never set, or an output that never changes."""
 
 from __future__ import annotations
 
-from difflib import get_close_matches
 from functools import cache
 
 from attrs import evolve
 
 from everyway.inspection.places import definition_place
+from everyway.invariants.machinery.attribute_fields import is_constant
 from everyway.invariants.machinery.needs import Attribute, Need, Probe, has_attribute, vacuous_if
-from everyway.invariants.machinery.property import always, never
+from everyway.invariants.machinery.property import every_step, never
+from everyway.language.action import Action
+from everyway.language.node import Node
 from everyway.language.transition_system import TransitionSystem, initial_nodes
 from everyway.language.world import World
-
-MIN_SIMILARITY = 0.88
-"""Of a misspelt name to the right one, by ``difflib``: about one wrong letter in nine."""
 
 
 def probes_for(need: Need, system: TransitionSystem) -> list[Probe]:
     """Return the probes for one thing that a promise needs of a model."""
     if not isinstance(need, Attribute):
         return [need] if isinstance(need, Probe) else []
-    places = dict.fromkeys(map(definition_place, need.getters(initial_nodes(system).values())))
-    return [_misspelt(need.name), _never_set(evolve(need, beside=None), "; ".join(places))]
+    attribute = evolve(need, beside=None)
+    nodes = [node for node in initial_nodes(system).values() if has_attribute(node, attribute.name)]
+    probes = [_never_set(attribute, _places(attribute, nodes))]
+    for kind in dict.fromkeys(map(type, nodes)):
+        members = [node for node in nodes if type(node) is kind]
+        if attribute.is_output and not _is_meant_to_stay(attribute, members):
+            probes.append(_never_changes(attribute, kind, _places(attribute, members)))
+    return probes
+
+
+def _places(attribute: Attribute, nodes: list[Node]) -> str:
+    return "; ".join(dict.fromkeys(map(definition_place, attribute.getters(nodes))))
+
+
+def _is_meant_to_stay(attribute: Attribute, nodes: list[Node]) -> bool:
+    if any(attribute.of(node) in attribute.may_stay for node in nodes):
+        return True
+    return all(is_constant(node, attribute.name) for node in nodes)
 
 
 @cache
-def _misspelt(name: str) -> Probe:
-    """Return the probe that a node is ignored although it has an attribute of nearly this name."""
+def _never_changes(attribute: Attribute, kind: type[Node], places: str) -> Probe:
+    """Return the probe that no step changes an attribute on the nodes of a class."""
 
-    def is_spelt_right(world: World) -> bool | str:
-        for node in world:
-            if has_attribute(node, name):
-                continue
-            # A longer form, such as a coordinator's `votes` beside `vote`, is usually another thing.
-            others = [other for other in dir(node) if name not in other]
-            for near in get_close_matches(name, others, 1, MIN_SIMILARITY):
-                return f"{node.id} is ignored, because it has `{near}` instead of `{name}`"
-        return True
+    def is_unchanged(before: World, action: Action, after: World) -> bool:
+        if action.node is None or type(before[action.node]) is not kind:
+            return True
+        return bool(attribute.of(before[action.node]) == attribute.of(after[action.node]))
 
-    return Probe(
-        always(is_spelt_right),
-        is_vacuous_if_holds=False,
-        applies_to=lambda start: is_spelt_right(start) is not True,
-    )
+    claim = f"{kind.__name__}.{attribute.name} never changes"
+    if places:
+        claim += f" ({places})"
+    return vacuous_if(every_step(is_unchanged, name=f"{claim}; it should be {attribute.values}"))
 
 
 @cache

@@ -12,10 +12,12 @@ from everyway.inspection.places import definition_place, origin
 from everyway.language.node import Node, is_managed_field
 from everyway.language.observer import Observer
 from everyway.language.system import System
-from everyway.language.transition_system import TransitionSystem
+from everyway.language.transition_system import TransitionSystem, initial_nodes
 from everyway.support.errors import ModelError
+from everyway.support.naming import enumerated
 
-from .needs import Attribute, Observed, has_attribute, needs_of
+from .attribute_fields import may_be_volatile
+from .needs import Attribute, Observed, ScopeNote, has_attribute, needs_of
 from .property import Property
 
 S = TypeVar("S", bound=TransitionSystem)
@@ -39,6 +41,20 @@ def connect(system: S, promises: Iterable[Property]) -> S | System:
     return _with_observers(
         system, {need: name for need, name in readers.items() if isinstance(need, Observed)}
     )
+
+
+def describe_connection(system: TransitionSystem, promises: Iterable[Property]) -> list[str]:
+    """Return the lines of a report's scope that say which nodes, and what else, the promises leave out."""
+    nodes = initial_nodes(system).values()
+    lines = []
+    for promise in promises:
+        for need in needs_of(promise):
+            if isinstance(need, ScopeNote):
+                lines.append(need.describe(nodes))
+            elif isinstance(need, Attribute) and need.others_are:
+                others = [node.id for node in nodes if not has_attribute(node, need.name)]
+                lines.append(f"{need.others_are} (no `{need.name}`): {enumerated(others)}" if others else "")
+    return [line for line in dict.fromkeys(lines) if line]
 
 
 def _require_attributes(system: System, readers: dict[Attribute, str]) -> None:
@@ -81,7 +97,7 @@ def _describe_fields(kind: type[Node]) -> str:
 def _require_readable(attribute: Attribute, node: Node, promise: str) -> None:
     member = getattr(type(node), attribute.name, None)
     place = f"'{promise}' cannot read {type(node).__name__}.{attribute.name}"
-    if inspect.isfunction(member):
+    if inspect.isfunction(member) and attribute.library_property(node) is None:
         raise ModelError(
             f"{place}, which is a method ({definition_place(member)}). Decorate it with @property."
         )
@@ -98,10 +114,18 @@ def _require_readable(attribute: Attribute, node: Node, promise: str) -> None:
         ) from error
 
 
+def _can_lose(system: System, attribute: Attribute) -> bool:
+    """The budgets do not count, so that all checks and proofs of a model have the same observers."""
+    name = attribute.name
+    return any(has_attribute(node, name) and may_be_volatile(node, name) for node in system.start.values())
+
+
 def _with_observers(system: System, readers: dict[Observed, str]) -> System:
     added: dict[str, Observer] = dict(system.added_observers)
     own = set(system.roster.observers).difference(added)
     for observed, promise in readers.items():
+        if observed.if_volatile is not None and not _can_lose(system, observed.if_volatile):
+            continue
         if observed.name in own or added.setdefault(observed.name, observed.observer) != observed.observer:
             raise ModelError(
                 f"'{promise}' brings the observer '{observed.name}', but there is another of that name. Rename one."

@@ -8,16 +8,18 @@ runs the probes. The prover interprets the methods of ``Attribute``, so they kee
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator
+from types import MethodType
 from typing import Any, TypeVar
 
-from attrs import frozen
+from attrs import field, frozen
 
 from everyway.language.node import Node
-from everyway.language.observer import Observer
+from everyway.language.observer import Event, Observer
 from everyway.language.world import World
 from everyway.support.errors import ModelError
 
 from .property import Predicate, Property, PropertyKind, never
+from .state_constraint import stated_premise, without_boundary
 
 P = TypeVar("P", bound=Predicate)
 
@@ -38,6 +40,12 @@ class Attribute:
     """The types of the allowed values; by default any value is allowed."""
     beside: Attribute | None = None
     """Every node that has this other attribute must have this one too."""
+    is_output: bool = field(default=False, kw_only=True)
+    """Whether the protocol computes it, so that a class on which it never changes gets a notice."""
+    may_stay: tuple[Any, ...] = field(default=(), kw_only=True)
+    """The initial values that an output may keep without that notice, as a fixed primary keeps ``is_leader``."""
+    others_are: str = field(default="ignored", kw_only=True)
+    """How a report's scope describes the nodes without the attribute; if empty, it does not list them."""
 
     def nodes(self, world: World) -> list[Any]:
         """Return the nodes that have the attribute, including crashed ones."""
@@ -46,9 +54,30 @@ class Attribute:
     def of(self, node: Node) -> Any:
         """Return a node's value. Raises ``ModelError`` if it has another type."""
         value = getattr(node, self.name)
-        if self.types and not isinstance(value, self.types):
-            raise ModelError(f"{node.id}.{self.name} is {value!r}, but it must be {self.values}.")
-        return value
+        is_allowed = isinstance(value, self.types) if self.types else not isinstance(value, MethodType)
+        if is_allowed:
+            return value
+        if (inherited := self.library_property(node)) is not None:
+            return inherited.__get__(node)
+        raise ModelError(f"{node.id}.{self.name} is {value!r}, but it must be {self.values}.")
+
+    def library_property(self, node: Node) -> property | None:
+        """Return the property of this name that a node inherits from the library, if any.
+
+        A subclass may be older than that property, and use its name for a helper of its own.
+        """
+        for base in type(node).__mro__[1:]:
+            member = vars(base).get(self.name)
+            if isinstance(member, property) and base.__module__.startswith("everyway.models."):
+                return member
+        return None
+
+    def lost_in(self, event: Event) -> Iterator[tuple[str, Any]]:
+        """Yield the acting node's name with its value, if the step replaces a value other than None."""
+        if event.before is not None and event.after is not None and has_attribute(event.before, self.name):
+            value = self.of(event.before)
+            if value is not None and value != self.of(event.after):
+                yield event.before.id, value
 
     def getters(self, nodes: Iterable[Node]) -> list[Callable[..., Any]]:
         """Return the functions that compute the attribute, for those nodes in which it is a property."""
@@ -62,6 +91,12 @@ class Observed:
 
     name: str
     observer: Observer
+    if_volatile: Attribute | None = field(default=None, kw_only=True)
+    """If given, the observer is added only to a model in which a crash can reset this attribute."""
+
+    def is_in(self, world: World) -> bool:
+        """Return whether the observer was added."""
+        return self.name in world.roster.observers
 
     def of(self, world: World) -> Any:
         """Return the observer's state."""
@@ -85,13 +120,26 @@ def vacuous_if(claim: Property) -> Probe:
     return Probe(claim, is_vacuous_if_holds=True)
 
 
+def relies_on(premise: Property, applies_to: Callable[[Any], bool] = lambda start: True) -> Probe:
+    """Return the probe for a promise that may miss a violation unless ``premise`` holds."""
+    return Probe(premise, is_vacuous_if_holds=False, applies_to=applies_to)
+
+
 def two_nodes_with(attribute: Attribute) -> Probe:
     """Return the probe for a promise that compares nodes, and so says nothing about a single one."""
     absence = f"only one node has `{attribute.name}`, so there is nothing to compare"
     return vacuous_if(never(lambda world: len(attribute.nodes(world)) > 1, name=absence))
 
 
-Need = Attribute | Observed | Probe
+@frozen
+class ScopeNote:
+    """A line for the scope of a report, which says what a promise leaves out."""
+
+    describe: Callable[[Collection[Node]], str]
+    """Returns the line, or "", given the initial nodes."""
+
+
+Need = Attribute | Observed | Probe | ScopeNote
 
 
 def needs(*needed: Need) -> Callable[[P], P]:
@@ -118,8 +166,8 @@ def needs(*needed: Need) -> Callable[[P], P]:
 
 def needs_of(promise: Property) -> Iterator[Need]:
     """Yield what the predicates of a promise have declared."""
-    atoms = promise.formula.atoms() if promise.kind is PropertyKind.TEMPORAL else [promise]
-    for part in (*(atom.predicate for atom in atoms), promise.when, promise.refines):
+    atoms = promise.formula.atoms() if promise.kind is PropertyKind.TEMPORAL else [without_boundary(promise)]
+    for part in (*(atom.predicate for atom in atoms), stated_premise(promise), promise.refines):
         yield from getattr(part, "_needs", ())
 
 

@@ -110,6 +110,19 @@ class Release(Formula):
         return self.left, self.right
 
 
+@frozen
+class OverNodes(Formula):
+    """A quantifier over the nodes that have an attribute. No engine sees it; see ``each_node.py``."""
+
+    attribute: str
+    body: Formula
+    is_universal: bool = True
+
+    def parts(self) -> Sequence[Formula]:
+        """Return the body."""
+        return (self.body,)
+
+
 TRUE, FALSE = Constant(True), Constant(False)
 
 
@@ -138,6 +151,8 @@ def negated(formula: Formula) -> Formula:
             return Release(negated(left), negated(right))
         case Release(left, right):
             return Until(negated(left), negated(right))
+        case OverNodes(attribute, body, is_universal):
+            return OverNodes(attribute, negated(body), not is_universal)
     raise TypeError(f"no formula: {formula!r}")
 
 
