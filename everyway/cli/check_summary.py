@@ -13,8 +13,7 @@ from everyway.api.report import Report, is_safety
 from everyway.explorer import Outcome, Verdict
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.copies import needs_copies
-from everyway.explorer.liveness.boundary import GOAL_UNMET
-from everyway.explorer.mistakes.vacuity import Unused
+from everyway.explorer.mistakes.vacuity import Unused, established
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import System
 from everyway.reports.check_json import as_json
@@ -115,8 +114,16 @@ def _runs(report: Report, *, is_verbose: bool) -> Iterator[ShownRun]:
         if trace.is_violation:
             explanation = report.explanation(verdict, trace) if is_verbose else explain_variant(report.check)
         yield ShownRun(verdict, trace, explanation)
-    if report.is_complete and not _failures(report):
-        yield from itertools.islice(_undecided_goals(report), None if is_verbose else 1)
+    if not _failures(report):
+        goals = _undecided_goals(report) if report.is_complete else ()
+        undecided = itertools.chain(_unconfirmed_runs(report), goals)
+        yield from itertools.islice(undecided, None if is_verbose else 1)
+
+
+def _unconfirmed_runs(report: Report) -> Iterator[ShownRun]:
+    for verdict in report.verdicts:
+        if (trace := report.unconfirmed_trace(verdict)) is not None:
+            yield ShownRun(verdict, trace, None)
 
 
 def _undecided_goals(report: Report) -> Iterator[ShownRun]:
@@ -159,7 +166,7 @@ def _other_runs(report: Report) -> list[str]:
 def _result(report: Report, verdict: Verdict, out: Console, *, is_verbose: bool) -> ResultLine:
     text = describe_verdict(report, verdict).removeprefix("possible: ")
     if verdict.outcome is Outcome.HOLDS and verdict.path is None and not is_verbose:
-        text = GOAL_UNMET if verdict.why == GOAL_UNMET else ""
+        text = verdict.why if verdict.rests_on_boundary else ""
     elif verdict.outcome is Outcome.UNKNOWN and verdict.why == report.stopped:
         text = _established(report, verdict)
     return ResultLine(MARKS[verdict.outcome], STYLES[verdict.outcome], claim_of(verdict.property), text)
@@ -182,20 +189,15 @@ def _coverage(report: Report, *, is_verbose: bool) -> Sections:
 
 
 def _findings(report: Report, runs: Sequence[ShownRun]) -> Sections:
-    is_final = report.is_complete or report.stopped_by == StopReason.AUDIT
-    is_news = (
-        is_final
-        or report.stopped_by == StopReason.WALKS
-        or report.statistics.states >= MIN_STATES_FOR_NOTICES
-    )
-    notices = [finding.text for finding in report.notices]
-    if report.is_complete:
-        shown = {(condition.file, condition.line) for run in runs for condition in run.trace.deciding}
-        notices = describe_notices(report.check, report.notices, shown)
+    certain = established(report.notices, is_complete=report.is_complete)
+    provisional = [notice.text for notice in report.notices if notice not in certain]
+    is_news = report.stopped_by == StopReason.WALKS or report.statistics.states >= MIN_STATES_FOR_NOTICES
+    shown = {(condition.file, condition.line) for run in runs for condition in run.trace.deciding}
     return {
         "never ran": describe_unreached(report),
         "assumes": other_assumptions(report.assumptions),
-        "notice" if is_final else "so far": notices if is_news else [],
+        "notice": describe_notices(report.check, certain, shown),
+        "so far": provisional if is_news else [],
     }
 
 

@@ -104,6 +104,7 @@ def as_json(report: Report) -> dict[str, Any]:
 
 def _verdict(report: Report, verdict: Verdict) -> dict[str, Any]:
     trace = report.trace(verdict) if verdict.path is not None else None
+    unconfirmed = report.unconfirmed_trace(verdict)
     return {
         "property": verdict.property.name,
         "kind": verdict.property.kind.value,
@@ -115,6 +116,7 @@ def _verdict(report: Report, verdict: Verdict) -> dict[str, Any]:
         "why": verdict.why or None,
         "loop": verdict.loop,
         "trace": trace_as_json(trace) if trace else None,
+        "unconfirmed_run": trace_as_json(unconfirmed) if unconfirmed else None,
         "closest_run": trace_as_json(report.trace(verdict)) if verdict.has_run and not trace else None,
         "explanation": _explanation(report, verdict, trace) if trace and trace.is_violation else None,
     }
