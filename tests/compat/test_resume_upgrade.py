@@ -11,7 +11,7 @@ import pytest
 from everyway import Limits, Outcome, check, climb
 from everyway.automatic.frontier import climb as climbing
 from everyway.automatic.frontier.axes import axes_of
-from everyway.automatic.frontier.journal import Journal
+from everyway.automatic.frontier.journal import Journal, check_to_resume
 from everyway.cli.target import find_target
 from everyway.explorer import Check
 from everyway.explorer.provenance import provenance
@@ -49,6 +49,12 @@ def run(everyway, *words, states=10_000):
     return json.loads(done.stdout)
 
 
+def run_as_released(everyway, words):
+    """Up to 0.7, the late timeouts of the commit protocols were staggered."""
+    timeouts = ["--timeouts", "staggered"] if words.startswith(("2pc", "3pc")) else []
+    return run(everyway, "check", *words.split(), *timeouts)
+
+
 @pytest.mark.parametrize(
     ("name", "model", "words", "states"),
     [
@@ -65,7 +71,7 @@ def test_a_checkpoint_of_ed677c3_continues_where_it_stopped(everyway, stored, na
     assert states // 2 < run(everyway, "resume", folder, *model, states=1)["statistics"]["states"] <= states
     report = run(everyway, "resume", folder, *model)
     assert report["statistics"]["checkpoint_error"] is None
-    assert result(report) == result(run(everyway, "check", *words.split()))
+    assert result(report) == result(run_as_released(everyway, words))
 
 
 @pytest.mark.parametrize(
@@ -81,7 +87,7 @@ def test_a_checkpoint_of_ed677c3_continues_where_it_stopped(everyway, stored, na
 def test_a_checkpoint_of_29bda4e_continues(everyway, stored, name, model, words):
     report = run(everyway, "resume", stored(f"29bda4e/{name}"), *model)
     assert report["statistics"]["checkpoint_error"] is None
-    assert result(report) == result(run(everyway, "check", *words.split()))
+    assert result(report) == result(run_as_released(everyway, words))
 
 
 @pytest.mark.parametrize(
@@ -99,7 +105,7 @@ def test_a_checkpoint_of_29bda4e_continues(everyway, stored, name, model, words)
 def test_a_checkpoint_of_a_later_release_continues(everyway, stored, release, name, model, words):
     report = run(everyway, "resume", stored(f"{release}/{name}"), *model)
     assert report["statistics"]["checkpoint_error"] is None
-    assert result(report) == result(run(everyway, "check", *words.split()))
+    assert result(report) == result(run_as_released(everyway, words))
 
 
 @pytest.mark.slow
@@ -133,7 +139,10 @@ def test_an_outdated_checkpoint_is_kept_and_its_check_starts_again(
 )
 def test_the_api_ends_with_the_verdicts_that_the_release_reported(stored, release):
     released = json.loads((STORED / release / "2pc.json").read_text(encoding="utf-8"))
-    report = check(TwoPhaseCommit(), crashes=1, checkpoints=stored(f"{release}/2pc"), resumes=True)
+    timeouts = "staggered" if release == "0c5600c" else None  # its search starts again
+    report = check(
+        TwoPhaseCommit(), crashes=1, timeouts=timeouts, checkpoints=stored(f"{release}/2pc"), resumes=True
+    )
     assert (report.statistics.states, report.statistics.transitions) == result(released)[:2]
     assert set(result(released)[2]) <= {(one.property.name, one.outcome.value) for one in report.verdicts}
     assert ("runs from the start" in report.statistics.checkpoint_error) == (release == "0c5600c")
@@ -169,7 +178,7 @@ def stored_keys(folder):
 def recalled(folder, asked):
     """Return the keys of the stored results that an automatic search would reuse, and its restart message."""
     keys = stored_keys(folder)
-    with closing(Journal(folder, asked, resumes=True)) as journal:
+    with closing(Journal(folder, check_to_resume(asked, folder), resumes=True)) as journal:
         return [key for key in keys if journal.recall(key)], journal.problem
 
 
@@ -215,6 +224,33 @@ def test_a_journal_with_merged_copies_starts_again(stored):
     used, problem = recalled(stored("bf8e7b3/bully-climb"), Check.of(find_target("bully")))
     assert used == []
     assert "merged equal messages in flight" in problem
+
+
+def test_a_checkpoint_keeps_its_staggered_timeouts_however_often_it_continues(everyway, stored, caplog):
+    folder, words = stored("ee5b30e/timers"), "3pc --losses 2 -p agreement"
+    run(everyway, "resume", folder, states=300)
+    report = run(everyway, "resume", folder)
+    assert report["statistics"]["checkpoint_error"] is None
+    assert result(report) == result(run_as_released(everyway, words))
+    assert "continues with staggered timeouts" in caplog.text
+    assert everyway("check", *words.split()).exit_code == 1
+
+
+@pytest.mark.slow
+def test_a_journal_keeps_its_staggered_timeouts(stored):
+    folder = stored("ee5b30e/2pc-climb")
+    options = {"deadlock": False, "workers": 1, "checkpoints": folder, "resumes": True}
+    found = climb(TwoPhaseCommit, "agreement", on_progress=climbing.stop_after(1, 10**9), **options)
+    assert found.check.system.timeouts.value == "staggered"
+    assert not (folder / "restarted").exists()
+
+
+@pytest.mark.slow
+def test_a_journal_of_raft_keeps_its_results(stored):
+    folder = stored("bf8e7b3/raft-climb")
+    keys = stored_keys(folder)
+    _, problem = recalled(folder, Check.of(find_target("raft")))
+    assert (len(stored_keys(folder)), problem) == (len(keys), "")  # the keys have moved to the present axes
 
 
 # Future upgrades.
