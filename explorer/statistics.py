@@ -96,6 +96,8 @@ class Statistics:
     """Describes what was tested on only a sample of the node permutations; empty if all were tested."""
     checkpoint_error: str = field(default="", eq=False)
     """Why checkpoints failed; empty if they did not."""
+    is_saved: bool = field(default=False, eq=False, kw_only=True)
+    """Whether the search has checkpoints, and the latest one could be written."""
     asymmetry: str = field(default="", eq=False)
     """Why symmetry reduction was not used although the protocol declares interchangeable nodes."""
     pruned: int = field(default=0, eq=False)

@@ -91,6 +91,7 @@ class TableEngine(SearchEngine["TableSearch"]):
                 continue
             search.statistics.sample = search.symmetry.sample if search.symmetry is not None else ""
             search.statistics.checkpoint_error = keeper.problem if keeper is not None else ""
+            search.statistics.is_saved = keeper is not None and not keeper.has_failed
             return search
 
     def _set_up_symmetry(self, check: Check, construct: Callable[[], TableSearch]) -> TableSearch:
