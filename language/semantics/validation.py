@@ -34,7 +34,7 @@ def check_budgets(system: Configuration) -> None:
         )
     if system.faults.premature and not system.timeouts.is_late:
         raise UsageError(
-            f"premature timeouts need timeouts='late'; {system.timeouts.value} timeouts "
+            f"a budget of early timeouts (--premature) needs timeouts='late'; with '{system.timeouts.value}', timeouts "
             f"{'may fire at any time' if system.timeouts is Timeouts.EARLY else 'never fire'}."
         )
     nodes = {*system.roster.names, *system.roles.values()}
