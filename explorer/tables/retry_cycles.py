@@ -159,8 +159,8 @@ class RetryTable:
         cycles = cycle_of[held.at]
         _, examples = np.unique(cycles, return_index=True)
         starving = [cycles[step] for step in examples if self._released(rows[held.at[step]])]
-        self.add(rows[held.at[np.isin(cycles, starving)]])
-        is_large = np.bincount(cycle_of[cycle_of != NONE])[cycles] > MAX_RETRY_CYCLE_WORLDS
-        for move in np.unique(held.moves[is_large]).tolist():
+        is_confirmed = np.isin(cycles, starving)
+        self.add(rows[held.at[is_confirmed]])
+        for move in np.unique(held.moves[~is_confirmed]).tolist():
             if (timer := timer_of(self._model.actions[move])) in self._tables.system.undecided_timers:
                 self.undecided = timer
