@@ -119,7 +119,7 @@ def test_the_report_names_them_also_beside_a_bug():
 def test_a_notice_does_not_deny_the_timeouts_of_an_exempt_node():
     report = check(Payment(ReliableClient), once, premature=1)
     assert [notice.text for notice in report.notices] == [
-        "premature timeouts cannot occur in this model: no node that can fail has a timeout pending while another step "
+        "early timeouts cannot occur in this model: no node that can fail has a timeout pending while another step "
         "is possible"
     ]
 

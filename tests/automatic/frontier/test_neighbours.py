@@ -160,7 +160,7 @@ def test_the_copies_of_a_retry_are_raised(most, copies):
     assert len(trace_of(found.mistakes[0]).steps) == most + 1
     assert as_json(found)["promises"][0]["broken_by"][0]["copies"] == copies
     lines = [text for text, _ in describe_standing(found, found["short"])]
-    assert lines[-1].startswith("with up to 1 copy of a retry, ")
+    assert lines[-1].startswith("with up to 1 copy of a retry in flight, ")
 
 
 @pytest.mark.parametrize(("length", "outcome"), [(3, Outcome.HOLDS), (9, Outcome.UNKNOWN)])

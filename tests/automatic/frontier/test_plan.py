@@ -65,7 +65,7 @@ def test_single_faults_come_first(checked):
     search(TwoPhaseCommit(), "agreement", max_work=0.6)
     assert checked[:7] == [
         "no faults",
-        *("1 loss", "1 duplicate", "1 crash", "1 crash with restart", "1 partition", "1 premature timeout"),
+        *("1 loss", "1 duplicate", "1 crash", "1 crash with restart", "1 partition", "1 early timeout"),
     ]
     assert checked[7:9] == ["2 losses", "1 loss + 1 duplicate"]
 

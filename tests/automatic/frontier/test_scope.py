@@ -103,7 +103,7 @@ def test_every_output_names_the_exempt_node(capsys):
 
 def test_a_promise_with_undecided_faults_is_marked_and_fails_a_strict_search(capsys):
     found = search(Upload(), max_work=1e-9)
-    limited = "only without losses, duplicates, crashes, partitions and premature timeouts"
+    limited = "only without losses, duplicates, crashes, partitions and early timeouts"
     assert (exit_code(found), describe_outcome(found)) == (
         0,
         f"no bug found within the covered bounds; bounded is known to hold {limited}",
