@@ -131,7 +131,7 @@ class Coordinator(Node):
             if answered < self.participants:
                 return self.become(answered=answered)
             ready = self.become(phase=Phase.PRECOMMITTED, answered=frozenset())
-            return ready.send(self.participants, PreCommit()).named("precommit")
+            return ready.send(self.participants, PreCommit()).named("precommit").because("all voted yes")
 
     @on(No)
     def give_up(self) -> Steps:

@@ -10,7 +10,7 @@ from typing import Literal
 from everyway.support.printable import printable, with_ordered_arrows
 
 from .metrics import pinned_width, text_width
-from .theme import Theme, ThemeName, style_sheet
+from .theme import AUTO_CLASS, Theme, ThemeName, style_sheet
 
 PAD = 24.0
 """The margin around a picture, in pixels."""
@@ -152,17 +152,19 @@ class Canvas:
         self, title: str, sentence: str, summary: str, width: float, height: float, theme: ThemeName
     ) -> str:
         """Return the SVG document. ``title``, ``sentence`` and ``summary`` are for screen readers."""
-        sheet = f"<style>{style_sheet()}</style>" if theme == "auto" else ""
+        background = f'<rect width="{width:.0f}" height="{height:.0f}" fill="{self.theme.background}"/>'
+        elements = "\n".join([background, *self.elements])
+        sheet = f"<style>{style_sheet(elements)}</style>" if theme == "auto" else ""
+        scope = f' class="{AUTO_CLASS}"' if theme == "auto" else ""
         return "\n".join(
             [
                 f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width:.0f} {height:.0f}" '
                 f'width="{width:.0f}" height="{height:.0f}" font-family="{FONTS}" role="img" '
-                f'aria-label="{escaped(sentence)}">',
+                f'aria-label="{escaped(sentence)}"{scope}>',
                 f"<title>{escaped(title)}</title>",
                 f"<desc>{escaped(f'{sentence} {summary}')}</desc>",
                 sheet,
-                f'<rect width="{width:.0f}" height="{height:.0f}" fill="{self.theme.background}"/>',
-                *self.elements,
+                elements,
                 "</svg>\n",
             ]
         )

@@ -22,7 +22,7 @@ def to_graphviz(trace: Trace, theme: ThemeName = "light") -> graphviz.Digraph:
     """Return a trace as a graph with fixed node positions."""
     import graphviz
 
-    layout, colours = lay_out(trace, is_folded=False), THEMES["light" if theme == "auto" else theme]
+    layout, colours = lay_out(trace, is_folded=False), THEMES[theme]
     graph = graphviz.Digraph(name="counterexample", engine="neato")
     graph.attr(label=escaped(trace.sentence), labelloc="t", splines="line")
     graph.attr(bgcolor=colours.background, fontcolor=colours.ink, fontname="Helvetica")

@@ -18,12 +18,21 @@ from . import digraph
 from .canvas import PAD, Anchor, Canvas, escaped
 from .frame import Frame
 from .metrics import shorten, text_width, wrapped
-from .role_graph import LINE_HEIGHT, NAME_HEIGHT, NAME_SIZE, TEXT_SIZE, Box, RoleGraph
-from .theme import THEMES, Theme, ThemeName
+from .role_graph import (
+    LINE_HEIGHT,
+    NAME_HEIGHT,
+    NAME_SIZE,
+    TEXT_SIZE,
+    Box,
+    RoleGraph,
+    describe_omitted,
+    lines_of,
+)
+from .theme import THEMES, Theme, ThemeName, in_page_colours
 
 _MAX_ROW_WIDTH, _MAX_CELL_WIDTH = 1300.0, 190.0
 _GAP, _HEADING_HEIGHT, _HEADING_SIZE = 16.0, 56.0, 15.0
-_COLUMNS = ("receives, or does", "changes", "sends")
+_COLUMNS = ("receives, or does", "only if", "changes", "sends")
 
 
 @frozen
@@ -61,10 +70,10 @@ class RoleDiagram:
     def _for_page(self) -> dict[str, Any]:
         """Return what ``page/roles.js`` reads. The pictures use the CSS variables of the page."""
         machines = []
-        for machine, panel in zip(self.machines, self._panels(THEMES["auto"]), strict=True):
+        for machine, panel in zip(self.machines, self._panels(THEMES["light"]), strict=True):
             title = f"The steps of the {machine.role}"
             svg = panel.canvas.page(title, title, "", panel.width, panel.height, "light")
-            machines.append({"nodes": machine.nodes, "svg": svg})
+            machines.append({"nodes": machine.nodes, "svg": in_page_colours(svg)})
         return {"machines": machines, "legend": self.legend, "scope": self.scope}
 
     def _panels(self, colours: Theme) -> list[_Panel]:
@@ -79,6 +88,10 @@ class RoleDiagram:
             sentences.append("A dot marks the start. Steps read “received / sent”.")
         if any(step.source and step.source == step.target for step in steps):
             sentences.append("Those inside a state stay in it.")
+        if any(step.source and step.guard for step in steps):
+            sentences.append("Brackets say when an arrow is taken.")
+        if any(machine.omitted for machine in self.machines):
+            sentences.append("Not drawn: handlers that did nothing in this search.")
         if any(step.needs_fault for step in steps):
             meaning = "needs a fault" if self.is_complete else "seen only after a fault"
             sentences.append(f"Red italics: {meaning}.")
@@ -110,13 +123,21 @@ class _Panel:
             about += f" · field: {', '.join(machine.fields)}"
         heading_width = max(text_width(machine.role, _HEADING_SIZE, bold=True), text_width(about, TEXT_SIZE))
         self.width = max(width, heading_width) + 2 * _GAP
-        self.height = _HEADING_HEIGHT + height + _GAP
+        omitted = (
+            wrapped(describe_omitted(machine), TEXT_SIZE, self.width - 4 * _GAP) if machine.omitted else []
+        )
+        body_end = _HEADING_HEIGHT + height
+        self.height = body_end + LINE_HEIGHT * len(omitted) + _GAP
         self.canvas = Canvas(colours)
         x, y = self.width / 2, self.height / 2
         self.canvas.rounded_box(x, y, x - 1, y - 1, 10, "none", colours.line, 1)
         self.canvas.text(_GAP, 26, machine.role, _HEADING_SIZE, anchor="start", bold=True)
         self.canvas.text(_GAP, 42, about, TEXT_SIZE, colours.soft, "start")
         self.canvas.add(_moved(self._body, x - width / 2, _HEADING_HEIGHT))
+        for number, line in enumerate(omitted, 1):
+            self.canvas.text(
+                _GAP, body_end + 4 + LINE_HEIGHT * number, line, TEXT_SIZE, colours.soft, "start"
+            )
 
     def _paint_machine(self) -> tuple[float, float]:
         """Paint the states and arrows, and return their width and height."""
@@ -157,9 +178,11 @@ class _Panel:
                 )
             top += NAME_HEIGHT + 3
         for step in box.transitions:
-            with self._markable(step, x - half_width, top, 2 * half_width, LINE_HEIGHT):
-                self._write(step, x, top, step.label, "middle")
-            top += LINE_HEIGHT
+            lines = lines_of(step)
+            with self._step_group(step, x - half_width, top, 2 * half_width, LINE_HEIGHT * len(lines)):
+                for line in lines:
+                    self._write(step, x, top, line, "middle")
+                    top += LINE_HEIGHT
 
     def _paint_table(self) -> tuple[float, float]:
         """Paint a row for each transition, and return the width and height of the table."""
@@ -171,12 +194,12 @@ class _Panel:
         rows = [
             [
                 wrapped(", ".join(cell), TEXT_SIZE, _MAX_CELL_WIDTH)
-                for cell in ((step.trigger,), step.changes, step.sent)
+                for cell in ((step.trigger,), (step.guard,), step.changes, step.sent)
             ]
             for step in steps
         ]
         widths = [
-            _GAP + max(text_width(line, TEXT_SIZE) for row in rows for line in (heading, *row[column]))
+            2 * _GAP + max(text_width(line, TEXT_SIZE) for row in rows for line in (heading, *row[column]))
             for column, heading in enumerate(_COLUMNS)
         ]
         *lefts, width = accumulate(widths, initial=0.0)
@@ -186,7 +209,7 @@ class _Panel:
         for step, row in zip(steps, rows, strict=True):
             height = LINE_HEIGHT * max(map(len, row)) + 8
             self._body.line(0, top, width, top, self._colours.line, 1)
-            with self._markable(step, -4, top, width + 4, height):
+            with self._step_group(step, -4, top, width + 4, height):
                 for left, lines in zip(lefts, row, strict=True):
                     for number, line in enumerate(filter(None, lines)):
                         self._write(step, left, top + 4 + LINE_HEIGHT * number, line, "start")
@@ -194,7 +217,7 @@ class _Panel:
         return width, top
 
     @contextmanager
-    def _markable(
+    def _step_group(
         self, step: Transition, left: float, top: float, width: float, height: float
     ) -> Iterator[None]:
         """Group the texts of a step with an invisible background, which the run page can colour."""

@@ -19,7 +19,7 @@ from everyway.counterexamples.roles.machines import RoleMachine, Transition
 from .canvas import size_of
 from .converters import graphviz_svg
 from .digraph import escaped
-from .metrics import text_width
+from .metrics import text_width, wrapped
 from .theme import Theme
 
 if TYPE_CHECKING:
@@ -27,6 +27,18 @@ if TYPE_CHECKING:
 
 NAME_SIZE, TEXT_SIZE, LINE_HEIGHT, NAME_HEIGHT = 13.0, 11.5, 15.0, 28.0
 _START_DIAMETER, _POINTS_PER_INCH = 10.0, 72
+_MAX_GUARD_WIDTH = 165.0
+
+
+def lines_of(transition: Transition) -> list[str]:
+    """Return the text of an arrow: its label, and below that its guard in brackets."""
+    guard = wrapped(f"[{transition.guard}]", TEXT_SIZE, _MAX_GUARD_WIDTH) if transition.guard else []
+    return [transition.label, *guard]
+
+
+def describe_omitted(machine: RoleMachine) -> str:
+    """Return the line that names the handlers without a transition; empty if there are none."""
+    return f"Not drawn: {', '.join(machine.omitted)}" if machine.omitted else ""
 
 
 @frozen
@@ -42,8 +54,9 @@ class Box:
         """The width and the height."""
         if self.kind == "start":
             return _START_DIAMETER, _START_DIAMETER
-        width = max((text_width(transition.label, TEXT_SIZE) for transition in self.transitions), default=0)
-        height = LINE_HEIGHT * len(self.transitions)
+        lines = [line for transition in self.transitions for line in lines_of(transition)]
+        width = max((text_width(line, TEXT_SIZE) for line in lines), default=0)
+        height = LINE_HEIGHT * len(lines)
         if self.kind == "label":
             return width + 4, height + 2
         width = max(width, text_width(self.name, NAME_SIZE, bold=True))
@@ -109,7 +122,7 @@ class RoleGraph:
         """Let Graphviz position empty boxes of the right sizes, and route the links."""
         import graphviz
 
-        graph = graphviz.Digraph(graph_attr={"nodesep": "0.22", "ranksep": "0.3", "pad": "0"})
+        graph = graphviz.Digraph(graph_attr={"nodesep": "0.4", "ranksep": "0.3", "pad": "0"})
         graph.attr("node", shape="box", fixedsize="true", label=" ", fontsize="1", margin="0")
         for index, box in enumerate(self.boxes):
             width, height = (f"{pixels / _POINTS_PER_INCH:.3f}" for pixels in box.size)
@@ -135,7 +148,8 @@ class RoleGraph:
         import graphviz
 
         cluster = graphviz.Digraph(f"cluster_{name}")
-        cluster.attr(label=escaped(self.machine.role), color=colours.line, labelloc="t")
+        title = " · ".join(filter(None, [self.machine.role, describe_omitted(self.machine)]))
+        cluster.attr(label=escaped(title), color=colours.line, labelloc="t")
         styles = {
             "start": {"shape": "point"},
             "state": {"shape": "box", "style": "rounded"},
@@ -155,7 +169,7 @@ class RoleGraph:
         return cluster
 
     def _describe(self, step: Transition) -> str:
-        text = step.label
+        text = f"{step.label} [{step.guard}]" if step.guard else step.label
         if step.changes and not self.machine.fields:
             text += f"; changes {', '.join(step.changes)}"
         return f"{text} (fault)" if step.needs_fault else text

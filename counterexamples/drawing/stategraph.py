@@ -84,7 +84,7 @@ def to_graphviz(graph: StateGraph, theme: ThemeName = "light") -> graphviz.Digra
     """Return a state graph as a ``graphviz.Digraph``, with its run in thick lines."""
     import graphviz
 
-    colours = THEMES["light" if theme == "auto" else theme]
+    colours = THEMES[theme]
     drawing = graphviz.Digraph(name="states")
     drawing.attr(bgcolor=colours.background, nodesep="0.25", ranksep="0.36", pad="0.25")
     if graph.is_sideways:
@@ -166,7 +166,6 @@ def to_dot(graph: StateGraph, theme: ThemeName) -> str:
 
 
 def _graph_svg(graph: StateGraph, theme: ThemeName) -> str:
-    theme = "light" if theme == "auto" else theme  # Graphviz needs literal colours
     svg = graphviz_svg(to_graphviz(graph, theme).source)
     content = svg[svg.index("<g ") : svg.rindex("</svg>")]
     canvas = Canvas(THEMES[theme])

@@ -6,6 +6,7 @@ under deuteranopia and protanopia. Text on them has a contrast ratio of at least
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Literal
 
@@ -116,25 +117,36 @@ def page_colours() -> str:
     return f":root{{{''.join(f'--{name}:light-dark({light[name]},{dark[name]});' for name in light)}}}"
 
 
-def style_sheet() -> str:
-    """Return the CSS that makes the colours of ``AUTO`` follow the reader's preference."""
-    light, dark = (
-        "".join(f"--{name}:{value};" for name, value in variables(theme).items()) for theme in (LIGHT, DARK)
-    )
-    return f"svg{{{light}}}@media(prefers-color-scheme:dark){{svg{{{dark}}}}}"
+_COLOUR_ATTRIBUTE = re.compile(r'\b(fill|stroke)="(#[0-9a-f]{6})"')
+_NAME_OF_LIGHT_COLOUR = {colour: name for name, colour in variables(LIGHT).items()}
+"""The light colours are distinct, so each identifies its purpose."""
+AUTO_CLASS = "everyway-auto"
+"""The class of a picture that follows the reader's preference. In a notebook, other pictures share its style sheet."""
 
 
-AUTO = Theme(
-    **{
-        declared.name: f"var(--{declared.name.replace('_', '-')})"
-        for declared in attrs.fields(Theme)
-        if declared.name != "tones"
-    },
-    tones={
-        tone: Shade(f"var(--{tone}-fill)", f"var(--{tone}-edge)", f"var(--{tone}-ink)")
-        for tone in LIGHT.tones
-    },
-)
-"""Colours as CSS variables; see ``style_sheet``."""
+def style_sheet(elements: str) -> str:
+    """Return the CSS that replaces the light colours of some SVG elements if the reader prefers a dark page.
 
-THEMES: Mapping[str, Theme] = {"light": LIGHT, "dark": DARK, "auto": AUTO}
+    A renderer that is no browser ignores it, and draws the light colours. It would draw a CSS variable black.
+    """
+    dark = variables(DARK)
+    rules = [
+        f'.{AUTO_CLASS} [{attribute}="{colour}"]{{{attribute}:{dark[_NAME_OF_LIGHT_COLOUR[colour]]}}}'
+        for attribute, colour in sorted(set(_COLOUR_ATTRIBUTE.findall(elements)))
+        if colour in _NAME_OF_LIGHT_COLOUR
+    ]
+    return f"@media(prefers-color-scheme:dark){{{''.join(rules)}}}"
+
+
+def in_page_colours(light_svg: str) -> str:
+    """Return a picture for use inside an HTML page, with the variables of ``page_colours`` for its light colours."""
+
+    def as_variable(attribute: re.Match[str]) -> str:
+        name = _NAME_OF_LIGHT_COLOUR.get(attribute[2])
+        return f'{attribute[1]}="var(--{name})"' if name else attribute[0]
+
+    return _COLOUR_ATTRIBUTE.sub(as_variable, light_svg)
+
+
+THEMES: Mapping[str, Theme] = {"light": LIGHT, "dark": DARK, "auto": LIGHT}
+"""The colours in which a picture is painted. One with the theme "auto" also gets the ``style_sheet``."""

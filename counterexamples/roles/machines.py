@@ -7,12 +7,15 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 import attrs
-from attrs import frozen
+from attrs import evolve, frozen
 
-from everyway.language import Action, Kind, Node, System, UsageError, did_you_mean, role_of
+from everyway.counterexamples.conditions.calls import Prober, probing, runs_production_code
+from everyway.language import Action, Kind, Node, System, UsageError, World, did_you_mean, role_of
+from everyway.language.handler import handlers_of
 from everyway.support.naming import spaced
 from everyway.support.spelling import normalize_name
 
+from .guards import Alternative, choose_guard, find_threshold, required_conditions
 from .phases import (
     MAX_PHASES,
     choose_fields,
@@ -42,6 +45,8 @@ class Transition:
     """The fields and shared variables that some of these steps change."""
     event: str
     """The result of ``event_of`` for these steps."""
+    guard: str = ""
+    """When it is taken, as text; see ``guards.py``."""
 
     @property
     def label(self) -> str:
@@ -63,6 +68,8 @@ class RoleMachine:
     unreached: tuple[str, ...]
     """The other states that the field's type declares."""
     transitions: tuple[Transition, ...]
+    omitted: tuple[str, ...] = ()
+    """The handlers without a transition, because they were never seen to change or send anything."""
 
 
 def event_of(action: Action) -> str:
@@ -115,27 +122,31 @@ def resolve_fields(system: System, names: Iterable[str]) -> dict[type[Node], lis
 
 
 def role_machines(
-    system: System, steps: Mapping[_Step, bool], fields: Mapping[type[Node], Sequence[str]]
+    system: System, steps: Mapping[_Step, tuple[World, bool]], fields: Mapping[type[Node], Sequence[str]]
 ) -> tuple[RoleMachine, ...]:
     """Return the machine of each class of nodes.
 
     Args:
         system: the system.
-        steps: a node's state, its action and its next state, each with whether it needs a fault.
+        steps: a node's state, its action and its next state, each with a world that enables this step, and whether
+            it needs a fault.
         fields: the fields that hold the state, for the classes for which the user has named them.
     """
-    builder = _Builder(system, steps)
-    return tuple(
-        builder.machine(kind, role, fields.get(kind, ())) for kind, role in role_names(system).items()
-    )
+    with probing(system) as prober:
+        builder = _Builder(system, steps, prober)
+        return tuple(
+            builder.machine(kind, role, fields.get(kind, ())) for kind, role in role_names(system).items()
+        )
 
 
 class _Builder:
     """Holds what all roles of a system share."""
 
-    def __init__(self, system: System, steps: Mapping[_Step, bool]) -> None:
+    def __init__(self, system: System, steps: Mapping[_Step, tuple[World, bool]], prober: Prober) -> None:
+        self._prober = prober
         self._names = system.roster.names
-        self._steps = steps
+        self._worlds = {step: world for step, (world, _) in steps.items()}
+        self._needs_fault = {step: needs_fault for step, (_, needs_fault) in steps.items()}
         self._initial = [node for start in system.starts for node in start.values()]
         self._nodes = dict.fromkeys([*self._initial, *(node for old, _, new in steps for node in (old, new))])
         self._tags: dict[type, set[str]] = defaultdict(set)
@@ -144,7 +155,7 @@ class _Builder:
 
     def machine(self, kind: type[Node], role: str, named_fields: Sequence[str]) -> RoleMachine:
         nodes = [node for node in self._nodes if type(node) is kind]
-        changes = {step: _changed_fields(step) for step in self._steps if type(step[0]) is kind}
+        changes = {step: _changed_fields(step) for step in self._worlds if type(step[0]) is kind}
         fields = tuple(named_fields) or choose_fields(
             kind, nodes, set().union(*changes.values()), self._names
         )
@@ -161,7 +172,13 @@ class _Builder:
             is_idle_crash = action.kind is Kind.CRASH and fields and phases[before] == phases[after]
             if (changed or action.sent or action.writes) and not is_idle_crash:
                 groups[phases[before], phases[after], event_of(action)].append(step)
-        transitions = [self._transition(*key, group) for key, group in groups.items()]
+        alternatives = {
+            self._transition(*key, group): self._alternative(group) for key, group in groups.items()
+        }
+        transitions = [
+            evolve(transition, guard=_guard(transition, alternatives, is_in_table=not fields))
+            for transition in alternatives
+        ]
         if fields:  # a table keeps the order of discovery, which is that of a normal run
             transitions.sort()
         initial = [node for node in self._initial if type(node) is kind]
@@ -173,7 +190,13 @@ class _Builder:
             initial=tuple(dict.fromkeys(phases[node] for node in initial)),
             unreached=self._unreached(kind, fields[0], nodes) if len(fields) == 1 else (),
             transitions=tuple(transitions),
+            omitted=_omitted_handlers(initial[0], alternatives.values()),
         )
+
+    def _alternative(self, steps: Sequence[_Step]) -> Alternative:
+        actions = [action for _, action, _ in steps]
+        worlds = [self._worlds[step] for step in steps]
+        return Alternative.of(actions, map(self._prober.step, worlds, actions))
 
     def _unreached(self, kind: type[Node], field: str, nodes: Collection[Node]) -> tuple[str, ...]:
         """Return the declared states that a role never reaches, except those that belong to another role.
@@ -196,7 +219,7 @@ class _Builder:
         return Transition(
             source,
             target,
-            needs_fault=all(self._steps[step] for step in steps),
+            needs_fault=all(self._needs_fault[step] for step in steps),
             trigger=received[0] if received else _trigger(actions[0]),
             sent=self._name_messages(envelope.message for action in actions for envelope in action.sent),
             changes=tuple(sorted(changes)),
@@ -221,6 +244,31 @@ class _Builder:
             if isinstance(value, bool) or is_keyword(value, self._names):
                 return name_value(field.name, value)
         return ""
+
+
+def _guard(
+    transition: Transition, alternatives: Mapping[Transition, Alternative], *, is_in_table: bool
+) -> str:
+    if transition.source == transition.target and not is_in_table:
+        return ""  # a step stays in its state when no arrow applies
+    own = alternatives[transition]
+    same_trigger = [
+        other for other in alternatives if other != transition and other.trigger == transition.trigger
+    ]
+    rivals = [other for other in same_trigger if other.source == transition.source]
+    if rivals:
+        same_label = [alternatives[rival] for rival in rivals if rival.label == transition.label]
+        return choose_guard(own, [alternatives[rival] for rival in rivals], same_label=same_label)
+    if is_in_table:
+        return required_conditions(own)
+    return own.reason or find_threshold(own, [alternatives[other] for other in same_trigger])
+
+
+def _omitted_handlers(node: Node, drawn: Iterable[Alternative]) -> tuple[str, ...]:
+    if runs_production_code(node):  # its handlers are everyway's own
+        return ()
+    used = {action.handler for alternative in drawn for action in alternative.actions}
+    return tuple(handler.name for handler in handlers_of(type(node)) if handler.name not in used)
 
 
 def _changed_fields(step: _Step) -> list[str]:

@@ -24,8 +24,9 @@ MAX_DIVE_STEPS = 60
 FAULT_CHANCE = 0.03
 """How often a run takes a fault if it has a choice. A uniform choice would spend the budgets in the first steps."""
 
-NodeSteps = dict[tuple[Node, Action, Node], bool]
-"""For a node's state, its action and its next state: whether they were seen only in or after a fault."""
+NodeSteps = dict[tuple[Node, Action, Node], tuple[World, bool]]
+"""For a node's state, its action and its next state: a world that enables this step, and whether the step was seen
+only in or after a fault."""
 
 
 def add_run(found: NodeSteps, states: Iterable[World], actions: Iterable[Action]) -> None:
@@ -40,7 +41,8 @@ def _add_step(found: NodeSteps, before: World, action: Action, after: World, has
     # A step that a crash interrupts adds nothing to the whole step and the crash, which are both recorded.
     if action.node is not None and not action.crashed:
         step = (before[action.node], action, after[action.node])
-        found[step] = has_fault and found.get(step, True)
+        if step not in found or not has_fault:
+            found[step] = before, has_fault
 
 
 class NodeStepSearch(Visitor):

@@ -146,6 +146,68 @@ def test_a_short_search_reaches_the_last_phase_and_says_that_it_is_incomplete():
     ]
 
 
+def guards(machine):
+    return {
+        (step.source, step.trigger, step.target): step.guard for step in machine.transitions if step.guard
+    }
+
+
+@frozen
+class Dice(Node):
+    phase: str = "new"
+    eyes: int = 0
+
+    @choice
+    def roll(self):
+        if self.phase == "new":
+            for eyes in range(1, 7):
+                yield self.become(phase="rolled", eyes=eyes)
+
+    @choice
+    def look(self):
+        if self.phase != "rolled":
+            return
+        if self.eyes > 4:
+            yield self.become(phase="won")
+        else:
+            yield self.become(phase="lost").named("give up")
+            yield self.become(phase="new").named("try again")
+
+    @on(Vote)
+    def listen(self):
+        return self.become(eyes=0)
+
+
+def test_arrows_with_one_trigger_differ_by_their_condition_or_else_by_their_name():
+    (machine,) = role_diagram(protocol(A=Dice()), crashes=0).machines
+    assert guards(machine) == {
+        ("rolled", "look", "won"): "eyes > 4",
+        ("rolled", "look", "lost"): "eyes <= 4: give up",
+        ("rolled", "look", "new"): "eyes <= 4: try again",
+    }
+    assert machine.omitted == ("listen",)
+
+
+def test_paxos_shows_its_majority_and_its_numbers():
+    proposer, acceptor = role_diagram(Paxos(proposers=1, learners=0), crashes=0).machines
+    assert guards(proposer) == {("preparing", "Promise", "proposed"): "a majority has promised"}
+    assert guards(acceptor) == {
+        ("", "Prepare", ""): "number > promised",
+        ("", "Accept", ""): "accept.proposal.number >= promised and accept.proposal != accepted",
+    }
+
+
+@pytest.mark.slow
+def test_raft_shows_its_majority_and_its_terms():
+    (server,) = role_diagram("raft", entries=0, crashes=0).machines
+    assert guards(server) == {
+        ("candidate", "Vote", "leader"): "a majority has voted",
+        ("candidate", "RequestVote", "follower"): "term > self.term",
+        ("leader", "RequestVote", "follower"): "term > self.term",
+        ("leader", "Append", "follower"): "term > self.term",
+    }
+
+
 def test_the_default_faults_respect_the_assumptions():
     assert role_diagram("gray-lamport").scope.startswith(
         "complete search of 288 states · only the network's faults"

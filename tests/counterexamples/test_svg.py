@@ -17,7 +17,7 @@ from sample_traces import (
 )
 
 from everyway.counterexamples.drawing.svg import to_svg
-from everyway.counterexamples.drawing.theme import DARK, LIGHT, ThemeName
+from everyway.counterexamples.drawing.theme import DARK, LIGHT, ThemeName, variables
 
 SVG = "{http://www.w3.org/2000/svg}"
 THEMES: tuple[ThemeName, ...] = ("light", "dark", "auto")
@@ -104,15 +104,21 @@ def test_long_labels_are_cut_and_have_a_full_tooltip() -> None:
     assert trace.steps[0].note in titles
 
 
-def test_only_the_auto_theme_uses_css_variables() -> None:
+def test_the_auto_theme_is_light_with_a_dark_rule_for_every_colour() -> None:
     light, dark, auto = (to_svg(election(), theme) for theme in THEMES)
     assert LIGHT.background in light
     assert DARK.background in dark
     assert LIGHT.background not in dark
-    assert "var(--" not in light + dark
-    assert "prefers-color-scheme:dark" in auto
-    used = set(re.findall(r"var\((--[\w-]+)\)", auto))
-    assert used <= set(re.findall(r"(--[\w-]+):", auto))
+    sheet, _, elements = auto.partition("</style>")
+    assert light.endswith(elements)
+    assert "prefers-color-scheme:dark" in sheet
+    rules = dict(re.findall(r'\[(\w+="#\w+")\]\{\w+:(#\w+)\}', sheet))
+    assert dark.endswith(re.sub(r'(\w+)="#\w+"', lambda found: f'{found[1]}="{rules[found[0]]}"', elements))
+
+
+def test_each_light_colour_has_one_purpose() -> None:
+    colours = list(variables(LIGHT).values())
+    assert len(set(colours)) == len(colours)
 
 
 def test_themes_differ_in_nothing_but_colours() -> None:

@@ -67,7 +67,7 @@ def test_there_is_a_picture_in_each_theme(theme, ground):
 def test_the_auto_theme_follows_the_colour_scheme():
     svg = drawn("fencing", "no-fencing", "auto")
     assert "prefers-color-scheme:dark" in svg
-    assert "var(--fault)" in svg
+    assert "var(--" not in svg
 
 
 @pytest.mark.slow

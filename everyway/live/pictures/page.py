@@ -7,6 +7,7 @@ from importlib import resources
 
 from everyway.counterexamples.drawing.canvas import escaped
 from everyway.counterexamples.drawing.document import INLINE_SCRIPTS, html_page
+from everyway.counterexamples.drawing.theme import in_page_colours
 from everyway.counterexamples.page import page_style
 from everyway.counterexamples.trace import Trace
 
@@ -29,8 +30,8 @@ def requests_page(trace: Trace, log: RequestLog) -> str:
     """Return the page as self-contained HTML."""
 
     def picture(*, is_folded: bool) -> str:
-        svg = requests_to_svg(trace, log, "auto", is_folded=is_folded, has_heading=False)
-        return re.sub(r"<(style|defs)>.*?</\1>", "", svg)  # the page defines the colours
+        svg = requests_to_svg(trace, log, "light", is_folded=is_folded, has_heading=False)
+        return in_page_colours(svg)
 
     title = log.conflict or trace.title
     notes = (log.experiment, trace.title if log.conflict else "", *log.notes)

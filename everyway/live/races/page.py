@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Sequence
 
 from everyway.counterexamples.drawing.canvas import escaped
 from everyway.counterexamples.drawing.document import html_page
+from everyway.counterexamples.drawing.theme import in_page_colours
 from everyway.counterexamples.page import page_style
 from everyway.live.pictures.svg import requests_to_svg
 
@@ -71,7 +71,7 @@ def _section(number: int, cause: Cause) -> str:
     finding, log = cause.finding, cause.log
     scenario = Scenario.of(dict.fromkeys(ACTORS, lambda: None), None, {}, {})
     trace = make_trace(scenario, finding.steps, ScheduleFailure("check", finding.outcome), log)
-    svg = requests_to_svg(trace, log, "auto", is_folded=True, has_heading=False)
+    svg = requests_to_svg(trace, log, "light", is_folded=True, has_heading=False)
     paragraphs = {
         "Accepted": cause.accepted,
         log.conflict: f"{log.description} {log.experiment}",
@@ -87,7 +87,7 @@ def _section(number: int, cause: Cause) -> str:
         + "".join(
             f"<p><b>{escaped(name)}:</b> {escaped(text)}</p>" for name, text in paragraphs.items() if text
         )
-        + f"<figure>{re.sub(r'<(style|defs)>.*?</(style|defs)>', '', svg)}</figure>"  # the page defines the colours
+        + f"<figure>{in_page_colours(svg)}</figure>"
         + f"<pre>{escaped(cause.command)}</pre>"
         + f"<details><summary>Every statement</summary><pre>{escaped(statements)}</pre></details></section>"
     )

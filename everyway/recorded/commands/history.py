@@ -164,7 +164,6 @@ def _save_timeline(report: HistoryReport, path: Path, theme: Any) -> str:
         return NOTHING_TO_DRAW
     is_png = path.suffix.lower() == ".png"
     subject = f"{Path(report.history.file).name} as a {report.history.object_name}"
-    theme = "light" if is_png and theme == "auto" else theme  # only browsers support CSS variables
     sentence = f"{reason(report)} {omissions(report)}".strip()
     svg = timeline_svg(intervals(report), headline(report), subject, sentence, theme)
     write_file(path, svg_to_png(svg) if is_png else svg)
