@@ -55,55 +55,34 @@ def _claim_row(claim: Claim) -> tuple[str, str, str]:
     return claim.sentence, ruling, f"`{claim.id}`"
 
 
+def _pictures_of_lessons() -> dict[str, str]:
+    """Return the command of each picture in the lessons, where a block of commands precedes their pictures."""
+    page = (HERE / "learn/classics.md").read_text(encoding="utf-8")
+    pictures: dict[str, str] = {}
+    for block, images in re.findall(r"```console\n([^`]*)```\n\n((?:!\[.*\n)+)", page):
+        names = re.findall(r"/([\w-]+)\.svg", images)
+        commands = re.findall(r"everyway (.*?)(?: --diagram \S+)?\n", block)
+        pictures.update(zip(names, commands, strict=True))
+    return pictures
+
+
 PICTURES = {
     "transfer": "check README.py --duplicates 1",
     "tickets": "check tutorial_2.py --premature 1",
     "tickets-again": "check tutorial_3.py --premature 1",
-    "leader-roles": "show leader-workers --tasks 1 --crashes 1:worker",
-    "leader-normal": "check leader-workers --tasks 1 --crashes 0 -p all-is-done",
-    "leader-crash": "claims lw.leader-spof",
-    "worker-crash": "check leader-workers --crashes 1:worker -p exactly-once",
-    "split-brain-roles": "show split-brain --crashes 0",
-    "split-brain-normal": "check split-brain --crashes 0 -p a-piece-goes-on",
-    "split-brain": "check split-brain --variant textbook --crashes 0",
-    "cap-roles": "show cap --reads 1 --crashes 0",
-    "cap-normal": "check cap --reads 1 --crashes 0 -p a-read-sees-the-write",
-    "cap-cp": "check cap --partitions 1 -p available",
-    "cap-ap": "check cap --variant answer-anyway --reads 1 --timeouts late --partitions 1 -p linearizable",
-    "base-roles": "show base-store --replicas 2 --losses 1",
-    "base": "claims base.eventual",
-    "base-stale": "check base-store --variant one-writer --replicas 2 --no-repair --losses 1 -p eventual",
-    "2pc-roles": "show 2pc",
-    "2pc-normal": "check 2pc --crashes 0 -p commit-is-possible",
-    "2pc-waiting": "claims 2pc.sync-blocking",
-    "2pc-one-no": "claims 2pc.one-failure-aborts",
-    "2pc-blocking": "check 2pc --crashes 1",
-    "2pc-commit-crash": "claims 2pc.commit-phase-crash",
-    "2pc-lost-commit": "check 2pc --variant textbook --losses 1:commit -p non-blocking",
-    "3pc-roles": "show 3pc --variant textbook",
-    "3pc-normal": "check 3pc --crashes 0 -p commit-is-possible",
-    "3pc-lost-abort": "check 3pc --variant textbook --losses 1:abort -p agreement",
-    "3pc-late-abort": "claims 3pc.delayed-abort",
-    "3pc-partition": "check 3pc --partitions 1 --property agreement",
-    "outbox-roles": "show outbox --orders 1 --losses 1",
-    "outbox-normal": "check outbox --orders 1 --crashes 0 -p everything-is-carried-out",
-    "outbox": "check outbox --variant textbook --orders 1 --losses 1",
-    "paxos-roles": "show paxos --proposers 1 --crashes 0",
-    "paxos-normal": "check paxos --proposers 1 --learners 0 --crashes 0 -p a-value-is-chosen",
-    "paxos-strict": "check paxos --variant textbook --proposers 1 --learners 0 -p can-finish",
-    "paxos-two-values": "check paxos --variant notes-ge --learners 0 -p agreement",
-    "duel-numbered": "check duel --variant numbered --crashes 0",
-    "duel": "check duel --crashes 0",
-    "raft-roles": "show raft --entries 0 --crashes 0",
-    "raft-normal": "check raft --terms 1 --crashes 0 -p an-entry-is-applied-everywhere",
-    "raft": "check raft --variant textbook --crashes 0 -p election-safety",
-    "3pc-late-no": "check 3pc --variant as-noted --delay 1..10ms --timeout-of participant=29ms --property agreement",
+    **_pictures_of_lessons(),
+    "3pc-late-no": "check 3pc --variant textbook --delay 1..10ms --timeout-of participant=29ms --property agreement",
     "proof-adopt-any": "prove paxos --variant adopt-any",
     "row": "check backend.py:Row --max-states 1000",
     "cron": "check backend.py:Cron --max-states 1000",
     "cache": "check backend.py:Cache --max-states 1000",
 }
 """The pictures of the documentation, each with the command that draws it."""
+GRAPHS = {
+    "2pc-states": "check 2pc --participants 1 --crashes 1:C",
+    "3pc-states": PICTURES["3pc-partition"],
+}
+"""The state graphs, likewise."""
 _SAVED_AS = {"README": "test_transfer.py", "tutorial": "tickets.py"}
 """The names under which these pages tell the reader to save their code. Pictures show them."""
 
@@ -113,9 +92,9 @@ def draw_pictures(folder: Path) -> None:
     from everyway.docs.route_picture import route_svg
 
     for name, command in PICTURES.items():
-        options = ("--on", "1") if command.startswith("claims") else ("--theme", "auto")
-        _draw(folder / f"{name}.svg", command, *options, "--diagram")
-    _draw(folder / "3pc-states.svg", PICTURES["3pc-partition"], "--theme", "auto", "--graph")
+        _draw(folder / f"{name}.svg", command, "--theme", "auto", "--diagram")
+    for name, command in GRAPHS.items():
+        _draw(folder / f"{name}.svg", command, "--theme", "auto", "--graph")
     (folder / "route.svg").write_text(route_svg(), encoding="utf-8")
 
 

@@ -41,6 +41,12 @@ def test_split_brain():
     assert_violated(split_brain.AsNoted(), "smaller stops")
 
 
+def test_clusters():
+    assert_violated("cluster", "every call is answered", variant="split", crashes="1:server")
+    assert_holds("cluster", "every call is answered", variant="hybrid", crashes="1:server")
+    assert_violated("cluster", "reads are fresh", variant="textbook", length=6)
+
+
 def test_cap():
     assert_violated("cap", "available", partitions=1)
     assert_violated(cap_register.AvailablePartitioned(), "linearizable", partitions=1)
@@ -69,6 +75,11 @@ def test_three_phase_commit():
     assert_holds(three_phase_commit.AsNoted(), split, premature=1)
 
 
+def test_acid():
+    assert_violated("acid", "no fractured read", variant="textbook", length=11)
+    assert_holds("acid", ["agreement", "no fractured read"])
+
+
 def test_local_message_table():
     assert_holds(outbox.AsNoted(orders=1), "eventual", losses=1)
     assert_violated(outbox.AsNoted(orders=1), "exactly once", losses=1)
@@ -76,10 +87,13 @@ def test_local_message_table():
 
 def test_paxos():
     assert_violated(paxos.AsNoted(learners=0), "a value is chosen")
-    assert_violated(paxos.NotesAtLeast(learners=0), "agreement")
-    assert_holds(paxos.Paxos(learners=0), "agreement")
+    assert_violated(paxos.IgnoreHighest(learners=0), "agreement")
+    assert_holds(paxos.Paxos(learners=0), ["agreement", paxos.a_chosen_value_is_adopted])
     assert_violated("duel", "something is accepted")
 
 
 def test_raft():
     assert_violated(raft.AsNoted(), "election safety", length=6)
+    assert_holds(raft.Raft(entries=0), raft.a_split_vote_is_resolved)
+    assert_violated(raft.Raft(terms=1), raft.all_equal_at_commit, length=6)
+    assert_violated(raft.NoUpToDateCheck(), "leader completeness", length=9)

@@ -151,16 +151,16 @@ def _values(world: World) -> frozenset[str]:
 CLAIMS = (
     make_claim(
         "paxos.agreement",
-        "Paxos chooses exactly one of the proposed values.",
+        "Paxos chooses at most one of the proposed values.",
         Ruling.TRUE,
-        "Paxos satisfies agreement. A common summary of it (as-noted) chooses nothing; with 'at least' for "
+        "Paxos satisfies agreement. A common summary of it (textbook) chooses nothing; with 'at least' for "
         "'greater' it chooses two values.",
         (
             holds(Paxos(), agreement),
             holds(Paxos(proposers=3, learners=0), agreement, slow=True),
             holds(Paxos(), implements(Consensus(["v1", "v2"]), _values)),
             reachable(Paxos(), paxos.a_value_is_chosen),
-            violated(NotesAtLeast(), agreement, "as-noted with 'at least' for 'greater'", length=14),
+            violated(NotesAtLeast(), agreement, "textbook with 'at least' for 'greater'", length=14),
             violated(
                 NotesAdopt(proposers=3, learners=0),
                 agreement,
@@ -275,14 +275,8 @@ CLAIMS = (
         Ruling.FALSE,
         "That overwrites a proposal that was really accepted, so two values can be chosen.",
         (
-            violated(NotesAtLeast(), agreement, length=14),
-            violated(
-                NotesAdopt(proposers=3, learners=0),
-                agreement,
-                "even if promises report a proposal",
-                length=16,
-                slow=True,
-            ),
+            violated(NotesAdopt(proposers=3, learners=0), agreement, length=16),
+            holds(NotesAdopt(learners=0), agreement, "two proposal numbers do not show the bug"),
         ),
         "Lamport 2001, section 2.2",
     ),
@@ -375,7 +369,7 @@ CLAIMS = (
             violated(Duel(), something_is_accepted, fairness="strong"),
             holds(Duel(proposers=1), something_is_accepted),
         ),
-        "Fischer et al. 1985; Lamport 2001, section 2.4",
+        "Lamport 2001, section 2.4",
     ),
     make_claim(
         "paxos.termination-single-proposer",

@@ -122,7 +122,7 @@ class TimeoutSeen(Observer):
 
 
 class Watched(AsNoted):
-    """The as-noted variant, with an observer of timeouts."""
+    """The textbook variant, with an observer of timeouts."""
 
     def observers(self) -> dict[str, Observer]:
         return {"timeouts": TimeoutSeen()}
@@ -264,7 +264,7 @@ CLAIMS = (
         "3pc.inconsistent-on-timeout",
         "After a timeout, data may become inconsistent.",
         Ruling.POSSIBLE,
-        "A premature timeout is enough. So is an accurate one, if the coordinator crashed during a broadcast.",
+        "An early timeout is enough. So is an accurate one, if the coordinator crashed during a broadcast.",
         (
             violated(AsNoted(2), agreement, length=8, timeouts="early"),
             violated(
@@ -297,7 +297,7 @@ CLAIMS = (
         "3pc.delayed-abort",
         "An abort can arrive too late, so that one participant times out and commits while another aborts.",
         Ruling.POSSIBLE,
-        "This needs a premature timeout or a lost reply.",
+        "This needs an early timeout or a lost reply.",
         (
             violated(AsNoted(2), agreement_despite_a_late_abort, premature=1),
             reachable(AsNoted(2), the_abort_came_too_late, "an acknowledgement is lost", losses=1),

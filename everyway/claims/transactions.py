@@ -200,7 +200,7 @@ OUTBOX = (
         "outbox.order",
         "Messages are processed in the order in which they were committed.",
         Ruling.CONDITIONAL,
-        "True with one relay, no crashes and no premature timeouts. A second relay may reorder messages.",
+        "True with one relay, no crashes and no early timeouts. A second relay may reorder messages.",
         (
             holds(outbox.AsNoted(), outbox.in_order, losses=1),
             violated(outbox.AsNoted(), outbox.in_order, length=20, **BROKER),

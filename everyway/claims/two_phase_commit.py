@@ -424,7 +424,7 @@ CLAIMS = (
         "2pc.abort-validity",
         "If all participants vote yes, the coordinator commits.",
         Ruling.TRUE,
-        "True if there are no faults and no premature timeouts.",
+        "True if there are no faults and no early timeouts.",
         (
             holds(TwoPhaseCommit(2), abort_validity),
             violated(TwoPhaseCommit(2), abort_validity, timeouts="early"),

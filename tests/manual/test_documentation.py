@@ -15,11 +15,9 @@ from typing import Any
 
 import pytest
 from attrs import evolve
-from typer.testing import CliRunner
 
 from everyway import Faults, Outcome, at_most, check
 from everyway.cli import manual
-from everyway.cli.program import app
 from everyway.docs.library_page import library_page
 from everyway.docs.listings import apply_listing, stages
 from everyway.docs.options_page import options_page
@@ -59,7 +57,7 @@ def saved_as_module(page: str) -> Iterator[types.ModuleType]:
     ("page", "tests"),
     [
         ("README.md", 1),
-        ("docs/learn/testing.md", 2),
+        ("docs/learn/testing.md", 3),
         ("docs/how-to/frontier.md", 2),
         ("docs/learn/tutorial.md", 1),
         ("docs/reference/json.md", 0),
@@ -180,25 +178,17 @@ def test_a_diff_must_match_one_place():
         apply_listing("b\nb\n", "diff", "-b\n+c\n")
 
 
-@pytest.mark.parametrize("name", ["learn/classics.md", "learn/classics.zh.md"])
-def test_each_classic_statement_has_the_command_of_its_picture(name):
-    page = read_page(name)
-    blocks = re.findall(r"```console\n([^`]*)```\n\n((?:!\[.*\n)+)", page)
-    for commands, images in blocks:
-        pictures = [generator().PICTURES[picture] for picture in re.findall(r"/([\w-]+)\.svg", images)]
-        assert re.findall(r"everyway (.*?)(?: --diagram \S+)?\n", commands) == pictures
-    assert len(blocks) == page.count("\n## ") + page.count("\n> ")
-    assert re.findall(r"(?m)^everyway .*", page) == re.findall(
-        r"(?m)^everyway .*", read_page("learn/classics.md")
+def test_the_translated_lessons_have_the_same_statements_commands_and_pictures():
+    english, chinese = (
+        re.findall(r"(?m)^## |^> |^everyway .*|[\w-]+\.svg", read_page(name))
+        for name in ("learn/classics.md", "learn/classics.zh.md")
     )
+    assert chinese == english
 
 
-@pytest.mark.slow
-def test_each_lesson_has_roles_and_a_remedy_that_holds():
-    for lesson in read_page("learn/classics.md").split("\n## ")[1:]:
-        remedies = re.findall(r"\*\*Remedy:.*?```console\neveryway (.*?)\n", lesson, re.S)
-        assert "-roles.svg" in lesson
-        assert {CliRunner().invoke(app, remedy).exit_code for remedy in remedies} == {0}, remedies
+def test_each_graph_of_the_readme_has_the_command_of_its_picture():
+    shown = re.findall(r"launch.py (.*) --graph .*\n```\s+!\[.*/([\w-]+)\.svg\)", read_page("../README.md"))
+    assert {name: command for command, name in shown} == generator().GRAPHS
 
 
 def test_each_classic_of_the_readme_has_the_command_of_its_picture():

@@ -27,6 +27,7 @@ from typer.testing import CliRunner
 from everyway import climb
 from everyway.cli.program import app
 from everyway.docs.listings import apply_listing
+from everyway.language import FAULT_KINDS
 
 ROOT = Path(__file__).resolve().parents[2]
 GENERATED = {"api.md", "options.md", "claims.md", "library.md"}
@@ -236,6 +237,18 @@ def test_the_commands_of_a_page_do_what_it_says(page: Path, tmp_path: Path) -> N
         for line in command.output:
             for piece in line.split("..."):
                 assert " ".join(piece.split()) in printed, context
+
+
+def test_each_remedy_holds_under_the_faults_of_its_statement() -> None:
+    exit_codes = {expected.words: expected.exit_code for expected in expectations(LESSONS)}
+    kinds_of_faults = re.compile(rf"--({'|'.join(FAULT_KINDS)}) [1-9]")
+    statements = [text.partition("\n## ")[0] for text in LESSONS.read_text(encoding="utf-8").split("\n> ")]
+    remedied = [statement.split("**Remedy:**") for statement in statements if "**Remedy:**" in statement]
+    assert remedied
+    for failure, remedy in remedied:
+        _, block = BLOCK.findall(remedy)[0]
+        assert {exit_codes[words] for words in block.splitlines()} == {0}, block
+        assert set(kinds_of_faults.findall(block)) == set(kinds_of_faults.findall(failure)), block
 
 
 def test_commands_are_found_in_text_tables_and_blocks(tmp_path: Path) -> None:
