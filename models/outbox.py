@@ -280,7 +280,7 @@ def in_order(world: World) -> Any:
 
 
 eventual = evolve(
-    delivery.at_least_once,
+    delivery.delivered_after_recovery,
     name="eventual",
     promise="Every committed order is eventually processed, unless a node stays down or the network stays "
     "partitioned.",
