@@ -1,0 +1,143 @@
+"""A search that cannot end names what grows, and an open cell names the smaller instance that holds."""
+
+import math
+
+import pytest
+from attrs import frozen
+
+from everyway import (
+    Envelope,
+    Message,
+    Node,
+    Outcome,
+    Protocol,
+    Timing,
+    always,
+    check,
+    choice,
+    climb,
+    durable,
+    on,
+    parameter,
+    timeout,
+)
+from everyway.automatic.frontier import plan
+from everyway.explorer.growth import MessageCount, steadily_growing
+from everyway.reports.frontier_verdict import describe_outcome
+from everyway.reports.frontier_wording import deciding_commands, undecided_faults
+
+FINE = always(lambda world: world["A"].count >= 0, name="fine")
+
+
+@pytest.fixture(autouse=True)
+def short_searches_without_the_random_probe(monkeypatch):
+    monkeypatch.setattr("everyway.automatic.frontier.undecided.probe_growth", lambda system: None)
+    monkeypatch.setattr("everyway.automatic.frontier.climb.MAX_DEPTH", 1)
+    monkeypatch.setattr(plan, "MIN_SLICE_WORK", 0.1)
+    monkeypatch.setattr(plan, "CELL_WORK", 0.1)
+
+
+def search(model, max_work, promise=FINE, **options):
+    return climb(model, promise, within=math.inf, max_work=max_work, workers=1, **options)
+
+
+@frozen
+class Ticker(Node):
+    can_fail = False
+    count: int = durable(0)
+
+    @timeout
+    def tick(self):
+        return self.become(count=self.count + 1)
+
+
+class Ticking(Protocol):
+    def nodes(self):
+        return {"A": Ticker()}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("timing", [None, Timing("1ms", timeouts={"A": "1s"})])
+def test_the_verdict_names_the_counter_and_no_larger_search_is_advised(timing):
+    found = search(Ticking(), 0.4 if timing else 1, timing=timing)
+    assert (
+        describe_outcome(found) == 'Undecided: no search finished for "fine", because A.count keeps growing.'
+    )
+    assert list(deciding_commands(found, ["m.py"])) == []
+
+
+@pytest.mark.parametrize(
+    ("value_at", "name"),
+    [
+        (lambda depth: depth // 3, "part"),
+        (lambda depth: ("put",) * depth, "part"),
+        (MessageCount, "the number of part"),
+        (lambda depth: min(depth, 20), None),  # it has reached its bound
+        (lambda depth: f"phase {depth}", None),  # new values, but no larger ones
+    ],
+)
+def test_only_a_size_that_increases_throughout_is_growth(value_at, name):
+    growth = steadily_growing((("part", value_at(depth), depth) for depth in range(41)), 40)
+    assert (growth and growth.name) == name
+
+
+class Put(Message): ...
+
+
+@frozen
+class Store(Node):
+    can_crash = False
+    count: int = durable(0)
+
+    @on(Put)
+    def add(self):
+        return self.become(count=min(self.count + 1, 70))
+
+
+class Putting(Protocol):
+    def nodes(self):
+        return {"A": Store(), "B": Store()}
+
+    def in_flight(self):
+        return [Envelope("B", "A", Put())]
+
+
+def test_any_number_of_duplicates_is_given_up_with_the_reason():
+    assert undecided_faults(search(Putting(), 0.6)) == [
+        "any number of duplicates: each copy gives A.count a new value"
+    ]
+
+
+def test_a_single_check_follows_the_duplicates_to_the_cap():
+    assert check(Putting(), FINE, duplicates="any", reduce=True).outcome is Outcome.HOLDS
+
+
+@frozen
+class Runaway(Store):
+    """With three rounds, it counts for ever after a duplicate."""
+
+    rounds: int = 0
+
+    @choice
+    def run(self):
+        if self.count > 1 and self.rounds > 2:
+            return self.become(count=self.count + 1)
+
+
+@frozen
+class Rounds(Putting):
+    rounds: int = parameter(3)
+
+    def nodes(self):
+        return {"A": Runaway(rounds=self.rounds), "B": Store()}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("fewest", "note"), [(0, "; holds with rounds = 2"), (3, "")])
+def test_an_open_cell_names_a_smaller_instance_only_if_that_holds(monkeypatch, fewest, note):
+    stages = plan.Plan._stages
+    wanted = ("single faults", "cheap cells", "smaller sizes")
+    monkeypatch.setattr(plan.Plan, "_stages", lambda self: [s for s in stages(self) if s.name in wanted])
+    found = search(Rounds(), 5, always(lambda world: world["A"].rounds >= fewest, name="enough"))
+    assert found.undecided_reasons == {"duplicates": f"A.count keeps growing{note}"}
+    assert found.mistakes == ()

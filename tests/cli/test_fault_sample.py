@@ -1,0 +1,106 @@
+"""A check that passes without a fault budget goes on with a sample of single faults."""
+
+import pytest
+import transfer
+from attrs import frozen
+
+from everyway import Envelope, Message, Node, Protocol, always, durable, on, parameter
+
+
+class Charge(Message): ...
+
+
+@frozen
+class Bank(Node):
+    most: int
+    charges: int = durable(0)
+
+    @on(Charge)
+    def charge(self):
+        if self.charges < self.most:
+            return self.become(charges=self.charges + 1)
+
+
+class FragileBank(Bank):
+    @on(Charge)
+    def charge(self):
+        return self.become(charges=1 // (1 - self.charges))
+
+
+@frozen
+class Payment(Protocol):
+    bank_class = Bank
+    most: int = parameter(3)
+
+    def nodes(self):
+        return {"shop": self.bank_class(self.most), "bank": self.bank_class(self.most)}
+
+    def in_flight(self):
+        return [Envelope("shop", "bank", Charge())]
+
+    def promises(self):
+        return [always(lambda world: world["bank"].charges <= 1, name="once")]
+
+
+class Fragile(Payment):
+    bank_class = FragileBank
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("options", "kept"),
+    [
+        ("--search dfs", ""),
+        ("--max-depth 20 -p non-blocking", " -p non-blocking"),
+        ("--participants 1 --network fifo", " --participants 1 --network fifo --climb"),
+    ],
+)
+def test_an_option_does_not_hide_that_2pc_blocks(everyway, options, kept):
+    result = everyway("check", "2pc", *options.split())
+    lines = result.stdout.splitlines()
+    assert result.exit_code == 0
+    assert [line for line in lines[:-1] if "non-blocking" in line] == [
+        "! non-blocking: holds without faults, but 1 crash breaks it: add --crashes 1"
+    ]
+    assert lines[-1] == f"To try all faults: everyway check 2pc{kept}"
+
+
+def test_a_wrong_repair_names_the_option_that_refutes_it(everyway):
+    arguments = ("check", f"{__file__}:Payment", "--most", 2)
+    result = everyway(*arguments)
+    assert "\n! once: holds without faults, but 1 duplicate breaks it: add --duplicates 1\n" in result.stdout
+    assert (result.exit_code, everyway(*arguments, "--duplicates", 1).exit_code) == (0, 1)
+
+
+def test_a_right_repair_is_sampled_with_its_own_parameters(everyway):
+    lines = everyway("check", f"{__file__}:Payment", "--most", 1).stdout.splitlines()
+    assert "✓ once" in lines
+    assert "also tried  a sample of the runs with one fault, and found no violation" in lines
+
+
+def test_an_error_under_a_fault_is_reported_and_keeps_the_exit_code(everyway):
+    result = everyway("check", f"{__file__}:Fragile", "--search", "dfs")
+    assert result.exit_code == 0
+    assert "ZeroDivisionError" in result.stdout
+
+
+@pytest.mark.parametrize("options", ["--crashes 0", "--json", "--brief"])
+def test_a_budget_or_json_skips_the_sample(everyway, monkeypatch, options):
+    monkeypatch.delattr("everyway.cli.fault_sample.sample_single_faults")
+    assert everyway("check", transfer.__file__, "--search", "dfs", *options.split()).exit_code == 0
+
+
+@pytest.mark.parametrize(
+    ("options", "budgets"),
+    [("", {"crashes": 1, "restarts": 1, "losses": 1}), ("--crashes 0", {}), ("--losses 2", {"losses": 2})],
+)
+def test_explore_offers_the_faults_of_show_unless_a_budget_is_named(everyway, monkeypatch, options, budgets):
+    served = []
+
+    def serve(report, command):
+        served.append({kind: budget.count for kind, budget in report.system.faults if budget})
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr("everyway.cli.server.PageBackend", serve)
+    everyway("explore", f"{__file__}:Payment", "--no-browser", *options.split())
+    assert served == [budgets]

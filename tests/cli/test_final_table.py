@@ -1,0 +1,69 @@
+"""Plain ``check`` prints its table as soon as it is final, and leaves out what says nothing."""
+
+import pytest
+from attrs import frozen
+
+from everyway import Node, Protocol, always, assume, parameter, recoverable
+from everyway.cli.terminal import results
+
+
+class Member(Node): ...
+
+
+@frozen
+class Group(Protocol):
+    members: int = parameter(3, at_least=3, no_more_than=4)
+    assumes = (assume("majority up", crashes=1), assume("all up", crashes=0))
+
+    def nodes(self):
+        return {f"M{number}": Member() for number in range(self.members)}
+
+    def promises(self):
+        return [
+            always(lambda world: len(world.nodes(Member)) > 2, name="several"),
+            always(lambda world: len(world.nodes(Member)) < 4, name="few"),
+            always(lambda world: len(world.nodes(Member)) < 2, name="alone"),
+            recoverable(lambda world: len(world.live(Member)) >= 2, name="majority up"),
+            recoverable(lambda world: len(world.live(Member)) >= 3, name="all up"),
+        ]
+
+
+def report(everyway, *promises):
+    selected = [word for name in promises for word in ("-p", name)]
+    return everyway("check", f"{__file__}:Group", "--on", 1, "--max-work", 1.5, *selected).stdout
+
+
+@pytest.mark.slow
+def test_the_table_is_printed_once_and_before_larger_sizes_are_searched(everyway, monkeypatch):
+    def next_stage(plan):
+        print("the next stage", file=results())
+        return iter(())
+
+    monkeypatch.setattr("everyway.automatic.frontier.plan.Plan._raise_parameters", next_stage)
+    before, after = report(everyway, "several").split("the next stage")
+    assert (before.count("✓ several"), after.count("several")) == (1, 0)
+    assert before.endswith("Now looking for bugs under mixed faults and in larger sizes ...\n")
+    assert after.endswith("\nNo bug found.\n")
+
+
+@pytest.mark.slow
+def test_a_later_bug_corrects_its_row(everyway):
+    changed = report(everyway, "several", "few").partition("has changed these rows:\n")[2]
+    assert "✗ few" in changed
+    assert "several" not in changed
+    assert changed.endswith('Bug found: "few" is broken without faults (members = 4).\n')
+
+
+def test_a_promise_that_fails_without_faults_has_no_row(everyway):
+    assert "fails at" not in report(everyway, "alone")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("promise", "is_drawn", "limit"),
+    [("all up", True, "1 crash breaks"), ("majority up", False, "2 crashes break")],
+)
+def test_a_known_limit_has_no_run_if_most_nodes_are_down(everyway, promise, is_drawn, limit):
+    text = report(everyway, promise)
+    assert (f"! {promise}: violated by" in text) == is_drawn
+    assert text.endswith(f'No bug found. Known limit: {limit} "{promise}".\n')
