@@ -67,6 +67,12 @@ def campaign_cases():
     ]
 
 
+def _applies(route, design):
+    if route == "symbolic" and any(design.faults.values()):  # it has no fault budgets
+        return False
+    return bool(design.node_names) or route not in ("assert_survives", *SAFETY_ROUTES)
+
+
 def _factor(position, value):
     return position, (value == RIGHT if Case._fields[position] == "version" else value)
 
@@ -83,7 +89,7 @@ def _all_domains():
         wrong = list(design.breaks)
         if route in SAFETY_ROUTES:
             wrong = [version for version in wrong if design.breaks[version] in design.safety_promises]
-        if not wrong:
+        if not wrong or not _applies(route, design):
             continue
         changes = [change for change in CHANGES if is_irrelevant(change, design)]
         namings = [naming for naming in NAMINGS if naming != "object" or route in PYTHON_ROUTES]

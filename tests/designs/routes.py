@@ -39,12 +39,17 @@ def _promises(project):
 
 
 def _promise_options(project):
-    return [f"--invariant={_promises(project)}"] if project.promise_file else []
+    if project.promise_file is None:
+        return []
+    options = [f"--invariant={_promises(project)}"]
+    if "def is_final" in Path(project.model_file).read_text(encoding="utf-8"):
+        options.append("--invariant=no-deadlock")  # a command checks only what is named
+    return options
 
 
 def _safety_options(project):
     prefix = f"{_refer_to(project.promise_file, project.promise_naming)}:" if project.promise_file else ""
-    return [f"--invariant={prefix}{name}" for name in project.safety_promises]
+    return [f"--property={prefix}{name}" for name in project.safety_promises]
 
 
 def _fault_options(project):
@@ -82,7 +87,7 @@ def prove(project):
 
 
 def check_symbolically(project):
-    return _run("symbolic", _model(project), *_safety_options(project), *_fault_options(project))
+    return _run("symbolic", _model(project), *_safety_options(project))
 
 
 def simulate(project):

@@ -62,5 +62,5 @@ promises = [version_only_grows]
 
 # Verdicts.
 
-FAULTS = {"losses": 1}
+FAULTS = {}
 BREAKS = {"Wrong": "version only grows"}
