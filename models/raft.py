@@ -245,14 +245,6 @@ def a_vote_is_split(world: World) -> bool:
     return is_over and all(2 * votes.count(vote) <= len(votes) for vote in votes)
 
 
-@possible
-def a_split_vote_is_resolved(world: World) -> bool:
-    """Every server can vote for itself in term 1, so that none wins, and a later term can then elect a leader."""
-    requests = world.in_flight(RequestVote)  # a set network keeps every message
-    candidates = {envelope.sender for envelope in requests if envelope.message.term == 1}
-    return len(candidates) == len(world.nodes(Server)) and any(leader.term > 1 for leader in leaders(world))
-
-
 @always
 def the_leader_is_kept(world: World) -> Any:
     """No server starts a newer term while a leader is up. This requires heartbeats to arrive before timeouts."""

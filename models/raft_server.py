@@ -181,7 +181,8 @@ class Server(Node):
         server = self.hear_of(request.term)
         if server.voted_for in (None, candidate) and server.is_up_to_date(request):
             return server.become(voted_for=candidate).send(candidate, Vote(request.term, granted=True))
-        return server.unless_nothing_changed(self)
+        if server != self:
+            return Step(server).named("deny its vote")
 
     def is_up_to_date(self, request: RequestVote) -> bool:
         """Return whether a candidate's log is at least as up to date as its own (section 5.4.1)."""

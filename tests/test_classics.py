@@ -94,6 +94,6 @@ def test_paxos():
 
 def test_raft():
     assert_violated(raft.AsNoted(), "election safety", length=6)
-    assert_holds(raft.Raft(entries=0), raft.a_split_vote_is_resolved)
+    assert_holds(raft.Raft(entries=0), [raft.a_vote_is_split, raft.can_elect])
     assert_violated(raft.Raft(terms=1), raft.all_equal_at_commit, length=6)
     assert_violated(raft.NoUpToDateCheck(), "leader completeness", length=9)

@@ -16,8 +16,8 @@ _MAX_TEXT_WIDTH = 1100
 _HEADLINE_SIZE, _TEXT_SIZE, _SCOPE_SIZE = 19, 12.5, 10.5
 _LEADING, _GAP, _SYMBOL_WIDTH = 4.5, 10, 28
 _MAX_LINES = 8
-_FALLBACK_FONT_FACTOR = 1.15
-"""DejaVu Sans is this much wider than Helvetica. librsvg may fall back on it, and ignores the ``textLength``."""
+_FALLBACK_FONT_FACTOR = 1.22
+"""DejaVu Sans is up to this much wider than Helvetica. librsvg may fall back on it, and ignores the ``textLength``."""
 
 
 @frozen

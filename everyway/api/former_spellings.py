@@ -35,6 +35,7 @@ _FORMER_TEXTS = {
         r"append-ok term=(\d+) match=(\d+)": r"same up to \2, term \1",
         r"append-rejected term=(\d+) prev=(\d+)": r"refused at \2, term \1",
         r": commit up to entry ": ": commit ",
+        r": deny its vote": ": vote",
         r": follow the leader": ": append",
     },
 }
