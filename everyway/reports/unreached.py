@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import time
+from collections.abc import Iterator
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from attrs import evolve
@@ -9,7 +12,7 @@ from attrs import evolve
 from everyway.api.report import Report
 from everyway.explorer import Check, Limits, Outcome, Statistics
 from everyway.language import EverywayError, Shared, System
-from everyway.language.transition_system import model_of
+from everyway.language.transition_system import TransitionSystem, model_of
 
 if TYPE_CHECKING:
     from everyway.automatic.frontier.frontier import Frontier
@@ -17,7 +20,7 @@ if TYPE_CHECKING:
 
 MAX_LINES = 8
 MAX_STATES, MAX_SECONDS = 20_000, 3.0
-"""The limits of the search that measures the coverage for an automatic search."""
+"""The limits of the checks that measure the coverage for an automatic search: states in each, seconds in all."""
 
 
 def unreached_lines(report: Report) -> tuple[SourceLine, ...]:
@@ -32,23 +35,35 @@ def describe_unreached(report: Report) -> list[str]:
 
 
 def describe_unreached_in(frontier: Frontier) -> list[str]:
-    """Return that line for an automatic search. Other processes may have searched, so this takes one more check."""
+    """Return that line for an automatic search. Other processes may have searched, so this repeats its first checks."""
+    if frontier.mistakes or frontier.is_interrupted or frontier.stuck_call or not _is_users(frontier.check):
+        return []
     from everyway.api.explanation import decide_further
 
-    check, scope = frontier.check, ", at these parameters"
-    if frontier.mistakes or frontier.is_interrupted or frontier.stuck_call or not _is_users(check):
-        return []
-    try:
-        if isinstance(check.system, System):
-            tried = {kind for combination in frontier.covered for kind in combination.faults}
-            budgets = {kind: evolve(getattr(check.system.faults, kind), count=1) for kind in tried}
-            check = evolve(check, system=check.system.replace(faults=evolve(check.system.faults, **budgets)))
-            scope = ", with up to 1 fault of each kind that was tried"
-        check = evolve(check, properties=(), stop_when_decided=False)
-        search = decide_further(check, Limits(max_states=MAX_STATES, max_seconds=MAX_SECONDS)).search
-    except EverywayError:  # the model may reject this combination of faults
-        return []
-    return _describe(_measure(check, search.statistics), scope) if search.is_complete else []
+    deadline = time.monotonic() + MAX_SECONDS
+    common: set[SourceLine] | None = None
+    with suppress(EverywayError):  # in a state that the automatic search did not need
+        for system in _with_single_faults(frontier):
+            check = evolve(frontier.check, system=system, properties=(), stop_when_decided=False)
+            seconds = max(0.0, deadline - time.monotonic())
+            search = decide_further(check, Limits(max_states=MAX_STATES, max_seconds=seconds)).search
+            lines = set(_measure(check, search.statistics) if search.is_complete else ())
+            common = lines if common is None else common & lines
+            if not common:
+                return []
+        scope = " with one fault at a time" if isinstance(frontier.check.system, System) else ""
+        return _describe(tuple(sorted(common or ())), f", at this size{scope}")
+    return []
+
+
+def _with_single_faults(frontier: Frontier) -> Iterator[TransitionSystem]:
+    """Yield the first system of an automatic search, and then that system with one fault of each kind that it tried."""
+    yield (system := frontier.check.system)
+    tried = {kind for combination in frontier.covered for kind in combination.faults} - {"heals"}
+    for kind in sorted(tried):
+        kinds = ("crashes", kind) if kind == "restarts" else (kind,)
+        budgets = {name: evolve(getattr(system.faults, name), count=1) for name in kinds}
+        yield system.replace(faults=evolve(system.faults, **budgets))
 
 
 def _is_users(check: Check) -> bool:

@@ -5,6 +5,8 @@ import re
 
 import pytest
 
+from everyway import climb
+from everyway.reports.unreached import describe_unreached_in
 from everyway.testing import CounterexampleFound, NoticeWarning, assert_holds, load_module
 
 DRAFT = """\
@@ -292,3 +294,15 @@ def test_an_incomplete_search_calls_no_step_unreached(report):
 def test_an_assignment_of_an_action_that_never_ran_is_named(tmp_path, everyway):
     (tmp_path / "lamp.py").write_text(LAMP.replace("def brighten(self, now):\n", "    if now.level:\n    "))
     assert "the step at lamp.py:12\n" in everyway("check", tmp_path / "lamp.py", "--max-depth", 9).stdout
+
+
+@pytest.mark.slow
+def test_the_automatic_search_names_only_the_steps_that_no_single_fault_runs(tmp_path):
+    dead = "        if release.token < 0:\n            return self.stay()\n"
+    (tmp_path / "draft.py").write_text(DEAD_BRANCH.replace("(holder=None)\n", f"(holder=None)\n{dead}"))
+    draft = load_module(tmp_path / "draft.py")
+    positive = draft.always(lambda world: world["lock"].token > 0)
+    frontier = climb(draft.Locking(), positive, within=5, workers=1)
+    assert describe_unreached_in(frontier) == [
+        "the step at draft.py:39, at this size with one fault at a time"
+    ]

@@ -11,10 +11,11 @@ from browser import PROGRAM, Browser, one_chromium  # noqa: F401
 from faulty_models import Link, Migration, Webhooks
 
 from everyway import Node, Protocol, Report, Steps, always, check, choice
+from everyway.counterexamples.drawing import converters
 from everyway.counterexamples.drawing.layout import routes
 from everyway.models.catalogue import model
 from everyway.models.three_phase_commit import ThreePhaseCommit
-from everyway.reports.run_page import run_page
+from everyway.reports.run_page import page_data, run_page
 
 needs_browser = pytest.mark.skipif(
     PROGRAM is None, reason="needs the program chromium (apt install chromium)"
@@ -273,3 +274,15 @@ def test_a_model_that_does_not_say_what_a_crash_does_has_a_page(tmp_path: Path) 
 
     small = always(lambda world: world["A"].count < 3, name="small")
     assert "small" in run_page(check(Counting(), small))
+
+
+@pytest.mark.parametrize("dot", ["/missing/dot", None])
+def test_a_page_has_no_roles_if_graphviz_is_unusable(monkeypatch, dot):
+    def fail(*_, **__):
+        raise OSError("cannot start")
+
+    monkeypatch.setattr(converters.shutil, "which", lambda _: dot)
+    monkeypatch.setattr(converters.subprocess, "run", fail)
+    monkeypatch.setattr(converters, "_webassembly_renderer", fail)
+    data, _ = page_data(check("2pc", "non-blocking", crashes=1))
+    assert (data["roles"], data["tabs"][0]["outcome"]) == (None, "violated")
