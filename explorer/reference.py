@@ -14,10 +14,13 @@ from typing import TYPE_CHECKING, Any
 from everyway.invariants.machinery.fair_runs import premises_of
 from everyway.invariants.machinery.property import Broken, Property, PropertyKind
 from everyway.language.fairness import fairness_classes
+from everyway.language.lookahead import bounded_lookahead
 from everyway.language.purity.equality import refuse_difference
+from everyway.language.semantics.livelocks import LookaheadLimitError
+from everyway.language.semantics.timeout_steps import describe_held
 from everyway.language.system import System
 from everyway.language.transition_system import SearchedSystem, TransitionSystem, check_hashable
-from everyway.language.world import is_progress
+from everyway.language.world import Timer, is_progress
 from everyway.support.errors import ModelError
 
 from .check import Search
@@ -91,11 +94,28 @@ class Exploration(ReferenceGraph, Visitor):
         self._goals = self._by_kind[PropertyKind.POSSIBLE]
 
     def _search(self) -> None:
-        self._states.run(self._initial(), self.search)
+        try:
+            self._states.run(self._initial(), self.search)
+        except LookaheadLimitError:
+            self.stopped_by = StopReason.MAX_STATES
         if self._states.is_full:
             self.stopped_by = StopReason.MAX_STATES
         elif not self.stopped_by:
             self.statistics.cut = self._states.is_expanded.count(False)
+            if self._undecided_timer is not None:
+                self.stopped_by = StopReason.LARGE_ROUND
+
+    @property
+    def _undecided_timer(self) -> Timer | None:
+        timers = self.system.undecided_timers if isinstance(self.system, System) else ()
+        return min(timers, key=str, default=None)
+
+    @property
+    def limit_description(self) -> str:
+        """Why the search was incomplete, as text; empty if it was complete."""
+        if self.stopped_by == StopReason.LARGE_ROUND and (timer := self._undecided_timer):
+            return describe_held(timer)
+        return super().limit_description
 
     def _initial(self) -> Iterator[Any]:
         return self.time_limit.each(self._searched.initial)
@@ -103,7 +123,8 @@ class Exploration(ReferenceGraph, Visitor):
     def _steps_to_explore(self, state: Any) -> list[Step]:
         """Return the steps out of a state. An error of the model gets the schedule that leads there."""
         try:
-            steps = self._steps(state)
+            with bounded_lookahead(self.system, self._states.max_states):
+                steps = self._steps(state)
         except ModelError as error:
             add_schedule_to_error(error, self.system, self.path_to(self._states.numbers[state]))
             raise

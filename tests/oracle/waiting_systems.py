@@ -7,7 +7,8 @@ from attrs import frozen
 
 from everyway import Message, Node, Protocol, durable, on, timeout
 
-LAST_PHASE = 2
+NAMES = "ABC"
+PHASES = 2
 
 
 class Note(Message):
@@ -17,7 +18,7 @@ class Note(Message):
 class Wait(NamedTuple):
     """The timeout of one phase. A retry stays in its phase."""
 
-    awaited: str | None
+    awaited: tuple[str, ...]
     receivers: tuple[str, ...]
     is_retry: bool
 
@@ -48,34 +49,28 @@ class Waiter(Node):
 
 @frozen
 class Waiters(Protocol):
-    """A node awaits only nodes before it in the alphabet, unless ``has_cycles``."""
+    """Each timeout may await any other node."""
 
     seed: int
-    names: str = "ABC"
-    phases: int = LAST_PHASE
-    awaiting: float = 0.6
-    retrying: float = 0.3
-    has_cycles: bool = False
 
     def nodes(self):
         rng = random.Random(self.seed)
-        return {name: self.draw_node(rng, name) for name in self.names}
+        return {name: self.draw_node(rng, name) for name in NAMES}
+
+    def draw_awaited(self, rng, name, others):
+        return (rng.choice(others),) if rng.random() < 0.6 else ()
 
     def draw_node(self, rng, name):
-        others = [other for other in self.names if other != name]
-        awaitable = [other for other in others if self.has_cycles or other < name]
+        others = [other for other in NAMES if other != name]
         waits = tuple(
             Wait(
-                rng.choice(awaitable) if awaitable and rng.random() < self.awaiting else None,
+                self.draw_awaited(rng, name, others),
                 tuple(rng.sample(others, rng.randint(1, len(others)))),
-                rng.random() < self.retrying,
+                rng.random() < 0.3,
             )
-            for _ in range(self.phases)
+            for _ in range(PHASES)
         )
         notes = [
-            (own, other, theirs)
-            for own in range(self.phases)
-            for other in others
-            for theirs in range(self.phases)
+            (own, other, theirs) for own in range(PHASES) for other in others for theirs in range(PHASES)
         ]
         return Waiter(waits, frozenset(note for note in notes if rng.random() < 0.5))

@@ -1,0 +1,93 @@
+"""Late timeouts against the timed engine, with timeouts far longer than delays. The two share no rule on timeouts.
+
+They must reach the same node states, apart from the limits in ``docs/reference/semantics.md``.
+"""
+
+import pytest
+from attrs import evolve, frozen
+from waiting_systems import Waiters
+
+from everyway import Kind, Observer, System, Timing
+from everyway.explorer import Exploration
+from everyway.explorer.timed.search import TimedSearch
+
+
+@frozen
+class Burst(Observer):
+    """Watches the steps between two moments with nothing in flight, and notes the first limit that a run exceeds."""
+
+    in_flight: int = 0
+    timeouts: int = 0
+    receivers: frozenset[str] = frozenset()
+    exceeded: str = ""
+
+    def observe(self, event):
+        if self.exceeded:
+            return self
+        if event.kind is Kind.DELIVERY:
+            receivers = self.receivers | {event.node}
+            return (
+                evolve(self, in_flight=self.in_flight - 1, receivers=receivers)
+                if self.in_flight > 1
+                else Burst()
+            )
+        if self.timeouts == 2:
+            return Burst(exceeded="a third timeout")
+        if event.node in self.receivers:
+            return Burst(exceeded="a timeout after a delivery to its node")
+        return evolve(self, in_flight=self.in_flight + len(event.action.sent), timeouts=self.timeouts + 1)
+
+
+class Peers(Waiters):
+    """Nobody awaits a certain node, and all timeouts have the same bounds."""
+
+    def draw_awaited(self, rng, name, others):
+        return ()
+
+
+class Supervised(Waiters):
+    """C awaits the others, and waits longer than all their phases together."""
+
+    def draw_awaited(self, rng, name, others):
+        return tuple(others) if name == "C" else ()
+
+
+TIMEOUTS = {
+    Peers: {"waiter": "10..80ms"},
+    Supervised: {"A": "10..40ms", "B": "10..40ms", "C": "170..210ms"},
+}
+
+
+def histories(world):
+    return tuple(node.history for node in world)
+
+
+def reached_without_clocks(model, timeouts="late"):
+    return set(map(histories, Exploration(System(model, timeouts=timeouts), []).run().states))
+
+
+def reached_with_clocks(model):
+    """Return the node states of the timed runs within the limits, and those of all timed runs."""
+    system = System(model, timeouts="early", observers={"burst": Burst()})
+    search = TimedSearch(system, Timing("0..1ms", timeouts=TIMEOUTS[type(model)]), simulates=True).run()
+    assert search.is_complete
+    within = {histories(world) for world in search.worlds if not world.observer("burst").exceeded}
+    return within, set(map(histories, search.worlds))
+
+
+SEEDS = [
+    pytest.param(seed, marks=pytest.mark.slow if seed < 3 else pytest.mark.campaign) for seed in range(40)
+]
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("kind", [Peers, Supervised])
+def test_late_timeouts_reach_what_long_timeouts_reach(kind, seed):
+    within_limits, _ = reached_with_clocks(kind(seed))
+    assert reached_without_clocks(kind(seed)) == within_limits
+
+
+@pytest.mark.slow
+def test_staggered_timeouts_reach_less():
+    within_limits, _ = reached_with_clocks(Peers(0))
+    assert reached_without_clocks(Peers(0), "staggered") < within_limits
