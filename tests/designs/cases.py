@@ -68,8 +68,8 @@ def campaign_cases():
 
 
 def _applies(route, design):
-    if route == "symbolic" and any(design.faults.values()):  # it has no fault budgets
-        return False
+    if route == "symbolic" and (any(design.faults.values()) or "@timeout" in design.model_source):
+        return False  # it has neither fault budgets nor late timeouts
     return bool(design.node_names) or route not in ("assert_survives", *SAFETY_ROUTES)
 
 

@@ -87,7 +87,7 @@ def prove(project):
 
 
 def check_symbolically(project):
-    return _run("symbolic", _model(project), *_safety_options(project))
+    return _run("symbolic", _model(project), *_safety_options(project), "--timeouts=early")
 
 
 def simulate(project):

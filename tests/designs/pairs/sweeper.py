@@ -65,4 +65,4 @@ promises = [charged_once]
 
 FAULTS = {}
 BREAKS = {"Wrong": "charged once"}
-UNDECIDED = {"prove": "it does not read shared variables"}
+UNDECIDED = dict.fromkeys(["prove", "symbolic"], "it does not read shared variables")

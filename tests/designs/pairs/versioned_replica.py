@@ -64,3 +64,4 @@ promises = [version_only_grows]
 
 FAULTS = {}
 BREAKS = {"Wrong": "version only grows"}
+UNDECIDED = {"symbolic": "it decides no promise about steps"}
