@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import pytest
-from attrs import evolve, field, make_class
+from attrs import evolve, make_class
 
-from everyway import Kind, Node, Protocol
+from everyway import Kind, Node, Protocol, durable, volatile
 from everyway.invariants import (
     atomic_commit,
     consensus,
@@ -24,13 +24,11 @@ COMMIT, ABORT, YES, NO = Decision.COMMIT, Decision.ABORT, Vote.YES, Vote.NO
 class Scene:
     """Nodes A, B, ... with one value of each attribute; a node lacks the attribute if that value is ``...``."""
 
-    def __init__(self, promise, down="", **columns):
+    def __init__(self, promise, down="", declare=durable, **columns):
         nodes = {}
         for name, values in zip("ABC", zip(*columns.values(), strict=True), strict=False):
             own = {
-                key: field(default=value)
-                for key, value in zip(columns, values, strict=True)
-                if value is not ...
+                key: declare(value) for key, value in zip(columns, values, strict=True) if value is not ...
             }
             nodes[name] = make_class(f"Node{name}", own, bases=(Node,), frozen=True, slots=True)()
 
@@ -41,10 +39,11 @@ class Scene:
         self.promise, self.system = promise, connect(System(Given()), [promise])
         self.world = evolve(next(self.system.initial()), up=tuple(name not in down for name in nodes))
 
-    def then(self, name, kind=Kind.CHOICE, **changes):
+    def then(self, name, kind=Kind.CHOICE, crashed=False, **changes):
         states = tuple(evolve(node, **changes) if node.id == name else node for node in self.world)
-        up = tuple(kind is not Kind.CRASH if node.id == name else self.world.is_up(node) for node in states)
-        before, action = self.world, Action(kind, node=name)
+        survives = kind is not Kind.CRASH and not crashed
+        up = tuple(survives if node.id == name else self.world.is_up(node) for node in states)
+        before, action = self.world, Action(kind, node=name, crashed=crashed)
         _, self.world = self.system.with_observation(
             before, action, evolve(before, states=states, up=up), name
         )
@@ -141,6 +140,7 @@ def test_a_decided_value_was_proposed_at_some_time():
         (None, Kind.CHOICE, 1, True),
         (0, Kind.CHOICE, 0, True),
         (0, Kind.CRASH, None, True),
+        (0, Kind.WIPE, None, True),
         (0, Kind.CHOICE, 1, "A had decided 0, and now decides 1"),
         (0, Kind.CHOICE, None, "A had decided 0, and now is undecided"),
     ],
@@ -254,5 +254,73 @@ def test_each_failure_of_delivery_breaks_its_own_promise(delivered, expected):
     assert {name: found for name, found in answers.items() if found is not True} == expected
 
 
-def test_delivery_is_not_required_while_a_node_is_down():
+def test_an_item_of_a_dead_sender_is_not_owed():
     assert answer(delivery.at_least_once, "A", sent_items=[(1,), ...], delivered_items=[..., ()]) is True
+
+
+def test_a_live_receiver_is_owed_what_a_live_node_has():
+    relayed = {"sent_items": [(1,), ..., ...], "delivered_items": [..., ..., ()]}
+    assert answer(delivery.at_least_once, "B", **relayed) == "item 1 is never delivered to C"
+    assert answer(delivery.delivered_after_recovery, "B", **relayed) is True
+    assert answer(delivery.delivered_after_recovery, **relayed) == "item 1 is never delivered to C"
+    broadcast = {"sent_items": [(1,), ..., ...], "delivered_items": [..., (1,), ()]}
+    answers = [answer(delivery.at_least_once, down, **broadcast) for down in ("A", "AB", "C")]
+    assert answers == ["item 1 is never delivered to C", True, True]
+
+
+def test_no_leader_is_owed_when_all_candidates_are_down():
+    assert answer(leader_election.can_elect, "AB", is_leader=[True, False, ...]) is True
+
+
+def test_a_node_leads_in_the_step_that_its_crash_interrupts():
+    scene = Scene(leader_election.election_safety, is_leader=[False, False], term=[1, 1])
+    scene.then("A", crashed=True, is_leader=True)
+    assert scene.then("B", is_leader=True).answer == "A and B both led term 1"
+
+
+@pytest.mark.parametrize(("new", "expected"), [(None, True), (ABORT, "A had committed and now has aborted")])
+def test_a_coordinator_may_forget_its_decision_but_not_reverse_it(new, expected):
+    scene = Scene(atomic_commit.decision_stability, decision=[COMMIT, None], vote=[..., YES])
+    assert scene.then("A", decision=new).answer == expected
+
+
+def test_a_volatile_decision_and_vote_count_after_a_crash():
+    def after_crash(promise):
+        scene = Scene(promise, declare=volatile, decision=[COMMIT, None], vote=[YES, YES])
+        return scene.then("A", Kind.CRASH, decision=None, vote=None)
+
+    assert after_crash(atomic_commit.decision_stability).answer is True
+    assert after_crash(atomic_commit.decision_is_durable).answer == "A had committed and now forgot it"
+    assert after_crash(atomic_commit.commit_validity).then("B", decision=COMMIT).answer is True
+    disagreeing = after_crash(atomic_commit.agreement).then("B", decision=ABORT)
+    assert disagreeing.answer == "A committed although B aborted"
+    reversing = after_crash(atomic_commit.decision_stability).then("A", Kind.RESTART, decision=ABORT)
+    assert reversing.answer == "A had committed and now has aborted"
+
+
+@pytest.mark.parametrize(
+    ("excuse", "expected"),
+    [
+        ({"vote": YES}, "A aborted although nobody voted no and nothing failed"),
+        ({"vote": NO}, True),
+        ({"decision": ABORT}, True),
+        ({"kind": Kind.CRASH}, True),
+        ({"kind": Kind.TIMEOUT}, True),
+    ],
+)
+def test_an_abort_needs_a_reason(excuse, expected):
+    scene = Scene(atomic_commit.abort_validity, decision=[None, None], vote=[..., None])
+    assert scene.then("B", **excuse).then("A", decision=ABORT).answer == expected
+
+
+def test_only_a_yes_vote_makes_a_participant_uncertain():
+    nodes = {"decision": [None, None, None], "vote": [..., None, YES]}
+    assert answer(atomic_commit.yes_voters_can_decide, "A", **nodes) == "C waits for ever while A is down"
+
+
+def test_a_trap_blames_every_node_that_is_behind():
+    for scene in (
+        Scene(consensus.termination, decided_value=[None, 0, None]),
+        Scene(replicated_log.replicas_can_catch_up, committed_log=[(), (7,), ()]),
+    ):
+        assert scene.promise.judge(scene.world).nodes == ("A", "C")

@@ -217,8 +217,8 @@ def test_replicas_that_are_not_compared():
             names = {"A": "committed_log", "B": "committed_log", "C": "commited_log"}
             return {node: frozen(type(node, (Node,), {name: (1,)}))() for node, name in names.items()}
 
-    (notice,) = notices(Misspelt(), replicated_log.logs_agree)
-    assert notice.endswith("C is ignored, because it has `commited_log` instead of `committed_log`")
+    scope = check(Misspelt(), replicated_log.logs_agree).check.promise_scope
+    assert scope == ["not counted as replicas (no `committed_log`): C"]
 
 
 def test_a_node_that_wants_the_lock_must_say_whether_it_holds_it():
