@@ -15,7 +15,9 @@ from everyway.language.shared import Act
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem, model_of
 
-from .parts import values_of
+from .expressions import format_in_full
+from .labels import is_built_in
+from .parts import Location, values_of
 from .story import told
 from .trace import Divergence
 
@@ -39,18 +41,23 @@ def divergence_from_base(system: TransitionSystem, run: Sequence[Transition]) ->
     if not (isinstance(model, Model) and type(model).variant):
         return None
     try:
-        return find_divergence(run, base_system(system))
+        return find_divergence(run, base_system(system), by_label=is_built_in(type(model)))
     except Exception:  # the base was not checked: it may be abstract, or reject these faults or parameters
         return None
 
 
-def find_divergence(run: Sequence[Transition], other: TransitionSystem) -> Divergence | None:
-    """Return the first step of a run that another system takes differently, or None."""
+def find_divergence(
+    run: Sequence[Transition], other: TransitionSystem, *, by_label: bool
+) -> Divergence | None:
+    """Return the first step of a run that another system takes differently, or None.
+
+    With ``by_label``, nodes are compared by their labels instead of their fields, which leaves out mere bookkeeping.
+    """
     # Variants may list their initial states in another order, or add fields that leave several equally close.
     closeness = {start: _count_equal_values(start, run[0][1]) for start in other.initial()}
     closest = max(closeness.values())
     starts = [start for start in closeness if closeness[start] == closest]
-    common = max((follow(other, start, run[1:], _is_same_step, _resemblance) for start in starts), key=len)
+    common = max((_common_prefix(run, other, start, by_label) for start in starts), key=len)
     if len(common) == len(run):
         return None
     wanted = run[len(common)]
@@ -65,14 +72,19 @@ def _count_equal_values(first: Any, second: Any) -> int:
     return sum(item in others for item in values_of(first).items())
 
 
-def _is_same_step(step: Transition, wanted: Transition) -> bool:
-    (action, after), (wanted_action, wanted_state) = step, wanted
-    if _event(action) != _event(wanted_action):
-        return False
-    if isinstance(action, Act):
-        common = set(after) & set(wanted_state)
-        return all(after[variable] == wanted_state[variable] for variable in common)
-    return _effect(*step) == _effect(*wanted)
+def _common_prefix(
+    run: Sequence[Transition], other: TransitionSystem, start: Any, by_label: bool
+) -> list[Transition]:
+    # A field that only one side has, or that differs from the start, such as a switch, is no difference of a step.
+    own, others = values_of(run[0][1]), values_of(start)
+    compared = [location for location, value in own.items() if (location, value) in others.items()]
+
+    def is_same(step: Transition, wanted: Transition) -> bool:
+        return _event(step[0]) == _event(wanted[0]) and _effect(*step, compared, by_label) == _effect(
+            *wanted, compared, by_label
+        )
+
+    return follow(other, start, run[1:], is_same, _resemblance)
 
 
 def _resemblance(step: Transition, wanted: Transition) -> tuple[Any, ...]:
@@ -93,8 +105,15 @@ def _event(action: Action | Act) -> tuple[Any, ...]:
     return action.kind, action.node, message, action.about, action.sides, action.link, action.crashed
 
 
-def _effect(action: Action, after: Any) -> tuple[Any, ...]:
-    """Return the node's reaction: its new state, its messages and its writes to shared variables, as text."""
-    state = str(after[action.node]) if action.node is not None else ""
+def _effect(
+    action: Action | Act, after: Any, compared: Sequence[Location], by_label: bool
+) -> tuple[Any, ...]:
+    """Return the new values and the messages of a step. They are text, because the two sides may have other classes."""
+    values = values_of(after)
+    state = [format_in_full(values.get(location)) for location in compared]
+    if isinstance(action, Act):
+        return (state,)
+    if by_label:
+        state = [] if action.node is None else [str(after[action.node])]
     sent = sorted((envelope.to, str(envelope.message)) for envelope in action.sent)
     return state, sent, sorted(map(str, action.writes))

@@ -61,8 +61,6 @@ def _present(step: TraceStep, trace: Trace, network: str) -> TraceStep:
     step = evolve(
         step, message=None, sent=(), crashed_before_sending=(), action=evolve(step.action, unsent=())
     )
-    if step.is_ignored:
-        step = evolve(step, note="")
     if step.node != network:
         is_notification = step.action.envelope is not None and step.action.envelope.sender == network
         return (

@@ -45,17 +45,16 @@ def save_picture(
 ) -> Path:
     """Save any picture as ``save`` does, given the functions that return it as SVG and in the DOT language."""
     suffix = checked_suffix(path)
-    fixed: ThemeName = "light" if theme == "auto" else theme  # only browsers support CSS variables
     if suffix == ".svg":
         content = as_svg(theme).encode()
     elif suffix == ".png":
-        svg = as_svg(fixed)
+        svg = as_svg(theme)
         # Twice the resolution is sharper, but viewers struggle with a very large image.
         content = svg_to_png(svg, scale=2 if 2 * max(size_of(svg)) <= MAX_PIXELS else 1)
     elif suffix == ".pdf":
-        content = svg_to_pdf(as_svg(fixed))
+        content = svg_to_pdf(as_svg(theme))
     else:
-        content = as_dot(fixed).encode()
+        content = as_dot(theme).encode()
     write_file(path, content)
     return path
 

@@ -12,7 +12,7 @@ from everyway.support.naming import enumerated
 from .frame import Frame
 
 CONTINUATION_HEADING = "What happens next, for example:"
-DIVERGENCE_NOTE = "The original protocol would not take this step."
+DIVERGENCE_NOTE = "The original protocol behaves differently here."
 
 
 def step_notes(trace: Trace) -> dict[int, str]:

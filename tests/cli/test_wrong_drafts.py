@@ -302,7 +302,7 @@ def test_the_automatic_search_names_only_the_steps_that_no_single_fault_runs(tmp
     (tmp_path / "draft.py").write_text(DEAD_BRANCH.replace("(holder=None)\n", f"(holder=None)\n{dead}"))
     draft = load_module(tmp_path / "draft.py")
     positive = draft.always(lambda world: world["lock"].token > 0)
-    frontier = climb(draft.Locking(), positive, within=5, workers=1)
+    frontier = climb(draft.Locking(), positive, max_work=1, workers=1)
     assert describe_unreached_in(frontier) == [
         "the step at draft.py:39, at this size with one fault at a time"
     ]

@@ -73,10 +73,38 @@ def test_a_crash_cites_the_field_that_the_restarted_node_misses():
     assert "has_bid: bool = volatile(False)" in cited(trace)[crash.step - 1]
 
 
-def test_a_field_of_a_node_that_stays_down_is_no_cause():
-    known = always(lambda world: world["bidder"].has_bid or not world["house"].total, name="known")
+@pytest.mark.parametrize(("must_be_up", "effect"), [(True, ""), (False, ", which erases has_bid = True")])
+def test_a_field_of_a_node_that_stays_down_is_named_only_if_the_invariant_would_hold_with_it(
+    must_be_up, effect
+):
+    @always
+    def known(world):
+        is_known = world["bidder"].has_bid and (world.is_up("bidder") or not must_be_up)
+        return is_known or not world["house"].total
+
     [cause] = causes(counterexample(Auction(), known, crashes=1))
-    assert cause.endswith("the crash of bidder")
+    assert cause.endswith(f"the crash of bidder{effect}")
+
+
+@frozen
+class CountingBidder(Bidder):
+    bids: int = volatile(0)
+
+
+class GreedyHouse(House):
+    def add(self, amount):
+        return self.become(total=3 * amount)
+
+
+class GreedyAuction(Auction):
+    variant = "greedy"
+
+    def nodes(self):
+        return {"bidder": CountingBidder(), "house": GreedyHouse()}
+
+
+def test_a_further_field_of_a_variant_is_no_other_step():
+    assert counterexample(GreedyAuction(), below(3)).divergence.step == 2
 
 
 @frozen

@@ -70,7 +70,7 @@ def test_the_first_thing_to_read_is_what_went_wrong_and_why(browser: Browser) ->
     assert browser.text("h1") == "C committed although P1 aborted."
     assert browser.text("#promises [aria-current]") == "agreement"
     assert browser.text("header + main .marked .reason") == "The violation needs the partition C | P1 P2."
-    cards = browser.text("main ~ #why")
+    cards = browser.text("#why:has(~ #roles)")
     assert "C's phase is committed" in cards
     assert "A partition: without one the promise holds in all 68 states" in cards
     assert "Before step 8: The network heals." in cards
@@ -111,7 +111,7 @@ def test_every_promise_has_a_tab(browser: Browser, report: Report) -> None:
     names = browser("[...document.querySelectorAll('#promises button')].map((one) => one.innerText)")
     assert names == [verdict.property.name for verdict in report.verdicts]
     browser("document.querySelectorAll('#promises button')[1].click()")
-    assert browser.text("h1").startswith("Commit validity: holds in all 3,965 states")
+    assert browser.text("h1").startswith("Commit validity: holds in all 4,024 states")
     assert browser.text(".fate") == "It holds on every path from here"
 
 
@@ -159,7 +159,7 @@ OVERLAPS = """(() => {
 def test_code_variables_and_the_start_are_shown_without_overlaps(tmp_path: Path) -> None:
     expected = [
         (Webhooks(), "#story li:last-child .source", "return await api.webhook(event)"),
-        (Migration(), "#story li:nth-child(3) .writes .blamed", "new = 0"),
+        (Migration(), "#story li:nth-child(3) .writes .written", "new = 0"),
         (Link(), "#end .note", "Start: broken_link = True."),
     ]
     with Browser() as opened:
