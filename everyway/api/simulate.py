@@ -38,6 +38,8 @@ if TYPE_CHECKING:
 DEFAULT_WALKS = 10_000
 DEFAULT_STEPS = 200
 DEFAULT_FAULT_RATE = 0.1
+WALKS_WITH_TWO_COPIES = 500
+"""If a walk has withheld a copy of a message, this many are repeated with two copies."""
 
 
 @frozen(repr=False)
@@ -135,9 +137,13 @@ def simulate(
     options["search"] = "walks"
     options["limits"] = Limits(max_depth=steps, max_states=None, max_seconds=max_seconds)
     check = Check.of(subject, properties, **options)
-    engine = WalkEngine(walks, parse_count(seed, "seed"), fault_rate)
+    seed = parse_count(seed, "seed")
+    engine = WalkEngine(walks, seed, fault_rate)
+    first_walks = WalkEngine(min(walks, WALKS_WITH_TWO_COPIES), seed, fault_rate)
     with interruptible():
-        check, decision, conclusion = search_and_conclude(check, engine, Allowance(on_progress=on_progress))
+        check, decision, conclusion = search_and_conclude(
+            check, engine, Allowance(on_progress=on_progress), first_walks=first_walks
+        )
     walked = cast("Walks", decision.search)
     verdicts = shrink_verdicts(check, conclusion.verdicts, walked.time_limit)
     if has_reached_bound(check.system, decision.applied_rules):  # a shorter run may need a withheld copy

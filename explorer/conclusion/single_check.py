@@ -29,6 +29,7 @@ def search_and_conclude(
     *,
     is_saved: bool = False,
     is_distributed: bool = False,
+    first_walks: SearchEngine[Explored] | None = None,
 ) -> tuple[Check, Decision[Explored], Conclusion]:
     """Return the check to report, its search and the conclusion. It has more copies if they decide or break a promise.
 
@@ -38,11 +39,12 @@ def search_and_conclude(
         allowance: the time that was spent before, and the progress callback. All searches share one time limit.
         is_saved: whether the engine writes checkpoints. A search that can be resumed is not repeated.
         is_distributed: whether the engine runs on several ranks. Such a search is too large to repeat in one process.
+        first_walks: for a simulation, an engine for the first of its walks, which are tried with two copies too.
     """
     began = time.monotonic() - allowance.spent_seconds
     searches = Searches(check, engine, allowance, may_repeat=not is_distributed)
     if not (is_saved and searches.decision.search.stopped_by in RESUMABLE_REASONS):
-        searches.try_more_copies()
+        searches.try_more_copies(first_walks)
     check, decision = searches.check, searches.decision
     findings = (
         *searches.qualify(findings_of(check, decision)),

@@ -149,6 +149,11 @@ def test_random_walks_report_no_such_run_either():
     assert (report.outcome.value, report.system.copies) == ("unknown", 8)
 
 
+def test_random_walks_try_a_second_copy():
+    report = simulate(service(Sweeper()), at_most(1), walks=50, timeouts="early")
+    assert (report.outcome.value, report.system.copies) == ("violated", 2)
+
+
 def test_a_goal_gets_the_copies_that_it_needs():
     assert result(service(Sweeper()), counts(possible, 3), timeouts="early") == ("holds", 4)
 
@@ -157,8 +162,8 @@ def test_a_goal_beyond_the_largest_bound_is_undecided():
     [verdict] = check(service(Sweeper()), counts(possible, 9), timeouts="early").verdicts
     assert (verdict.outcome.value, verdict.why) == (
         "unknown",
-        "never reached with up to 8 copies of a retry, but perhaps only because a further one is withheld; "
-        "raise --copies",
+        "never reached with up to 8 copies of a retry in flight, but perhaps only because a further one is "
+        "withheld; raise --copies",
     )
 
 
