@@ -69,7 +69,7 @@ def assert_proved(
         parameters: ``variant`` and the parameters of a protocol that is given by its class or name.
 
     Warns:
-        NoticeWarning: for a slip in a promise, or a premise that was never true in a small check.
+        NoticeWarning: for each notice of a small check, such as a slip in a promise.
         AssumptionWarning: if the proof leaves open whether some lines raise an exception.
 
     Raises:

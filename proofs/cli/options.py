@@ -64,7 +64,11 @@ class ProofOptions(FormatOptions):
     property: Annotated[
         list[str],
         typer.Option(
-            "--property", "-p", help="Prove only this promise; may be repeated.", rich_help_panel=_PROTOCOLS
+            "--property",
+            "--invariant",
+            "-p",
+            help="Prove only this promise; may be repeated.",
+            rich_help_panel=_PROTOCOLS,
         ),
     ] = field(factory=list)
     hint: Annotated[

@@ -20,8 +20,9 @@ from everyway.cli.summary import COLUMN, MARKS, STYLES, print_section
 from everyway.cli.terminal import console, print_json, say
 from everyway.explorer import Outcome
 from everyway.explorer.conclusion.rules import fails_strict
+from everyway.invariants.machinery.connection import describe_connection
 from everyway.invariants.machinery.property import claim_of
-from everyway.language import FAULT_KINDS, Protocol, UsageError
+from everyway.language import FAULT_KINDS, Protocol, System, UsageError
 from everyway.models.catalogue import library_name
 from everyway.proofs.api import PromiseProof, ProofOutcome, ProtocolProof, is_readable, prove_protocol
 from everyway.proofs.protocols.attempt import Attempt
@@ -205,6 +206,9 @@ class _Printer:
 
     def _print_headlines(self) -> None:
         self._line(self._proof.protocol.title(), "bold")
+        promises = [result.promise for result in self._proof.promises]
+        for line in describe_connection(System(self._proof.protocol), promises):
+            self._line(line, "dim")
         self._out.print()
         longest = max(len(claim_of(result.promise)) for result in self._proof.promises)
         column = min(longest, self._out.width // 3) + 5

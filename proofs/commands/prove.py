@@ -33,7 +33,9 @@ class ProveCommand(TyperCommand):
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """If the theorem has its own command, run that with the remaining arguments, including ``--help``."""
         values = {
-            place + 1 for place, word in enumerate(args) if word in ("--model", "-p", "--property", "--hint")
+            place + 1
+            for place, word in enumerate(args)
+            if word in ("--model", "-p", "--property", "--invariant", "--hint")
         }
         name = next((word for place, word in enumerate(args) if word in THEOREMS and place not in values), "")
         other = THEOREMS[name].command if name else ""

@@ -14,7 +14,7 @@ from everyway.cli.terminal import console, print_json, say
 from everyway.counterexamples.replay import replayed
 from everyway.explorer.check import as_system, promised, refuse_declared_timing
 from everyway.explorer.resolvers.promises import resolve_promises
-from everyway.invariants.machinery.connection import connect
+from everyway.invariants.machinery.connection import connect, describe_connection
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import UsageError
 from everyway.proofs.cli.findings import print_findings
@@ -82,7 +82,8 @@ def symbolic(
     else:
         out = console(ascii_only=output.ascii)
         say(out, str(system), "bold")
-        say(out, system.conditions, "dim")
+        for line in (system.conditions, *describe_connection(system, wanted)):
+            say(out, line, "dim")
         out.print()
         for verdict in verdicts:
             print_symbolic(verdict, out, verbose=verbose)

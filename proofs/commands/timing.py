@@ -66,7 +66,14 @@ def timing(
     model: ModelOptions,
     property: Annotated[
         str,
-        typer.Option("--property", "-p", help="The promise.", autocompletion=properties, show_default=False),
+        typer.Option(
+            "--property",
+            "--invariant",
+            "-p",
+            help="The promise.",
+            autocompletion=properties,
+            show_default=False,
+        ),
     ],
     faults: FaultOptions,
     network: Annotated[

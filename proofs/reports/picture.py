@@ -62,8 +62,7 @@ def save(theory: type[Theory], proof: Proof, obligation: Obligation, path: Path,
         OSError: if the file cannot be written.
     """
     suffix = validate_suffix(path)
-    fixed: ThemeName = "light" if theme == "auto" and suffix == ".png" else theme
-    svg = to_svg(theory, proof, obligation, fixed)
+    svg = to_svg(theory, proof, obligation, theme)
     write_file(path, svg if suffix == ".svg" else svg_to_png(svg))
     return path
 
