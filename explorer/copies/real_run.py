@@ -38,9 +38,8 @@ class RealRun:
         """Take some steps of the search, and return whether each is possible and has the same effect on the nodes."""
         for visit in visits:
             assert isinstance(visit.state, World)
-            if not self._searched_system.fires_second(
-                self._searched, visit.action
-            ):  # else nothing may intervene
+            # No step may come between two timeouts that fire together.
+            if not self._searched_system.fires_second(self._searched, visit.action):
                 self.drain()
             # A late timeout leaves more timers due here: also those whose messages the search withholds.
             records_due = visit.action.is_late and self._system.has_simultaneous_timeouts

@@ -3,7 +3,20 @@
 import pytest
 from attrs import frozen
 
-from everyway import Envelope, Message, Node, Protocol, System, always, check, choice, durable, on, timeout
+from everyway import (
+    Envelope,
+    Message,
+    Node,
+    Protocol,
+    System,
+    always,
+    check,
+    choice,
+    durable,
+    on,
+    possible,
+    timeout,
+)
 from everyway.explorer import time_limit
 from everyway.explorer.mistakes import growth_probe
 from everyway.explorer.mistakes.growth_probe import probe_growth
@@ -159,6 +172,11 @@ def test_a_choice_is_named_if_a_late_timeout_waits_for_it_unexpectedly(awaited, 
             if not self.has_expired:
                 return self.become(has_expired=True)
 
-    report = check(pair(Expiring(), Customer()), ANYTHING, **options)
+    model = pair(Expiring(), Customer())
+    assert check(model, ANYTHING, **options).assumptions == ()  # nothing is missed
+    goal = possible(
+        lambda world: world["A"].has_expired and not world["B"].has_cancelled, name="expires first"
+    )
+    report = check(model, [ANYTHING, goal], **options)
     text = "timeouts wait for the choice cancel; to let them fire first, use --fairness exempt=cancel"
     assert [finding.text for finding in report.assumptions] == ([text] if is_named else [])

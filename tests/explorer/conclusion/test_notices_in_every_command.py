@@ -1,0 +1,195 @@
+"""Each notice is given by each command that can meet its mistake, and fails it under --strict."""
+
+import json
+import warnings
+
+import pytest
+from finding_codes import finding_codes
+from typer.testing import CliRunner
+
+from everyway import check
+from everyway.cli.program import app
+from everyway.testing import assert_holds, assert_proved, assert_survives, load_module
+
+MODEL = """
+from attrs import frozen
+from everyway import *
+from everyway.invariants import mutual_exclusion
+
+class Ask(Message): ...
+class Other(Message): ...
+
+@frozen
+class Client(Node):
+    can_fail = False
+    asked: bool = durable(False)
+
+    @choice
+    def ask(self):
+        if not self.asked:
+            return self.become(asked=True).send("S", Ask())
+    # client
+
+@frozen
+class Server(Node):
+    can_fail = False
+    heard: bool = durable(False)
+
+    @on(Ask)
+    def hear(self):
+        return self.become(heard=True)
+    # server
+
+def safe(world):
+    return world["C"].asked or not world["S"].heard
+# module
+
+class Pair(Protocol):
+    timeouts = "early"
+
+    def nodes(self):
+        return {"C": Client(), "S": Server()}
+
+    def promises(self):
+        return [always(safe)]
+    # protocol
+"""
+SHARED = """
+from everyway import *
+
+class Pair(Shared):
+    def variables(self):
+        return {"count": 0}
+
+    @action
+    def lower(self, now):
+        if now.count:
+            now.count -= 1
+
+    def promises(self):
+        return [always(lambda now: now.count >= 0, name="safe")]
+"""
+SEND_OTHER = {'.send("S", Ask())': '.send("S", Ask()).send("S", Other())'}
+NEVER_ENABLED = (
+    "\n    def undo(self):\n        if self.id == 'S':\n            return self.become(asked=False)"
+)
+MISTAKES = {
+    "promise-never-used": {"# module": "@always\ndef forgotten(world):\n    return not world['S'].heard"},
+    "premise-never-true": {"always(safe)": "always(safe, when=lambda world: not safe(world))"},
+    "handler-never-ran": {"# client": "@choice" + NEVER_ENABLED},
+    "timeouts-never-fired": {"# client": "@timeout" + NEVER_ENABLED},
+    "message-never-sent": {"# server": "@on(Other)\n    def note(self):\n        return self.stay()"},
+    "message-without-handler": SEND_OTHER,
+    "message-always-ignored": SEND_OTHER
+    | {"# client": "@on(Other)\n    def note(self):\n        return self.stay()"},
+    "message-never-received": SEND_OTHER
+    | {"# server": "@on(Other)\n    def note(self):\n        return LATER"},
+    "unread-setting": {"# server": "can_crash: bool = False"},
+    "misspelt-name": {"# protocol": "def is_finall(self, world):\n        return True"},
+    "ineffective-code": {"return self.become(heard": "self.heard == True\n        return self.become(heard"},
+    "handler-without-decorator": {"# server": "def forget(self):\n        return self.become(heard=False)"},
+    "method-not-called": {
+        "if not self.asked": "if self.is_ready and not self.asked",
+        "# client": "def is_ready(self):\n        return True",
+    },
+    "slip-in-promise": {'return world["C"].asked': 'return world["C"].asked == "yes" or world["C"].asked'},
+    "promise-saw-nothing": {
+        "# client": "holds_lock: bool = durable(False)",
+        "always(safe)": "exclusion",
+        "# module": "exclusion = evolve(mutual_exclusion.mutual_exclusion, name='safe')",
+        "import frozen": "import evolve, frozen",
+    },
+    "start-outside-boundary": {"# protocol": "def within_boundary(self, world):\n        return False"},
+    "action-never-happened": {MODEL: SHARED},
+    "nothing-promised": {"always(safe)": ""},
+    "progress-rests-on-boundary": {
+        "always(safe)": "eventually(lambda world: world['S'].heard, name='safe')",
+        "# client": "tries: int = durable(0)\n    @choice\n    def count(self):\n"
+        "        return self.become(tries=self.tries + 1)",
+        "# protocol": "def within_boundary(self, world):\n        return world['C'].tries < 3",
+    },
+}
+"""For each code, the replacements in the model."""
+TESTED_ELSEWHERE = {
+    "engine-fault": "it needs a faulty engine: explorer/test_audit.py",
+    "fault-never-spent": "it is about the options: api/test_findings.py",
+    "satisfied-by-fault": "it needs liveness under faults: automatic/frontier/test_repairs.py",
+    "crashes-not-tried": "only the automatic search adds crashes by itself",
+    "check-failed": "only the automatic search goes on after an error",
+}
+COMMANDS = {
+    "check": "check MODEL --max-states 1000 --strict",
+    "plain check": "check MODEL --on 1 --max-work 0.3 --strict",
+    "simulate": "simulate MODEL --walks 20 --strict",
+    "compare": "compare MODEL MODEL --on 1",
+    "prove": "prove MODEL --strict",
+    "symbolic": "symbolic MODEL",
+    "timing": "timing MODEL -p safe",
+}
+ASSERTIONS = {function.__name__: function for function in (assert_holds, assert_survives, assert_proved)}
+SOLVERS = {"prove", "symbolic", "timing", "assert_proved"}
+REFUSED = {
+    "action-never-happened": {*SOLVERS, "assert_survives"},  # they take only protocols
+    "nothing-promised": {*SOLVERS, "assert_holds", "compare"},
+    "progress-rests-on-boundary": {*SOLVERS, "simulate"},  # they decide no liveness
+}
+
+
+def cases(routes):
+    return [(code, route) for code in MISTAKES for route in routes if route not in REFUSED.get(code, ())]
+
+
+def write_model(folder, replacements):
+    source = MODEL
+    for old, new in replacements.items():
+        assert old in source
+        source = source.replace(old, new)
+    (folder / "pair.py").write_text(source)
+    return str(folder / "pair.py")
+
+
+def run(route, path, *more):
+    return CliRunner().invoke(
+        app, [*(word.replace("MODEL", path) for word in COMMANDS[route].split()), *more]
+    )
+
+
+def test_every_code_of_a_notice_has_a_case():
+    codes = {code for code, is_assumption in finding_codes().items() if not is_assumption}
+    assert codes == {*MISTAKES, *TESTED_ELSEWHERE}
+
+
+@pytest.mark.parametrize("route", COMMANDS)
+def test_the_model_without_a_mistake_gets_no_notice(tmp_path, route):
+    result = run(route, write_model(tmp_path, {}))
+    assert result.exit_code == (3 if route == "simulate" else 0), result.output
+    assert "notice" not in result.output
+
+
+@pytest.mark.parametrize(("code", "route"), cases(COMMANDS))
+def test_a_command_prints_the_notice(tmp_path, code, route):
+    path = write_model(tmp_path, MISTAKES[code])
+    text = next(notice.text for notice in check(path).notices if notice.code == code)
+    result = run(route, path)
+    assert text.partition(", so ")[0] in " ".join(result.output.split()), result.output
+    if "--strict" in COMMANDS[route]:
+        assert result.exit_code == 1, result.output
+
+
+@pytest.mark.parametrize(("code", "route"), cases(ASSERTIONS))
+def test_an_assertion_warns_about_the_notice(tmp_path, code, route):
+    model = load_module(write_model(tmp_path, MISTAKES[code])).Pair
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        ASSERTIONS[route](model)
+    assert code in [warning.message.finding.code for warning in caught]
+
+
+def test_a_search_that_a_violation_ends_keeps_only_the_notices_that_need_no_complete_search(tmp_path):
+    broken = {'world["C"].asked or not world["S"].heard': 'not world["C"].asked'}
+    path = write_model(tmp_path, MISTAKES["ineffective-code"] | MISTAKES["handler-never-ran"] | broken)
+    values = json.loads(run("check", path, "-p", "safe", "--json", "--engine", "reference").stdout)
+    assert values["stopped_by"] == "decided"
+    assert [(finding["code"], finding["rests_on"]) for finding in values["findings"]] == [
+        ("ineffective-code", "source")
+    ]
