@@ -229,11 +229,11 @@ def _results(
 
 
 def _changed_rows(earlier: Frontier, frontier: Frontier) -> list[Standing]:
-    """Return the promises whose rows differ from those of a table that was printed earlier."""
+    """Return the promises whose rows differ from an earlier table. A cell that only survives more is still true."""
 
     def row(results: Frontier, standing: Standing) -> tuple[object, ...]:
         kinds = columns(results)
-        cells = {kind: cell(standing, kind) for kind in kinds}
+        cells = {kind: found for kind in kinds if (found := cell(standing, kind)).kind is not LineKind.PLAIN}
         return standing.property.name, mark_of(results, standing), cells, list(footnotes(standing, kinds))
 
     printed = [row(earlier, standing) for standing in rows(earlier)]

@@ -108,4 +108,4 @@ def footnotes(standing: Standing, kinds: list[str]) -> Iterator[tuple[str, LineK
         and "crashes" in kinds
         and standing.most_survived("crashes") == ANY
     ):
-        yield f"it says: {prop.promise}", LineKind.PLAIN
+        yield f"the promise: {prop.promise}", LineKind.PLAIN

@@ -66,12 +66,14 @@ class Neighbours:
             yield [Request(config, work) for config in batch if self._may_complete(config, singles)]
             yield [request for config in batch for request in self._novelty(config, work)]
 
-    def complete_samples(self) -> Batches:
+    def complete_samples(self, *, only_table: bool = False) -> Batches:
         """Decide the neighbours whose samples left out states, the smallest first. Samples miss traps and loops."""
         evidence, space = self.evidence, self.evidence.space
         near = [
             config for config in evidence.cut if is_below(space.default, config) and self._is_near(config)
         ]
+        if only_table:
+            near = list(filter(space.is_in_table, near))
         for config in sorted(near, key=lambda config: (evidence.sizes[config], config)):
             if any(space.is_within_assumptions(name, config) for name in evidence.open_promises(config)):
                 yield [Request(config, self.scale * SMALL_WORK)]
