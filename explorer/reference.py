@@ -14,12 +14,16 @@ from typing import TYPE_CHECKING, Any
 from everyway.invariants.machinery.fair_runs import premises_of
 from everyway.invariants.machinery.property import Broken, Property, PropertyKind
 from everyway.language.fairness import fairness_classes
-from everyway.language.lookahead import bounded_lookahead
 from everyway.language.purity.equality import refuse_difference
 from everyway.language.semantics.livelocks import LookaheadLimitError
 from everyway.language.semantics.timeout_steps import describe_held
 from everyway.language.system import System
-from everyway.language.transition_system import SearchedSystem, TransitionSystem, check_hashable
+from everyway.language.transition_system import (
+    SearchedSystem,
+    TransitionSystem,
+    bounded_lookahead,
+    check_hashable,
+)
 from everyway.language.world import Timer, is_progress
 from everyway.support.errors import ModelError
 

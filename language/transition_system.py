@@ -7,7 +7,7 @@ defaults for everything else; ``is_fault`` and ``is_repair`` in ``action.py`` do
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any, Protocol
 
 from everyway.support.errors import ModelError
@@ -23,6 +23,11 @@ from .node import Node
 from .shared import Shared
 from .system import System
 from .time.rules import Timing
+
+MIN_LOOKAHEAD_EXPANSIONS = 3_000
+"""Number of worlds that a look-ahead may always expand: enough for its first path and for a retry cycle."""
+LOOKAHEAD_EXPANSIONS_PER_STATE = 2
+"""A state may be expanded once for livelocks, and once for retry cycles."""
 
 
 class TransitionSystem(Protocol):
@@ -148,3 +153,12 @@ def check_hashable(state: Any) -> None:
             f"Use a tuple instead of a list, a frozenset instead of a set, a tuple of pairs instead of a dict.",
             code="mutable-value",
         ) from None
+
+
+def bounded_lookahead(system: object, max_states: float) -> AbstractContextManager[None]:
+    """Return a context in which a look-ahead beyond about ``max_states`` states raises ``LookaheadLimitError``."""
+    if not isinstance(system, System) or not system.has_late_timeouts:
+        return nullcontext()
+    return system.bottom_components.limited_to(
+        MIN_LOOKAHEAD_EXPANSIONS + LOOKAHEAD_EXPANSIONS_PER_STATE * max_states
+    )

@@ -5,7 +5,7 @@ from attrs import frozen
 
 from everyway import Node, Outcome, Protocol, choice, durable, eventually, timeout
 from everyway.explorer import Check, explore
-from everyway.language.lookahead import MIN_EXPANSIONS
+from everyway.language.transition_system import MIN_LOOKAHEAD_EXPANSIONS
 
 
 @frozen
@@ -39,4 +39,4 @@ def test_a_lasso_beside_endless_states_is_left_undecided(engine):
     check = Check.of(Endless(), expires, max_states=50, engine=engine)
     [verdict] = explore(check).verdicts()
     assert verdict.outcome is Outcome.UNKNOWN
-    assert check.system.handler_calls < 2 * MIN_EXPANSIONS
+    assert check.system.handler_calls < 2 * MIN_LOOKAHEAD_EXPANSIONS

@@ -64,3 +64,4 @@ promises = [one_leader]
 
 FAULTS = {"crashes": 1}
 BREAKS = {"Wrong": "one leader"}
+UNDECIDED = {"prove": "it cannot rely on late timeouts"}

@@ -67,3 +67,4 @@ promises = [live_worker_keeps_job]
 
 FAULTS = {"crashes": 1}
 BREAKS = {"Wrong": "live worker keeps job"}
+UNDECIDED = {"prove": "it cannot rely on late timeouts"}
