@@ -326,7 +326,11 @@ reassign: Property = leads_to(
 """The tasks of a crashed worker are eventually executed by another."""
 
 
-single_active = evolve(leader_election.one_leader, name="single active")
+@always
+def single_active(world: World) -> Any:
+    """At most one live node acts as leader."""
+    # This is trivially true without a backup, where the module's own promise would give a notice.
+    return leader_election.one_leader.predicate(world)
 
 
 @always

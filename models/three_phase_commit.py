@@ -18,7 +18,7 @@ from collections.abc import Iterable
 from enum import Enum
 from typing import ClassVar, Literal
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from everyway.invariants import Property, atomic_commit
 from everyway.invariants.atomic_commit import Decision, Vote
@@ -443,6 +443,14 @@ class AsNoted(ThreePhaseCommit):
     def interchangeable(self) -> Iterable[Iterable[NodeId]]:
         return [self.names]
 
+    def promises(self) -> Iterable[Property]:
+        # A participant that has not voted holds no locks, so its wait does not count as blocking.
+        non_blocking = evolve(atomic_commit.yes_voters_can_decide, name="non-blocking")
+        return [
+            non_blocking if promise is atomic_commit.non_blocking else promise
+            for promise in super().promises()
+        ]
+
 
 class AsNotedAbort(AsNoted):
     """Like textbook, but a participant that times out before PreCommit aborts, so that none blocks."""
@@ -454,6 +462,9 @@ class AsNotedAbort(AsNoted):
             coordinator="C", initial="abort", waiting="abort", precommitted="commit", may_refuse=True
         )
 
+    def promises(self) -> Iterable[Property]:
+        return atomic_commit.promises
+
 
 class Binding(AsNoted):
     """Like as-noted-abort, but a yes vote is binding. A crash during a broadcast still splits the participants."""
@@ -462,6 +473,9 @@ class Binding(AsNoted):
 
     def participant(self) -> Participant:
         return LonelyParticipant(coordinator="C", initial="abort", waiting="abort", precommitted="commit")
+
+    def promises(self) -> Iterable[Property]:
+        return atomic_commit.promises
 
 
 @frozen
@@ -484,3 +498,6 @@ class Policy(AsNoted):
         return LonelyParticipant(
             coordinator="C", initial=self.initial, waiting=self.waiting, precommitted=self.precommitted
         )
+
+    def promises(self) -> Iterable[Property]:
+        return atomic_commit.promises

@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from enum import Enum
 from typing import ClassVar
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from everyway.invariants import Property, atomic_commit
 from everyway.invariants.atomic_commit import Decision, Vote
@@ -249,6 +249,14 @@ class AsNoted(TwoPhaseCommit):
     coordinator_class = SilentCoordinator
     participant_class = SilentParticipant
 
+    def promises(self) -> Iterable[Property]:
+        # A participant that has not voted holds no locks, so its wait does not count as blocking.
+        non_blocking = evolve(atomic_commit.yes_voters_can_decide, name="non-blocking")
+        return [
+            non_blocking if promise is atomic_commit.non_blocking else promise
+            for promise in super().promises()
+        ]
+
 
 class NoRetryCoordinator(Coordinator):
     """Sends its decision only once."""
@@ -343,6 +351,11 @@ class ParticipantLogLost(TwoPhaseCommit):
 
     variant = "participant-log-lost"
     participant_class = ForgetfulParticipant
+
+    def promises(self) -> Iterable[Property]:
+        # These participants restart and go on, so even forgetting a decision is a mistake.
+        stability = evolve(atomic_commit.decision_is_durable, name="decision stability")
+        return [stability if promise.name == stability.name else promise for promise in super().promises()]
 
 
 @frozen

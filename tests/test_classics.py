@@ -62,6 +62,7 @@ def test_two_phase_commit():
     assert_violated("2pc", "non-blocking", crashes=1, length=2)
     assert_holds("2pc", "agreement", crashes=1)
     assert_violated("2pc", a_commit_reaches_somebody, crashes="1:C", length=5)
+    assert_violated(two_phase_commit.AsNoted(), "non-blocking", crashes=1, length=2)
     assert_violated(two_phase_commit.AsNoted(), "non-blocking", losses="1:commit")
     assert_holds("2pc", "non-blocking", losses="1:commit")
     assert_holds("2pc", "commit validity", crashes=1)
@@ -71,6 +72,7 @@ def test_three_phase_commit():
     assert_holds("3pc", ["agreement", "non-blocking"], crashes=1)
     assert_violated("3pc", "agreement", partitions=1)
     assert_violated(three_phase_commit.AsNoted(), "agreement", losses="1:abort")
+    assert_violated(three_phase_commit.AsNoted(), "non-blocking", crashes=1, length=2)
     split = phases(C="ABORTED", P1="COMMITTED", P2="ABORTED")
     assert_holds(three_phase_commit.AsNoted(), split, premature=1)
 

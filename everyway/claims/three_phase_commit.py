@@ -17,6 +17,7 @@ from everyway.invariants.atomic_commit import (
     commit_validity,
     decision_stability,
     non_blocking,
+    yes_voters_can_decide,
 )
 from everyway.language import Action, Event, Faults, Kind, Observer, World, at_most
 from everyway.models.three_phase_commit import (
@@ -194,9 +195,9 @@ CLAIMS = (
         (
             violated(
                 AsNoted(2),
-                non_blocking,
-                "commits on a timeout after PreCommit",
-                length=1,
+                yes_voters_can_decide,
+                "no timeout before PreCommit",
+                length=2,
                 **COORDINATOR_CRASHES,
             ),
             holds(AsNotedAbort(2), non_blocking, "also aborts on an earlier timeout", **COORDINATOR_CRASHES),

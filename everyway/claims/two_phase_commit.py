@@ -20,6 +20,7 @@ from everyway.invariants.atomic_commit import (
     decision_stability,
     non_blocking,
     recovery,
+    yes_voters_can_decide,
 )
 from everyway.language import Action, Event, Kind, Observer, System, World, at_most
 from everyway.models import gray_lamport
@@ -377,7 +378,9 @@ CLAIMS = (
         "A node writes its decision to disk before acting on it.",
         (
             holds(TwoPhaseCommit(2), decision_stability, **CRASH_AND_RESTART),
-            violated(ParticipantLogLost(2), decision_stability, "not on disk", length=3, **CRASH_AND_RESTART),
+            violated(
+                ParticipantLogLost(2), decision_stability, "not on disk", length=10, **CRASH_AND_RESTART
+            ),
         ),
         "Bernstein et al. 1987, section 7.4",
     ),
@@ -462,7 +465,7 @@ CLAIMS = (
         "prepared too.",
         (
             violated(TwoPhaseCommit(2), non_blocking, length=2, **COORDINATOR_CRASHES),
-            violated(AsNoted(2), non_blocking, "no timeouts", length=1, **COORDINATOR_CRASHES),
+            violated(AsNoted(2), yes_voters_can_decide, "no timeouts", length=2, **COORDINATOR_CRASHES),
             violated(
                 Cooperative(2), non_blocking, "cooperative termination", length=4, **COORDINATOR_CRASHES
             ),

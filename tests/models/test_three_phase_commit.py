@@ -157,9 +157,11 @@ def test_3pc_a_lost_inquiry_is_not_reported_as_blocking():
 
 
 @pytest.mark.slow
-def test_3pc_survives_lost_messages_but_not_also_a_crash():
+def test_3pc_survives_a_lost_message_but_not_a_second_fault():
     """Losses alone are harmless, although outside the assumptions: a node that missed a message asks its peers."""
-    assert_holds(ThreePhaseCommit(2), ALL, losses=2)
+    assert_holds(ThreePhaseCommit(2), ALL, losses=1)
+    assert_holds(ThreePhaseCommit(2), ALL, losses=2, timeouts="staggered")
+    assert_violated(ThreePhaseCommit(2), "agreement", losses=2, length=11)
     assert_holds(ThreePhaseCommit(2), ALL, losses=1, crashes=1)
     assert decisive(shortest(ThreePhaseCommit(2), agreement, losses=2, crashes=1)) == [
         "C times out: decide to commit",
