@@ -85,6 +85,7 @@ def as_json(report: Report) -> dict[str, Any]:
         },
         "findings": [attrs.asdict(finding) for finding in report.findings],
         "assumptions": [finding.text for finding in report.assumptions],
+        "promise_scope": report.check.promise_scope,
         "notices": [finding.text for finding in report.notices],
         "never_ran": [attrs.asdict(line) for line in unreached_lines(report)],
         "strict": report.check.strict,

@@ -11,6 +11,7 @@ from everyway.explorer.statistics import Statistics
 from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
 from everyway.invariants.machinery.unused import unused_promises
 from everyway.language.action import Kind
+from everyway.language.boundary import boundary_of
 from everyway.language.fairness import declared_fairness
 from everyway.language.faults import FAULTS, Timeouts
 from everyway.language.finding import Basis
@@ -97,7 +98,8 @@ def vacuity(
         *_premises(statistics, properties),
     ]
     expected = declared_unused(system)
-    if 0 < statistics.states <= statistics.pruned:
+    is_within = boundary_of(system)
+    if statistics.states and is_within is not None and not any(map(is_within, system.initial())):
         found.append(START_OUTSIDE_BOUNDARY)
     if isinstance(system, Shared):
         found += [_mark_if_unused(expected, *found) for found in _actions(system, statistics)]

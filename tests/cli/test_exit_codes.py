@@ -37,7 +37,7 @@ def test_two_for_misuse(everyway):
 def test_three_when_a_limit_leaves_it_unknown(everyway):
     result = everyway("check", "2pc", "--max-states", "10")
     assert result.exit_code == 3
-    assert "unknown" in result.stdout
+    assert "undecided" in result.stdout
     assert "raise --max-states to see more" in result.stdout
 
 
@@ -103,7 +103,7 @@ def test_ctrl_c_reports_partial_results(start, counting, tmp_path, pressed, opti
     process.send_signal(pressed)
     stdout, stderr = process.communicate(timeout=50)
     assert process.returncode == 130
-    assert "unknown" in stdout
+    assert "undecided" in stdout
     assert "interrupt" in stdout
     if "--json" in options:
         report = json.loads(stdout)

@@ -45,5 +45,5 @@ def test_written_values_are_described_without_brackets():
 
 def test_a_refusal_in_the_library_is_not_told_as_its_handlers_name():
     report = check("duel", "something is accepted")
-    stories = [step.story for step in report.trace(report.shown()).steps if "receives propose" in step.story]
+    stories = [step.story for step in report.trace(report.shown()).steps if "receives accept" in step.story]
     assert [story.partition(" and ")[2].split()[0] for story in stories] == ["refuses", "refuses"]

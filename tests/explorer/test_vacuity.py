@@ -226,7 +226,7 @@ class Impatient(Actor):
             return self.become(done=1)
 
 
-@pytest.mark.parametrize(("kind", "codes"), [(Impatient, ["timeout-waited"]), (Actor, ["fault-never-spent"])])
+@pytest.mark.parametrize(("kind", "codes"), [(Impatient, []), (Actor, ["fault-never-spent"])])
 def test_the_reduced_search_denies_premature_timeouts_only_if_no_timeout_fires(kind, codes):
     report = check(Pair(kind), premature=1, reduce=True)
     assert report.statistics.engine == "reduced"

@@ -48,7 +48,7 @@ def _tested_values(owner: Any, method: FunctionType) -> Iterator[tuple[ast.expr,
         return
     names = [argument.arg for argument in definition.args.args if argument.arg != "now"]
     handlers = handlers_of(type(owner)) if isinstance(owner, Node) else ()
-    messages = [
+    messages: list[type | None] = [
         kind for handler in handlers if handler.name == method.__name__ for kind in handler.trigger.messages
     ]
     nodes = own_nodes(definition)
