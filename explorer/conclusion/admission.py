@@ -25,6 +25,7 @@ from everyway.language.finding import Basis, Finding
 from everyway.language.system import System
 from everyway.language.time.timing import Timing
 from everyway.language.transition_system import TransitionSystem
+from everyway.support.errors import ModelError
 from everyway.support.naming import counted
 
 from .rules import MAX_PROBE_STATES, conclude
@@ -44,7 +45,7 @@ def admit(
     max_seconds: float | None = None,
     *,
     others: Sequence[Property] = (),
-    are_faults_given: bool = True,
+    with_more_faults: TransitionSystem | None = None,
     timing: Timing | None = None,
 ) -> tuple[Finding, ...]:
     """Return the findings that must accompany a solver's verdict on a promise about states or steps.
@@ -54,7 +55,8 @@ def admit(
         promise: the promise.
         max_seconds: the time limit of the caller.
         others: the other promises that the caller uses.
-        are_faults_given: whether the user has chosen the faults, and so wants to know of those that cannot occur.
+        with_more_faults: the system under larger budgets, if the solver covers any number of faults. What happens
+            there gets no notice, and neither does a fault that cannot occur.
         timing: one of the time bounds that the solver covers, if the model cannot be searched without any.
 
     Raises ``ModelError`` if the model is impure, or breaks another rule of the language.
@@ -65,8 +67,11 @@ def admit(
     decision = _search(check, AuditLevel.FULL)
     findings = list(decision.audit.findings)
     if timing is None:  # what never happens under these bounds may happen under others
-        ignored = [UNMET_PREMISE] if are_faults_given else [UNMET_PREMISE, UNUSED_BUDGET]
-        findings += _never_happened(check, decision, ignored)
+        ignored = [UNMET_PREMISE] if with_more_faults is None else [UNMET_PREMISE, UNUSED_BUDGET]
+        unused = _never_happened(check, decision, ignored)
+        if with_more_faults is not None:
+            unused = _unrefuted(evolve(check, system=with_more_faults), unused)
+        findings += unused
         if promise.when is not None:
             findings += _unmet_premise(check, promise)
     probe = evolve(check, limits=evolve(limits, max_states=MAX_PROBE_STATES))
@@ -104,6 +109,18 @@ def _never_happened(check: Check, first: Decision[Explored], ignored: Sequence[s
         if decision.search.is_complete or not suspects:
             return suspects
     return []
+
+
+def _unrefuted(check: Check, suspects: list[Finding]) -> list[Finding]:
+    """Return the notices about what does not happen in the first states of a check either."""
+    if not suspects:
+        return []
+    larger = evolve(check, properties=[], limits=evolve(check.limits, max_states=MAX_FURTHER_STATES))
+    try:
+        found = findings_of(larger, _search(larger, AuditLevel.NONE))
+    except ModelError:  # whether handlers raise under these faults is for the solver to say
+        return suspects
+    return [notice for notice in suspects if notice in found]
 
 
 def _unmet_premise(check: Check, promise: Property) -> Iterator[Finding]:

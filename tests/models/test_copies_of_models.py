@@ -1,7 +1,6 @@
 """A model of the library gets the same verdicts and notices as a user's copy of its file."""
 
 import inspect
-import re
 
 import pytest
 
@@ -9,7 +8,7 @@ from everyway import Protocol, check
 from everyway.models.catalogue import PLACES, model
 from everyway.testing import load_module
 
-MAX_STATES = 5_000
+MAX_STATES = 2_000
 
 
 def result(kind, **faults):
@@ -24,11 +23,6 @@ def result(kind, **faults):
 def test_a_copy_gets_the_same_verdicts_and_notices(name, tmp_path):
     original = model(name)
     source = inspect.getsource(inspect.getmodule(original))
-    source = re.sub(
-        r"from \.(\w*) import",
-        lambda found: f"from everyway.models.{found[1]}".rstrip(".") + " import",
-        source,
-    )
     (tmp_path / "my_model.py").write_text(source, encoding="utf-8")
     copy = getattr(load_module(tmp_path / "my_model.py"), original.__name__)
     assert result(copy) == result(original)

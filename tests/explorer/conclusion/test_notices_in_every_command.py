@@ -185,6 +185,21 @@ def test_an_assertion_warns_about_the_notice(tmp_path, code, route):
     assert code in [warning.message.finding.code for warning in caught]
 
 
+def test_a_proof_does_not_call_a_handler_unused_that_needs_two_faults(tmp_path):
+    handlers = """
+    copies: int = durable(0)
+
+    @choice
+    def complain(self):
+        if self.copies == 3:
+            return self.become(copies=0)
+    """
+    counting = {"can_fail = False": "can_crash = False", "heard=True": "heard=True, copies=self.copies + 1"}
+    path = write_model(tmp_path, counting | {"# server": handlers})
+    assert [notice.code for notice in check(path, duplicates=1).notices] == ["handler-never-ran"]
+    assert assert_proved(load_module(path).Pair).notices == ()
+
+
 def test_a_search_that_a_violation_ends_keeps_only_the_notices_that_need_no_complete_search(tmp_path):
     broken = {'world["C"].asked or not world["S"].heard': 'not world["C"].asked'}
     path = write_model(tmp_path, MISTAKES["ineffective-code"] | MISTAKES["handler-never-ran"] | broken)
