@@ -16,6 +16,7 @@ from everyway.automatic.frontier.inference import REPAIRABLE
 from everyway.explorer import Outcome
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import System, World
+from everyway.reports.dead_nodes import advise_on_dead_nodes
 from everyway.reports.frontier_brief_json import frontier_in_brief
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_table import cell, columns, footnotes, rows, title
@@ -168,7 +169,10 @@ def printing_frontier(
         "assumes": [*late_rules, *other_assumptions(frontier.findings), *unstated_exemptions(frontier)],
         "never ran": describe_unreached_in(frontier),
         "notice": _notices(frontier, drawn),
-        "try": deciding_commands(frontier, words),
+        "try": [
+            *advise_on_dead_nodes(bug.verdict for bug in frontier.mistakes),
+            *deciding_commands(frontier, words),
+        ],
         "prove": proof,
         "more": commands(frontier, words) if options.verbose else _hints(frontier, has_pictures=has_pictures),
     }

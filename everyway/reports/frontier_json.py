@@ -66,6 +66,7 @@ def as_json(frontier: Frontier) -> dict[str, Any]:
         "seconds": round(frontier.seconds, 3),
         "notices": list(frontier.notices),
         "assumptions": list(frontier.assumptions),
+        "promise_scope": frontier.check.promise_scope,
         "overall_findings": [asdict(finding) for finding in frontier.findings],
         "cannot_occur": dict(frontier.impossible),
         "not_tried": list(frontier.not_tried),

@@ -134,6 +134,7 @@ def frontier_page(frontier: Frontier, *, command: str = "", runs: Runs | None = 
 def _caveats(frontier: Frontier) -> Iterator[str]:
     """Yield what the verdicts assume, and what never happened."""
     sections = {
+        "Scope": frontier.check.promise_scope,
         "Assumes": [*frontier.assumptions, *unstated_exemptions(frontier)],
         "Faults": [*exempt_nodes(frontier), *impossible_faults(frontier)],
         "Not tried": list(untried_faults(frontier)),
