@@ -20,7 +20,7 @@ from everyway.reports.dead_nodes import advise_on_dead_nodes
 from everyway.reports.frontier_brief_json import frontier_in_brief
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_table import cell, columns, footnotes, rows, title
-from everyway.reports.frontier_verdict import describe_outcome
+from everyway.reports.frontier_verdict import describe_outcome, what_breaks
 from everyway.reports.frontier_wording import (
     LineKind,
     also_tried,
@@ -224,6 +224,9 @@ def _results(
     is_short = not is_verbose and (has_row or bool(frontier.mistakes))
     if is_short and not has_row and not standing.breaks and frontier.scope_of(standing).undecided:
         yield ResultLine(mark, style, name, "no violation found before the bug ended the search")
+        return
+    if is_short and not has_row and standing.known_limits and standing.outcome is Outcome.HOLDS:
+        yield ResultLine(mark, style, name, f"known limit: {what_breaks(standing.known_limits[:1], 'it')}")
         return
     is_short &= has_row or bool(standing.breaks)
     for text, kind in describe_standing(frontier, standing, is_beside_table=is_short, drawn=drawn):

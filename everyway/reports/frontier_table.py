@@ -64,11 +64,10 @@ def columns(frontier: Frontier) -> list[str]:
 def rows(frontier: Frontier) -> list[Standing]:
     """Return the promises that have a row; none if the table would say nothing, or little after a bug."""
     found = [
-        standing
-        for standing in frontier.standings
-        if standing.property.kind is not PropertyKind.POSSIBLE
-        and all(run.combination.size for run in standing.breaks)  # else it fails without any fault
+        standing for standing in frontier.standings if standing.property.kind is not PropertyKind.POSSIBLE
     ]
+    if any(not run.combination.size for standing in found for run in standing.breaks):
+        return []  # the design fails without any fault
     cells = [cell(standing, kind) for standing in found for kind in columns(frontier)]
     if cells and frontier.ended_by is None:
         return found

@@ -54,8 +54,8 @@ def test_a_later_bug_corrects_its_row(everyway):
     assert changed.endswith('Bug found: "few" is broken without faults (members = 4).\n')
 
 
-def test_a_promise_that_fails_without_faults_has_no_row(everyway):
-    assert "fails at" not in report(everyway, "alone")
+def test_a_bug_without_faults_has_no_table(everyway):
+    assert "How many faults" not in report(everyway, "alone", "several")
 
 
 @pytest.mark.slow
