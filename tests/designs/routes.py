@@ -77,7 +77,8 @@ def call_assertion(assertion, project):
         assertion(_model(project), _promises(project), **project.faults)
     except CounterexampleFound as failure:
         is_violation = any(word in str(failure) for word in (" violated", " is broken ", " is not possible"))
-        is_undecided = "undecided" in str(failure).splitlines()[0] or not is_violation
+        headline = str(failure).splitlines()[0].removesuffix("left undecided")  # a reason of consensus
+        is_undecided = "undecided" in headline or not is_violation
         return "undecided" if is_undecided else "violated", str(failure)
     return "holds", ""
 
