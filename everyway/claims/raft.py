@@ -163,7 +163,7 @@ CLAIMS = (
             violated(AsNoted(**ELECTION), raft.election_safety, "any reply counts", length=6),
             violated(WithoutTerms(**ELECTION), raft.election_safety, "votes, but no terms", length=6),
             violated(
-                VolatileVote(**ELECTION), raft.election_safety, "a vote is not on disk", length=8, **RESTART
+                VolatileVote(**ELECTION), raft.election_safety, "a vote is not on disk", length=7, **RESTART
             ),
             holds(Raft(**ELECTION), raft.election_safety, "votes and terms on disk", **RESTART),
             holds(Raft(), raft.election_safety, "2 terms, 1 entry", slow=True),
@@ -329,7 +329,7 @@ CLAIMS = (
                 VolatileLog(bystanders=1),
                 raft.leader_completeness,
                 "a log is not on disk",
-                length=11,
+                length=10,
                 slow=True,
                 **RESTART,
             ),

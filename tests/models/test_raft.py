@@ -20,7 +20,7 @@ ONCE_DOWN = {"crashes": 1, "restarts": 1}
         ("notes-no-terms", {}, "election safety", 6),
         ("notes-vote-once", {}, "everybody can catch up", 3),
         ("vote-twice", {}, "election safety", 6),
-        ("volatile-vote", ONCE_DOWN, "election safety", 8),
+        ("volatile-vote", ONCE_DOWN, "election safety", 7),
         ("count-old-votes", {}, "election safety", 7),
         ("no-step-down", {}, "election safety", 6),
         ("no-up-to-date-check", {}, "leader completeness", 9),
@@ -33,7 +33,7 @@ ONCE_DOWN = {"crashes": 1, "restarts": 1}
         pytest.param("commit-old-terms", {}, "leader completeness", 20, marks=pytest.mark.slow),
         ("commit-unchecked", {}, "state machine safety", 12),
         pytest.param("notes-log", {}, "leader completeness", 15, marks=pytest.mark.slow),
-        ("volatile-log", ONCE_DOWN, "leader completeness", 11),
+        ("volatile-log", ONCE_DOWN, "leader completeness", 10),
         ("heartbeat-timer", {}, "the leader is kept", 4),
     ],
 )

@@ -157,8 +157,8 @@ def test_3pc_a_lost_inquiry_is_not_reported_as_blocking():
 
 
 @pytest.mark.slow
-def test_3pc_survives_a_lost_message_but_not_a_second_fault():
-    """Losses alone are harmless, although outside the assumptions: a node that missed a message asks its peers."""
+def test_3pc_survives_a_lost_message_but_not_two():
+    """One loss is harmless, although outside the assumptions: a node that missed a message asks its peers."""
     assert_holds(ThreePhaseCommit(2), ALL, losses=1)
     assert_holds(ThreePhaseCommit(2), ALL, losses=2, timeouts="staggered")
     assert_violated(ThreePhaseCommit(2), "agreement", losses=2, length=11)
