@@ -192,7 +192,9 @@ class Campaign:
         budgets: Any = {kind: 2 for kind in COVERED if coverage.has(kind)}
         budgets |= {"premature": 0, "partitions": 0, "cuts": int(coverage.has("cuts"))}
         timeouts = Timeouts.NEVER if coverage.timeouts is Timeouts.NEVER else Timeouts.EARLY
-        return System(protocol, Faults(**budgets), timeouts=timeouts)
+        return System(
+            protocol, Faults(**budgets), timeouts=timeouts, observers=self.translation.added_observers
+        )
 
 
 class _Instance:

@@ -17,6 +17,7 @@ from typing import Any, NoReturn, get_args
 from everyway.inspection.factories import default_factories
 from everyway.inspection.references import defaults_of
 from everyway.invariants import Broken, Property
+from everyway.invariants.consistency import EverSeen
 from everyway.language import Map, Model, Step, World
 from everyway.proofs.protocols.trusted import values
 from everyway.proofs.protocols.trusted.paths import Paths, Raised, remembered
@@ -115,6 +116,8 @@ class Objects:
             return self.operators.range(value.start, value.stop, value.step)
         if kind is MethodType:
             return partial(self.call, self.lift(value.__func__), self.lift(value.__self__))
+        if kind is EverSeen and not value.values:
+            return self.call(EverSeen, self.lift(value.of))
         if kind is _CACHED_FUNCTION:
             return self.lift(value.__wrapped__)
         if is_record(kind):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+from collections.abc import Mapping
 from functools import partial
 from typing import Any
 
@@ -10,7 +11,8 @@ from attrs import evolve
 
 from everyway.invariants import Property, PropertyKind
 from everyway.invariants.quantified import Quantified
-from everyway.language import Node, World
+from everyway.language import Node, Observer, World
+from everyway.language.world import Roster
 from everyway.proofs.protocols.trusted import terms
 from everyway.proofs.protocols.trusted.cells import UP, observer_owner
 from everyway.proofs.protocols.trusted.interpreter import prelude
@@ -58,12 +60,15 @@ class Promises:
         nodes: Nodes,
         state: State,
         messages: Messages,
+        added_observers: Mapping[str, Observer],
     ) -> None:
         self.paths, self._interpreter, self._declarations = interpreter.paths, interpreter, declarations
         self._nodes, self._state, self._messages = nodes, state, messages
         self.unlisted: dict[str, None] = {}
         """The safety promises that exist only for other parameters."""
         self._observers = self._declared_observers()
+        self._added_observers = added_observers
+        """The observers that the promises bring. They do not depend on the parameters."""
 
     def _declared_observers(self) -> dict[Value, Value]:
         """Return the observers by name. If they cannot be read, only the promises that use one are refused."""
@@ -162,6 +167,9 @@ class Promises:
         """Return the current world."""
         in_flight = partial(self._messages.in_flight, is_hint=is_hint)
         members = _NodesOfWorld(self._interpreter, self._nodes, self._state).members()
+        members["roster"] = Record(
+            Roster, {"observers": (*self._declarations.protocol.observers(), *self._added_observers)}
+        )
         return Record(World, members | {"observer": partial(self._observer), "in_flight": in_flight})
 
     def world_after(self, changed: Record | None, is_up: bool | None) -> Record:
@@ -172,6 +180,8 @@ class Promises:
 
     def _observer(self, name: Value) -> Record:
         initial = self._observers.get(name)
+        if name in self._added_observers:
+            initial = self._interpreter.objects.lift(self._added_observers[name])
         if not isinstance(initial, Record):
             self.paths.refuse(
                 f"the observer, which is {self.paths.why('not known for all parameters', initial)}"

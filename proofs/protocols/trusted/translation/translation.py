@@ -10,7 +10,8 @@ from typing import Any
 from attrs import frozen
 
 from everyway.invariants import Property, PropertyKind
-from everyway.language import Kind, Protocol
+from everyway.invariants.machinery.connection import connect
+from everyway.language import Kind, Protocol, System
 from everyway.language.handler import Handler, handlers_of
 from everyway.proofs.protocols.trusted import terms
 from everyway.proofs.protocols.trusted.cells import GHOST, NETWORK, Cell, Symbol, Updates, label
@@ -86,7 +87,12 @@ class Translation:
         self.state = State(interpreter, self.nodes)
         interpreter.read = self.state.read
         self.messages = Messages(interpreter, self.nodes, self.state, coverage)
-        self.promises = Promises(interpreter, self.declarations, self.nodes, self.state, self.messages)
+        real = [promise for promise in promises if isinstance(promise, Property)]
+        real += [promise for promise in protocol.promises() if promise.name in promises]
+        self.added_observers = connect(System(protocol), real).added_observers
+        self.promises = Promises(
+            interpreter, self.declarations, self.nodes, self.state, self.messages, self.added_observers
+        )
         self.steps = Steps(interpreter, self.nodes, self.state, self.messages, self.promises, coverage)
         self._refuse_unsupported()
         self._claims = [self.promises.claims(promise) for promise in promises]
