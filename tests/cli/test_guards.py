@@ -118,7 +118,7 @@ def test_every_command_is_guarded_or_exempt():
 def test_the_command_reports_the_mistake(tmp_path, line, mistake):
     model, expected = write_model(tmp_path, mistake), MISTAKES[mistake][1]
     if mistake == "boundary":  # these commands must not pass, so they need no caveat
-        expected = {"prove": "not proved", "symbolic": "violated", "simulate": "unknown"}.get(
+        expected = {"prove": "not proved", "symbolic": "violated", "simulate": "undecided"}.get(
             line.split()[0], expected
         )
     result = CliRunner().invoke(app, [word.replace("MODEL", model) for word in line.split()])
