@@ -304,3 +304,7 @@ class NoTimeOut(Acid):
     def nodes(self) -> dict[NodeId, Node]:
         servers, _ = self.names
         return {**super().nodes(), "C": Patient(participants=frozenset(servers))}
+
+
+ON_REQUEST = (a_distributed_deadlock,)
+"""Promises and goals that no model lists. They are checked only when a caller names them."""

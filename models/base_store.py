@@ -800,3 +800,7 @@ class Sticky(SessionStore):
     def client(self, replicas: tuple[NodeId, ...], writes: int) -> Client:
         home = replicas[0] if writes else replicas[-1]
         return self.client_class((home,), writes, self.reads)
+
+
+ON_REQUEST = (a_concurrent_write_is_lost, the_replicas_agree_again)
+"""Promises and goals that no model lists. They are checked only when a caller names them."""

@@ -673,3 +673,7 @@ class AsNoted(Backup):
     """As commonly taught: the leader has backups and an election, but neither majorities nor epochs."""
 
     variant = "as-noted"
+
+
+ON_REQUEST = (roles, no_leader_no_assignment, no_leader_no_effect, the_work_goes_on, reassign)
+"""Promises and goals that no model lists. They are checked only when a caller names them."""

@@ -580,3 +580,7 @@ class Poison(Outbox):
 
     def promises(self) -> Iterable[Property]:
         return [row_iff_message, no_loss, no_phantom, exactly_once, eventual, an_order_is_published]
+
+
+ON_REQUEST = (in_order, everything_is_settled, a_message_comes_twice)
+"""Promises and goals that no model lists. They are checked only when a caller names them."""

@@ -700,3 +700,14 @@ class HeartbeatTimer(Raft):
 
     def promises(self) -> Iterable[Property]:
         return [election_safety, the_leader_is_kept, a_leader_is_elected]
+
+
+ON_REQUEST = (
+    can_elect,
+    can_commit,
+    one_leader_at_a_time,
+    all_equal_at_commit,
+    a_vote_is_split,
+    eventual_equality,
+)
+"""Promises and goals that no model lists. They are checked only when a caller names them."""

@@ -403,3 +403,7 @@ class NoElapsedCheck(Redlock):
 
     variant = "no-elapsed-check"
     client_class = CarefreeClient
+
+
+ON_REQUEST = (nobody_gets_it,)
+"""Promises and goals that no model lists. They are checked only when a caller names them."""

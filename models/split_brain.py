@@ -717,3 +717,15 @@ class ForgottenVotes(Election):
 
     variant = "forgotten-votes"
     voter_class = Forgetful
+
+
+ON_REQUEST = (
+    one_leader_at_every_instant,
+    two_leaders,
+    two_leaders_for_a_while,
+    no_leader,
+    all_stay_alike,
+    anonymous_election,
+    election_terminates,
+)
+"""Promises and goals that no model lists. They are checked only when a caller names them."""
