@@ -46,5 +46,9 @@ def is_implicit(prop: Property) -> bool:
 
 
 def reported(verdicts: Iterable[Verdict]) -> tuple[Verdict, ...]:
-    """Return the verdicts to report: those on requested properties, and those on violated implicit promises."""
-    return tuple(one for one in verdicts if one.outcome is Outcome.VIOLATED or not is_implicit(one.property))
+    """Return the verdicts on the requested properties, and on the implicit promises that were seen broken."""
+    return tuple(
+        verdict
+        for verdict in verdicts
+        if verdict.outcome is Outcome.VIOLATED or verdict.unconfirmed or not is_implicit(verdict.property)
+    )

@@ -243,7 +243,7 @@ def test_walks_probabilities_and_regions_of_timings_state_the_rule():
         return System(service(Proxy(), a=Poller()), timeouts="early")
 
     assert simulate(polling(), no_gap, walks=5).assumptions == (POLL_WITHHELD,)
-    assert str(probability(polling(), lambda world: world["store"].polls == 2)).endswith(POLL_WITHHELD.text)
+    assert POLL_WITHHELD.text in str(probability(polling(), lambda world: world["store"].polls == 2))
     period = parameters_of(polling(), Timing(), is_delay_unknown=False)
     assert region(polling(), no_gap, period, max_decisions=1).assumptions == (POLL_WITHHELD.text,)
 

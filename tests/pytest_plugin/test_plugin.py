@@ -147,7 +147,7 @@ def test_a_usage_error_has_no_everyway_frames(session, text):
 def test_an_unknown_verdict_appears_in_the_summary(session):
     result = session("def test_it():\n    assert_holds(TwoPhaseCommit(), limits=Limits(max_states=9))\n")
     (line,) = [line for line in result.outlines if line.startswith("FAILED")]
-    assert line.startswith("FAILED test_model.py::test_it - agreement is unknown: stopped at the limit")
+    assert line.startswith("FAILED test_model.py::test_it - agreement is undecided: stopped at the limit")
     assert ".svg" not in result.stdout.str()
 
 
