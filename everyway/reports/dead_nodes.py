@@ -23,8 +23,8 @@ def advise_on_dead_nodes(violations: Iterable[Verdict]) -> list[str]:
             actions = [visit.action for visit in verdict.path or () if visit.action is not None]
             crashes = sum(action.crashed or action.kind.effects.stops_node for action in actions)
             lines[name] = (
-                f"{enumerated(dead)} {'stays' if len(dead) == 1 else 'stay'} down. If no progress is owed then, add to "
-                f"the protocol: assumes = (assume({json.dumps(name, ensure_ascii=False)}, crashes={crashes - 1}),)"
+                f"{enumerated(dead)} {'stays' if len(dead) == 1 else 'stay'} down. If no progress is owed then, add "
+                f"this assumption: assumes = (assume({json.dumps(name, ensure_ascii=False)}, crashes={crashes - 1}),)"
             )
     return list(lines.values())
 

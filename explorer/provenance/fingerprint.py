@@ -36,6 +36,16 @@ MAX_DEPTH = 60
 """Values nested more deeply are identified by their type alone, to stay below Python's recursion limit."""
 _PRINTABLE = (type(None), bytes, bytearray, Number, range, datetime.date, datetime.time, datetime.timedelta)
 _RECORDS = (SimpleNamespace, argparse.Namespace, string.Template)
+FORMER_WORDING = {
+    "A node that has decided never changes its decision.": "A participant that has decided never changes its decision.",
+    "Whenever no leader is up, one can still be elected, unless all candidates are down.": (
+        "Whenever no leader is up, one can still be elected."
+    ),
+    "Every live receiver eventually delivers what a live node has sent or delivered, unless a partition lasts.": (
+        "Every item is eventually delivered, unless a node stays down or the network stays partitioned."
+    ),
+}
+"""The descriptions of shipped promises as stored digests have them. ``corrections.py`` lists changes of meaning."""
 
 
 class Fingerprints:
@@ -49,6 +59,8 @@ class Fingerprints:
         """Return the digest of a value."""
         if isinstance(value, Enum):
             return f"{type(value).__qualname__}.{value.name};".encode()
+        if type(value) is str:
+            value = FORMER_WORDING.get(value, value)
         if isinstance(value, (str, *_PRINTABLE)):
             return f"{value!r};".encode(errors="backslashreplace")
         if id(value) not in self._known:
