@@ -178,7 +178,7 @@ class LiveReport:
         if self.failure is not None:
             return printable_lines("\n".join(self._failure_lines(self.failure, stopped)))
         if self.stopped_by:
-            return printable_lines(f"Unknown after {count} without a failure: {self.why}.")
+            return printable_lines(f"Undecided after {count} without a failure: {self.why}.")
         faults = scenario.describe_faults()
         return printable_lines(
             "The code no longer allows the saved schedule, so all schedules were searched. "

@@ -28,7 +28,7 @@ _BUDGETS = {
     "restarts": (Move.RESTART, "restart", "restarts"),
     "losses": (Move.LOSS, "lost request or answer", "lost requests or answers"),
     "pauses": (Move.PAUSE, "pause", "pauses"),
-    "premature": (Move.PREMATURE, "premature timer", "premature timers"),
+    "premature": (Move.PREMATURE, "early timeout", "early timeouts"),
 }
 
 

@@ -134,7 +134,7 @@ class LogReport:
             text = truncate(line.text, MAX_QUOTED_CHARS)
             headline = f"Nothing explains {line.place}"
             if self.outcome is Outcome.UNKNOWN:
-                headline = f"Unknown: the best explanation ends before {line.place}"
+                headline = f"Undecided: the best explanation ends before {line.place}"
             promise = f"{text}. Before it, {calm(f'{line.node} is {self.obstacle.state}', [line.node])}."
             if self.obstacle.is_waiting:
                 what = (

@@ -153,6 +153,6 @@ def test_an_incomplete_region_is_unknown(everyway) -> None:
     words = ("timing", "3pc", "--variant", "as-noted", "--property", "agreement", "--max-decisions", "2")
     result = everyway(*words)
     assert result.exit_code == 3
-    assert "unknown for some timings (stopped after 2 decisions), e.g. delay" in " ".join(
+    assert "undecided for some timings (stopped after 2 decisions), e.g. delay" in " ".join(
         result.stdout.split()
     )

@@ -87,7 +87,7 @@ def test_a_timer_overtakes_a_request_only_if_it_may_be_premature(live):
 
 
 def test_a_fault_that_never_strikes_is_a_notice(live):
-    with pytest.warns(NoticeWarning, match="1 premature timer never occurred"):
+    with pytest.warns(NoticeWarning, match="1 early timeout never occurred"):
         live.verify({"a": lambda: connect_redis(socket_timeout=None).incr("n")}, premature=1)
 
 

@@ -138,7 +138,7 @@ def test_other_ways_to_fail(live, actor, check, complaint):
 
 def test_an_unfinished_search_passes_only_as_a_hunt(live):
     actors = {"a": increment_twice, "b": increment_twice}
-    with pytest.raises(CounterexampleFound, match=r"Unknown after 3 schedules .* limit .* hunt=True"):
+    with pytest.raises(CounterexampleFound, match=r"Undecided after 3 schedules .* limit .* hunt=True"):
         live.verify(actors, max_schedules=3, on=1)
     assert live.verify(actors, max_schedules=3, hunt=True, on=1).outcome is Outcome.UNKNOWN
 
@@ -156,7 +156,7 @@ def test_ctrl_c_ends_the_search_with_an_unknown_verdict(live):
     def interrupt(progress):
         signal.raise_signal(signal.SIGINT)
 
-    with pytest.raises(KeyboardInterrupt, match=r"Unknown .* the search was interrupted"):
+    with pytest.raises(KeyboardInterrupt, match=r"Undecided .* the search was interrupted"):
         live.verify({"a": increment_twice, "b": increment_twice}, on_progress=interrupt, hunt=True)
 
 

@@ -157,8 +157,8 @@ def test_an_unknown_result_exits_with_3_and_is_not_called_proved(everyway, endle
     result = everyway("prove", endless, "--timeout", "0.2")
     assert result.exit_code == 3
     description = squeezed(result.stdout)
-    assert "? nothing-gets-marked unknown: z3 could not decide" in description
-    assert "unknown consecution of nothing-gets-marked under mark: timeout after 0.2 s" in description
+    assert "? nothing-gets-marked undecided: z3 could not decide" in description
+    assert "undecided consecution of nothing-gets-marked under mark: timeout after 0.2 s" in description
     assert "Nothing is proved." in description
     assert "moment -> moment, in the initiation of nothing-gets-marked" in description
     assert "proved for any number" not in description

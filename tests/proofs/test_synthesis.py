@@ -220,7 +220,7 @@ def test_the_command_reports_the_scope_of_its_results() -> None:
 @pytest.mark.parametrize(
     ("words", "code", "text"),
     [
-        (["--max-rounds", "2"], 3, "unknown: not decided in 2 rounds"),
+        (["--max-rounds", "2"], 3, "undecided: not decided in 2 rounds"),
         (["--nodes", "4"], 2, "--nodes must be 2 or 3, not 4"),
         (["--states", "0"], 2, "--states must be 1 or more, not 0"),
         (["--save", "nowhere/at/all"], 2, "there is no folder"),

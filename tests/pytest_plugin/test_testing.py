@@ -40,7 +40,7 @@ def test_a_violation_is_reported_in_one_line_above_its_scope():
 
 
 def test_assert_holds_fails_on_an_unknown_verdict():
-    with pytest.raises(CounterexampleFound, match=r"agreement is unknown: .*10 states") as found:
+    with pytest.raises(CounterexampleFound, match=r"agreement is undecided: .*10 states") as found:
         assert_holds(TwoPhaseCommit(), "agreement", limits=Limits(max_states=10))
     assert found.value.trace is None
 
@@ -51,7 +51,7 @@ def test_a_violation_is_reported_before_an_unknown_verdict():
 
 
 def test_assert_violated_fails_on_an_unknown_verdict():
-    with pytest.raises(AssertionError, match="agreement was expected to be violated, but it is unknown"):
+    with pytest.raises(AssertionError, match="agreement was expected to be violated, but it is undecided"):
         assert_violated(TwoPhaseCommit(), "agreement", limits=Limits(max_states=10))
 
 

@@ -49,7 +49,7 @@ MAX_ALTERNATIVES = 6
         'A log has one JSON object for each step of a node, such as {"node": "P1", "event": "receive", '
         '"message": "commit", "from": "C"}. `everyway learn logs` lists the formats, among them logfmt, OpenTelemetry '
         "and the exports of CloudWatch, Loki and Google Cloud.",
-        "Exit codes: 0 explained, 1 no run matches, 2 bad input, 3 unknown (time limit, unreadable lines or unclear "
+        "Exit codes: 0 explained, 1 no run matches, 2 bad input, 3 undecided (time limit, unreadable lines or unclear "
         "order).",
     ],
 )
@@ -158,7 +158,7 @@ def _print(result: LogReport, out: Console) -> None:
         steps = counted(len(result.run) - 1, "step")
         words = f"{mark} all {counted(result.lines, 'line')} explained by a run of {steps}"
         if result.outcome is Outcome.UNKNOWN:
-            words = f"{mark} unknown: some lines look like steps but could not be read"
+            words = f"{mark} undecided: some lines look like steps but could not be read"
         say(out, words, STYLES[result.outcome])
     else:
         print_run(out, result.trace())

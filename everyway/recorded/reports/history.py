@@ -29,7 +29,7 @@ def headline(report: HistoryReport) -> str:
     quality = "sequentially consistent" if report.is_sequential else "linearizable"
     if report.outcome is Outcome.UNKNOWN:
         why = "interrupted" if report.stopped_by == "interrupt" else "time limit reached; raise --max-seconds"
-        return f"unknown whether {quality}: {why}"
+        return f"undecided whether {quality}: {why}"
     return quality if report.outcome is Outcome.HOLDS else f"not {quality}"
 
 
