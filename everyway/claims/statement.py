@@ -7,6 +7,7 @@ from typing import Any
 
 from everyway.language import Budget, Protocol, Strength, Timeouts
 from everyway.language.faults import FAULTS
+from everyway.language.model import without_idle_parameters
 from everyway.support.naming import counted, enumerated, spaced
 
 from .claim import Case, Expected
@@ -67,7 +68,7 @@ def describe_model(subject: Any) -> str:
     usual = str(type(subject)()).split(", ")
     title, *parameters = str(subject).split(", ")
     special = enumerated([words for words in parameters if words not in usual])
-    return _capitalise(title) + (f" with {special}" if special else "")
+    return _capitalise(without_idle_parameters(title, subject)) + (f" with {special}" if special else "")
 
 
 def _capitalise(title: str) -> str:

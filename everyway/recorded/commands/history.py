@@ -47,7 +47,7 @@ DEFAULT_MAX_SECONDS = 60.0
         "everyway history jepsen.log --object queue --diagram timeline.svg",
         "everyway history history.json --object key-value --sequential",
     ],
-    notes=["Exit codes: 0 consistent, 1 violated, 2 bad input, 3 unknown (time limit), 130 interrupted."],
+    notes=["Exit codes: 0 consistent, 1 violated, 2 bad input, 3 undecided (time limit), 130 interrupted."],
 )
 def history(
     *,
