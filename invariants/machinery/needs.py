@@ -137,6 +137,8 @@ class ScopeNote:
 
     describe: Callable[[Collection[Node]], str]
     """Returns the line, or "", given the initial nodes."""
+    beside_tick: str = ""
+    """What was checked, in a few words, if the promise's name alone would claim more."""
 
 
 Need = Attribute | Observed | Probe | ScopeNote
@@ -169,6 +171,12 @@ def needs_of(promise: Property) -> Iterator[Need]:
     atoms = promise.formula.atoms() if promise.kind is PropertyKind.TEMPORAL else [without_boundary(promise)]
     for part in (*(atom.predicate for atom in atoms), stated_premise(promise), promise.refines):
         yield from getattr(part, "_needs", ())
+
+
+def qualifier_of(promise: Property) -> str:
+    """Return the words that follow the name of a promise that holds; usually none."""
+    notes = [need for need in needs_of(promise) if isinstance(need, ScopeNote)]
+    return "; ".join(note.beside_tick for note in notes if note.beside_tick)
 
 
 def getters_of(promises: Iterable[Property], nodes: Collection[Node]) -> Iterator[Callable[..., Any]]:
