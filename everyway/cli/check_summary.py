@@ -14,6 +14,7 @@ from everyway.explorer import Outcome, Verdict
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.copies import needs_copies
 from everyway.explorer.mistakes.vacuity import Unused, established
+from everyway.invariants.machinery.needs import qualifier_of
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import System
 from everyway.reports.check_json import as_json
@@ -166,7 +167,7 @@ def _other_runs(report: Report) -> list[str]:
 def _result(report: Report, verdict: Verdict, out: Console, *, is_verbose: bool) -> ResultLine:
     text = describe_verdict(report, verdict).removeprefix("possible: ")
     if verdict.outcome is Outcome.HOLDS and verdict.path is None and not is_verbose:
-        text = verdict.why if verdict.rests_on_boundary else ""
+        text = verdict.why if verdict.rests_on_boundary else qualifier_of(verdict.property)
     elif verdict.outcome is Outcome.UNKNOWN and verdict.why == report.stopped:
         text = _established(report, verdict)
     return ResultLine(MARKS[verdict.outcome], STYLES[verdict.outcome], claim_of(verdict.property), text)
