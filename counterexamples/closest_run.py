@@ -30,14 +30,15 @@ def closest_run(system: TransitionSystem, goal: Property, timing: Timing | None 
         progress = cache(partial(progress_towards, goal.predicate))
         closeness = [max(progress(state) for _, state in run.schedule) for run in runs]
         calls = [prober.along(run.schedule) for run in runs]
-    taken = taken_branches(call for own in calls for call in own)
+    all_calls = list(dict.fromkeys(call for own in calls for call in own))
+    taken = taken_branches(all_calls)
 
     def merit(index: int) -> tuple[float, ...]:
         schedule = runs[index].schedule
         faults = sum(is_fault(action) for action, _ in schedule)
         return closeness[index], -faults, _approach_to_dead_code(calls[index], taken), -len(schedule)
 
-    return replayed_miss(system, goal, runs[max(range(len(runs)), key=merit)], timing, runs)
+    return replayed_miss(system, goal, runs[max(range(len(runs)), key=merit)], timing, all_calls)
 
 
 def _approach_to_dead_code(calls: Iterable[HandlerCall], taken: Collection[Branch]) -> float:
