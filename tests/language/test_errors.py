@@ -345,7 +345,7 @@ def nested(depth):
     ("wrong", "description"),
     [
         ({"network": "bga"}, "Odd.network: unknown network 'bga'. Did you mean 'bag'?"),
-        ({"timeouts": None}, "Odd.timeouts: unknown timeouts 'None'. Known: late, early, never"),
+        ({"timeouts": None}, "Odd.timeouts: unknown timeouts 'None'. Known: late, early, never, staggered"),
         ({"fairness": "wek"}, "Odd.fairness: unknown fairness 'wek'. Did you mean 'weak'?"),
         ({"fairness": {"restarts": "weak"}}, "Odd.fairness: fairness must be Fairness(...), or text such as"),
         ({"tones": {"voted": "god"}}, "Odd.tones: unknown tone 'god' of 'voted'. Did you mean 'good'?"),
@@ -578,7 +578,10 @@ def test_a_restriction_may_name_a_subclass_of_a_message_that_is_handled():
 @pytest.mark.parametrize(
     ("options", "description"),
     [
-        ({"timeouts": "erly"}, "unknown timeouts 'erly'. Did you mean 'early'? Known: late, early, never"),
+        (
+            {"timeouts": "erly"},
+            "unknown timeouts 'erly'. Did you mean 'early'? Known: late, early, never, staggered",
+        ),
         (
             {"network": "bags"},
             "unknown network 'bags'. Did you mean 'bag'? Known: bag, set, fifo, connection, at-least-once",

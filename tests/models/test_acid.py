@@ -28,7 +28,7 @@ def test_atomicity_isolation_and_durability_survive_a_crash():
         ("only-prepared-locked", acid.no_fractured_read, 11, {}),
         ("volatile-log", acid.durability, 7, CRASH),
         ("volatile-log", "agreement", 13, CRASH),
-        ("no-timeout", acid.reads_end, 9, {}),
+        ("no-timeout", acid.reads_end, 10, {}),
     ],
 )
 def test_a_variant_fails(variant, prop, length, faults):

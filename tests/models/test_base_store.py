@@ -24,7 +24,7 @@ ARRIVAL, CRDT, SKEWED, ENDLESS, NO_ANTI_ENTROPY = (
 SESSIONS = SessionStore.variants()
 
 
-@pytest.mark.parametrize(("model", "states"), [(BaseStore, 1_080), (CRDT, 1_080), (NO_ANTI_ENTROPY, 605)])
+@pytest.mark.parametrize(("model", "states"), [(BaseStore, 2_205), (CRDT, 2_205), (NO_ANTI_ENTROPY, 605)])
 def test_last_writer_wins_and_set_union_keep_all_promises(model, states):
     assert assert_holds(model()).statistics.states == states
 

@@ -22,7 +22,7 @@ def length(model, prop=mutual_exclusion, timeouts=None, **faults):
 def test_mutual_exclusion_holds_with_accurate_clocks_and_no_crashes():
     report = check(Redlock(), symmetry=False)
     assert report.outcome is Outcome.HOLDS
-    assert report.statistics.states == 98_339
+    assert report.statistics.states == 98_387
 
 
 @pytest.mark.parametrize("servers", [1, pytest.param(3, marks=CAMPAIGN)])

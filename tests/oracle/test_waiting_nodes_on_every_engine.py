@@ -7,7 +7,7 @@ from everyway.explorer import Check, Exploration, explore
 
 BUDGETS = [{}, {"crashes": 1, "restarts": 1}, {"losses": 1}, {"premature": 1}, {"partitions": 1}]
 SEEDS = [
-    pytest.param(seed, marks=pytest.mark.slow if seed < 6 else pytest.mark.campaign) for seed in range(60)
+    pytest.param(seed, marks=pytest.mark.slow if seed < 4 else pytest.mark.campaign) for seed in range(60)
 ]
 
 
