@@ -103,7 +103,7 @@ def test_a_start_outside_the_assumptions_is_reported_with_a_command_within_them(
     found = search(once, {"duplicates": 0}, losses=1, duplicates=1, cuts=1, wipes=1)
     assert (found.outcome, breaks(found)) == (Outcome.UNKNOWN, [("1 duplicate", False)])
     assert list(untried_faults(found)) == [
-        "the search started outside the protocol's assumptions (duplicates ≤ 0), so it may have missed a bug"
+        "the assumed faults (duplicates ≤ 0): the search started above them, and may have missed a bug"
     ]
     assert list(deciding_commands(found, ["pings"])) == [
         "everyway check pings --losses 1 --cuts 1 --wipes 1 --climb"

@@ -69,7 +69,7 @@ def lines(found):
 
 def test_a_budget_grows_while_checks_are_cheap_and_a_bug_has_the_fewest_faults():
     found = search(Pings(), fewer_than(9))
-    assert row(found)["duplicates"] == "✗ 8"
+    assert row(found)["duplicates"] == "fails at 8"
     assert lines(found) == [
         "broken by 8 duplicates, 18 steps: R.count < count failed: R.count = 9, count = 9."
     ]
@@ -164,7 +164,7 @@ def test_a_promise_about_messages_is_also_checked_with_a_restart():
         return world["S"].left + world["R"].count + len(list(world.in_flight(Ping))) >= 1
 
     cells = row(search(Early(), always(is_conserved)))
-    assert (cells["crashes"], cells["restarts"]) == ("✗ 1", "✗ 1")
+    assert (cells["crashes"], cells["restarts"]) == ("fails at 1", "fails at 1")
 
 
 def test_the_advice_after_a_small_budget_is_the_default_one():

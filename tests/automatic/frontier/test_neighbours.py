@@ -235,5 +235,5 @@ def test_the_bug_that_needs_no_fault_is_named_and_drawn(kind):
     consistent = always(lambda world: world["W"].is_done == world["W"].remembers, name="consistent")
     found = search(Job(), consistent, kind(lambda world: world["W"].is_done is None, name="goal"))
     assert [bug.verdict.property.name for bug in found.mistakes] == ["goal", "consistent"]
-    assert describe_outcome(found).startswith("bug found: “goal”")
+    assert describe_outcome(found).startswith('Bug found: "goal"')
     assert len(run_of(found.first_break).steps) == 1

@@ -202,7 +202,7 @@ def test_a_goal_that_no_fault_reaches_is_a_bug_once_the_faults_were_tried():
     found = search(Restarting(), never, stop_at_bug=True)
     assert (found.outcome, describe_outcome(found), lines(found, "seven")) == (
         Outcome.VIOLATED,
-        "bug found: “seven” was never reached",
+        'Bug found: "seven" is never reached.',
         [
             "not reached without faults, nor with any number of crashes or crashes with restart, one kind at a time"
         ],

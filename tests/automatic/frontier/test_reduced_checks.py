@@ -170,6 +170,7 @@ def test_the_tables_take_over_when_the_reduced_search_gives_up(monkeypatch, redu
     monkeypatch.setattr(plan.Plan, "_reduced_work", lambda *_: 1e-6)
     monkeypatch.setattr(plan, "PROBES", 0)
     monkeypatch.setattr(plan.Plan, "_sample_pairs", lambda _: iter(()))
+    monkeypatch.setattr(plan.Plan, "_try_cells", lambda _: iter(()))
 
     @frozen
     class Smaller(Flood):

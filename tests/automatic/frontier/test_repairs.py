@@ -105,7 +105,7 @@ def test_no_node_stays_down_if_restarts_are_fair(kind, options):
     found = climb(FairJob(), kind(done), **options)
     assert found.outcome is Outcome.HOLDS
     assert [found["done"].most_survived(fault) for fault in ("crashes", "restarts")] == [0, ANY]
-    assert [cell(found["done"], fault).text for fault in ("crashes", "restarts")] == ["-", "any"]
+    assert [cell(found["done"], fault).text for fault in ("crashes", "restarts")] == ["excluded", "any"]
     assert found.scope.undecided == ()
     assert "fair-repairs" in codes(found)
 

@@ -94,7 +94,7 @@ class Exempt(Upload):
 
 def test_every_output_names_the_exempt_node(capsys):
     found = search(Exempt(), max_work=0.3)
-    assert describe_outcome(found).endswith("; no fault strikes client or its messages")
+    assert describe_outcome(found) == "No bug found, assuming that no fault strikes client or its messages."
     assert as_json(found)["exempt"] == {"never_fail": ["client"], "never_crash": []}
     assert "no fault strikes client" in frontier_page(found)
     with printing_frontier(found, ReportOptions(), ["m.py"]):
@@ -106,7 +106,8 @@ def test_a_promise_with_undecided_faults_is_marked_and_fails_a_strict_search(cap
     limited = "only without losses, duplicates, crashes, partitions and early timeouts"
     assert (exit_code(found), describe_outcome(found)) == (
         0,
-        f"no bug found within the covered bounds; bounded is known to hold {limited}",
+        "No bug found. Undecided under losses, duplicates, crashes, restarts, partitions and early timeouts: "
+        '"bounded".',
     )
     assert as_json(found)["promises"][0]["undecided_faults"] == list(found.kinds)
     assert f"~ {limited}" in frontier_page(found)

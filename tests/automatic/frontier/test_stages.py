@@ -138,4 +138,6 @@ def test_an_undecided_cell_names_the_link_that_keeps_growing(monkeypatch):
     monkeypatch.setattr("everyway.automatic.frontier.climb.MAX_DEPTH", 4)
     monkeypatch.setattr("everyway.explorer.mistakes.growth_probe.MAX_CPU_SECONDS", math.inf)
     monkeypatch.setattr("everyway.explorer.mistakes.growth_probe.MAX_SECONDS", math.inf)
-    assert undecided_faults(search(Rounds(), 1)) == ["partitions: the number of messages to B keeps growing"]
+    assert undecided_faults(search(Rounds(), 1)) == [
+        "partitions: the number of messages from C to B keeps growing"
+    ]

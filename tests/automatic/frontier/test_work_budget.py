@@ -161,7 +161,7 @@ def test_a_handler_that_never_returns_hits_the_safety_limit(monkeypatch, workers
     monkeypatch.setattr(work, "CHECK_SECONDS_PER_WORK", 0)
     found = search(Hanging(), 1000, workers)
     assert (found.outcome, found.ended_by) == (Outcome.UNKNOWN, Ending.SLOW_MODEL)
-    assert "a safety time limit ended the search early" in describe_outcome(found)
+    assert "A safety time limit ended the search early" in describe_outcome(found)
 
 
 def test_slow_checks_hit_the_limit_on_cpu_time(monkeypatch):
