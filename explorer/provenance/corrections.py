@@ -7,11 +7,13 @@ that can make a stored result wrong must also be listed here, under a new ``REVI
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from itertools import chain
+from itertools import chain, product
+from pathlib import Path
 
 from attrs import frozen
 
 from everyway.inspection.classes import with_subclasses
+from everyway.inspection.ownership import namespace_of
 from everyway.inspection.references import names_in
 from everyway.invariants.machinery.fair_runs import properties_to_evaluate
 from everyway.invariants.machinery.property import Property, PropertyKind
@@ -266,6 +268,26 @@ def _awaits_a_retry(subject: Subject) -> bool:
     )
 
 
+def _imports_classes_across_packages(subject: Subject) -> bool:
+    """Return whether a promise uses a class from another file, unless the two are plain files in one folder."""
+    for promise in properties_to_evaluate(subject.properties):
+        code = ModelCode([promise.predicate, promise.when])
+        for function, kind in product(code.functions, code.classes()):
+            spaces = function.__globals__, namespace_of(kind)
+            here, there = (Path(space.get("__file__") or "") for space in spaces)
+            if here != there and (here.parent != there.parent or function.__globals__.get("__package__")):
+                return True
+    return False
+
+
+def _may_refuse_a_duplicate(subject: Subject) -> bool:
+    system = subject.system
+    if not (isinstance(system, System) and _uses("everyway.models.three_phase_commit")(subject)):
+        return False
+    has_duplicates = bool(subject.faults.duplicates) or Network.SET in system.networks
+    return has_duplicates and any(getattr(node, "may_refuse", False) for node in system.start.values())
+
+
 CORRECTIONS = (
     Correction(2, "messages to a crashed node held back late timeouts", _has_late_timeouts_and_restarts),
     Correction(2, "the model's bound on its states was ignored", _has_boundary),
@@ -306,6 +328,12 @@ CORRECTIONS = (
         shows_in_tables=True,
     ),
     Correction(7, "a timeout could wait for ever for a node that retries", _awaits_a_retry, False),
+    Correction(
+        7, "a promise could see a second import of the model", _imports_classes_across_packages, False
+    ),
+    Correction(
+        7, "the textbook 3PC refused a repeated pre-commit", _may_refuse_a_duplicate, shows_in_tables=True
+    ),
 )
 
 

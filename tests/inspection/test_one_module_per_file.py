@@ -9,6 +9,8 @@ import pytest
 
 from everyway import UsageError, check
 from everyway.executors.cluster import sources_of
+from everyway.explorer import Check
+from everyway.explorer.provenance.corrections import corrections_since
 from everyway.inspection.loading import file_module
 
 MODEL = """
@@ -118,6 +120,13 @@ def test_a_promise_about_a_copy_of_the_model_is_refused():
     save("dial_copy.py", MODEL)
     with pytest.raises(UsageError, match=r"its own is from .*dials.py, and the model's from .*dial_copy.py"):
         outcome("dial_copy.py")
+
+
+@pytest.mark.parametrize(("file", "is_repeated"), [("dial_rules.py", False), ("other/dial_rules.py", True)])
+def test_a_stored_pass_that_may_rest_on_twins_is_checked_again(file, is_repeated):
+    save(file, RULES)
+    asked = Check.of("dials.py", file)
+    assert bool(corrections_since(6, asked.system, asked.properties)) == is_repeated
 
 
 def test_a_file_in_utf16_is_refused_with_the_remedy():
