@@ -60,9 +60,7 @@ def describe_refinement(comparison: RefinementResult) -> str:
                 f"theory or leaves its state unchanged, and the lemmas hold in all {statistics.states:,} states."
             )
         case Outcome.UNKNOWN:
-            return (
-                f"{model}: unknown, because the search stopped early ({comparison.search.limit_description})."
-            )
+            return f"{model}: undecided, because the search stopped early ({comparison.search.limit_description})."
     broken = [verdict.property.name for verdict in comparison.verdicts if verdict.outcome is Outcome.VIOLATED]
     return f"{model}: the explored model does not match the theory: {', '.join(broken)} violated."
 

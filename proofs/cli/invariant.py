@@ -126,7 +126,7 @@ def _headline(found: Invariant, outcome: Outcome) -> str:
         return f"proved with {counted(len(found.needed), 'inferred lemma')}"
     if outcome is Outcome.REFUTED:
         return "not proved: the inferred invariant does not imply it"
-    return "unknown: z3 could not decide it"
+    return "undecided: z3 gave no answer"
 
 
 def _origins(found: Invariant, seen: list[ExploredStructures]) -> Iterator[tuple[str, str]]:

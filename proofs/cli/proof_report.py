@@ -117,7 +117,7 @@ class ProofPrinter:
 
     def _obligations(self, proof: Proof) -> None:
         self._raw(
-            [(_columns("obligation", "queries", "proved", "failed", "unknown", "slowest", "time"), "dim")]
+            [(_columns("obligation", "queries", "proved", "failed", "undecided", "slowest", "time"), "dim")]
         )
         for part in Part:
             self._raw([(_counts(part.value, [one for one in proof.obligations if one.part is part]), "")])
@@ -181,7 +181,7 @@ class ProofPrinter:
     def _print_unknown(self, proof: Proof) -> None:
         for obligation in proof.obligations:
             if obligation.outcome is Outcome.UNKNOWN:
-                self._say(f"{obligation.name}: {obligation.why}", "yellow", lead="unknown")
+                self._say(f"{obligation.name}: {obligation.why}", "yellow", lead="undecided")
         cycle = leaves_fragment(proof.specification)
         if cycle is not None:
             self._say(
@@ -268,7 +268,7 @@ class ProofPrinter:
 
 def _columns(*words: str) -> str:
     first, *others = words
-    return f"   {first:<13}" + "".join(f"{word:>9}" for word in others)
+    return f"   {first:<13}" + "".join(f"{word:>10}" for word in others)
 
 
 def _counts(name: str, obligations: Sequence[Obligation]) -> str:

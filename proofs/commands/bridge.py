@@ -47,7 +47,7 @@ from everyway.support.spelling import is_python_file, match_case
     ],
     notes=[
         "Pass the model's parameters as options after its name, as for `everyway check`.",
-        "Exit codes: 0 the model refines the theory, 1 it does not, 2 bad input, 3 unknown (a limit was reached), "
+        "Exit codes: 0 the model refines the theory, 1 it does not, 2 bad input, 3 undecided (a limit was reached), "
         "130 interrupted by Ctrl-C or SIGTERM.",
     ],
 )

@@ -29,7 +29,7 @@ _MARKS = {"proved": ("✓", "green"), "refuted": ("✗", "bold red"), "unknown":
 @command(
     "prove-cap",
     hidden=True,
-    notes=["Exit codes: 0 proved, 1 refuted, 2 bad input, 3 unknown (a limit was reached)."],
+    notes=["Exit codes: 0 proved, 1 refuted, 2 bad input, 3 undecided (a limit was reached)."],
 )
 @announcing_interrupt()
 def prove_cap(
@@ -134,7 +134,7 @@ def _tables(answer: TableAnswer) -> list[tuple[str, str]]:
     found = {
         "none": f"none exists ({size})",
         "found": f"found ({size})",
-        "unknown": f"unknown: {synthesis.why} ({size})",
+        "unknown": f"undecided: {synthesis.why} ({size})",
     }[synthesis.result.value]
     if synthesis.result.value == "unknown":
         outcome = "unknown"

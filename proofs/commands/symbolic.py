@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     notes=[
         "Checks invariants (always, never) only. The protocol must have no faults or observers, its timeouts must "
         "be early or never, and its network must be bag or set.",
-        "Exit codes: 0 all promises hold, 1 one is violated, 2 bad input, 3 unknown.",
+        "Exit codes: 0 all promises hold, 1 one is violated, 2 bad input, 3 undecided.",
     ],
 )
 def symbolic(
@@ -109,7 +109,7 @@ def describe_verdict(verdict: SymbolicVerdict) -> str:
         if verdict.depth >= 0
         else "nothing is known"
     )
-    return f"unknown: {covered}; {verdict.why}"
+    return f"undecided: {covered}; {verdict.why}"
 
 
 def print_symbolic(verdict: SymbolicVerdict, out: Console, *, verbose: bool = False) -> None:

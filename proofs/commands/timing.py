@@ -51,13 +51,13 @@ _MAX_PRINTED_INEQUALITIES = 4
     cls=ModelCommand,
     more_words=True,
     examples=[
-        "everyway timing 3pc --variant as-noted --property agreement",
-        "everyway timing 3pc --variant as-noted --property agreement --delay 1..10ms --timeout-of coordinator=any",
+        "everyway timing 3pc --variant textbook --property agreement",
+        "everyway timing 3pc --variant textbook --property agreement --delay 1..10ms --timeout-of coordinator=any",
     ],
     notes=[
         "Solves for every time that you do not give: the shortest and longest message delay (dmin and dmax), and each "
         "role's timeout. Use `any` to leave a time unbounded instead.",
-        "Exit codes: 0 the answer is complete, 2 bad input, 3 part of it is unknown (a limit was reached).",
+        "Exit codes: 0 the answer is complete, 2 bad input, 3 part of it is undecided (a limit was reached).",
     ],
 )
 def timing(
@@ -179,7 +179,7 @@ def _print(found: Region, sides: list[Sides], name: str, system: System, termina
     if found.unknown is not None:
         terminal.print()
         write(
-            f"unknown for some timings ({found.stopped}), e.g. {parameters.describe(found.unknown)}",
+            f"undecided for some timings ({found.stopped}), e.g. {parameters.describe(found.unknown)}",
             "yellow",
         )
     if sides:

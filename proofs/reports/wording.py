@@ -35,7 +35,7 @@ def headline(proof: Proof) -> str:
     if failed:
         return f"not proved: {failed} of {count} obligations fail{'s' if failed == 1 else ''}"
     if unknown:
-        return f"unknown: z3 could not decide {unknown} of {count} obligations"
+        return f"undecided: z3 could not decide {unknown} of {count} obligations"
     return f"proved {covers(proof)}"
 
 
