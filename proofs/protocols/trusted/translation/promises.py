@@ -180,7 +180,7 @@ class Promises:
 
     def _observer(self, name: Value) -> Record:
         initial = self._observers.get(name)
-        if name in self._added_observers:
+        if isinstance(name, str) and name in self._added_observers:
             initial = self._interpreter.objects.lift(self._added_observers[name])
         if not isinstance(initial, Record):
             self.paths.refuse(

@@ -259,13 +259,14 @@ class Steps:
         self._paths.point_to(getattr(old.cls, "observe", None))
         if old.cls is prelude.Seen:  # the model's part of an ``EverSeen`` is its function
             self._paths.point_to(self._interpreter.objects.attribute(old, "of"))
-        new: Value = old
+        new = old
         for event in events:
-            new = self._interpreter.call_method(new, "observe", event)
-            if not isinstance(new, Record) or new.cls is not old.cls:
+            result = self._interpreter.call_method(new, "observe", event)
+            if not isinstance(result, Record) or result.cls is not old.cls:
                 self._paths.refuse(
-                    f"an observer whose next state is {self._paths.why('of another class', new)}"
+                    f"an observer whose next state is {self._paths.why('of another class', result)}"
                 )
+            new = result
         updates: Updates = {}
         for name, value in new.fields.items():
             updates |= self._state.write(owner, name, (), value)
