@@ -21,6 +21,7 @@ from everyway.proofs.cli.findings import print_findings
 from everyway.proofs.reports.symbolic_json import verdict_as_json
 from everyway.proofs.symbolic import decide
 from everyway.reports.exit_codes import exit_code_of
+from everyway.reports.wording import short_subject
 from everyway.support.naming import counted
 
 if TYPE_CHECKING:
@@ -81,7 +82,7 @@ def symbolic(
         print_json([verdict_as_json(one) for one in verdicts], ascii_only=output.ascii)
     else:
         out = console(ascii_only=output.ascii)
-        say(out, str(system), "bold")
+        say(out, short_subject(system), "bold")
         for line in (system.conditions, *describe_connection(system, wanted)):
             say(out, line, "dim")
         out.print()
