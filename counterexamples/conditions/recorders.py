@@ -6,6 +6,7 @@ form a stack: a recorder gets the height from before its expression, and replace
 
 from __future__ import annotations
 
+import inspect
 import re
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -78,7 +79,7 @@ class Evaluation:
             return ""  # the outcome implies them
         if self.operators and not source.endswith((" is None", " is not None")):
             return format_comparison(self.values, self.operators)
-        return shorten_value(format_value(self.values[0]))
+        return "a method" if inspect.ismethod(self.values[0]) else shorten_value(format_value(self.values[0]))
 
 
 @frozen(eq=False)

@@ -312,7 +312,8 @@ def lay_out_picture(trace: Trace) -> Layout:
     notes = step_notes(trace)
     whole = evolve(without_network_node(continued(trace)), marked=tuple(sorted(notes)))
     layout = lay_out(whole, dangling=dangling_messages(whole))
-    note_width = STORY_WIDTH - 56 if trace.lifelines else STORY_WIDTH + CHANGES_WIDTH - 56
+    # Without nodes, leave room at the edge for a renderer that ignores textLength and substitutes a wider font.
+    note_width = STORY_WIDTH - 56 if trace.lifelines else STORY_WIDTH + CHANGES_WIDTH / 2
     marks = (evolve(mark, is_blamed=mark.row in notes) for mark in layout.marks)
     return evolve(
         layout,

@@ -96,6 +96,8 @@ def _unknown_option(flag: str, kind: type, known_options: Iterable[str]) -> Usag
     parameters = settable_parameters(kind) if issubclass(kind, Model) else []
     own = [flag_of(parameter) for parameter in parameters if not _has_one_value(parameter)]
     hint = _suggest_option(flag.lstrip("-").replace("-", "_"), [*known_options, *own])
+    if hint and not own:
+        return UsageError(f"no such option '{flag}'.{hint}")
     return UsageError(f"no such option '{flag}'.{hint} Parameters of this model: {', '.join(own) or 'none'}.")
 
 

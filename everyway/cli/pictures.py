@@ -58,7 +58,8 @@ def validate_page_path(page: Path | None) -> None:
     """Raise ``UsageError`` unless the path of ``--report`` has an HTML suffix."""
     if page is not None and page.suffix.lower() not in (".html", ".htm"):
         raise UsageError(
-            f"--report saves an HTML page: call it {page.with_suffix('.html').name}, not {page.name}."
+            f"--report saves an HTML page: call it {page.with_suffix('.html').name}, not {page.name}. "
+            "For a picture, use --diagram."
         )
 
 

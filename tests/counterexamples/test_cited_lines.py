@@ -5,9 +5,22 @@ import linecache
 
 import pytest
 from attrs import frozen
-from test_root_causes import causes, counterexample
+from test_root_causes import causes, counterexample, waiting
 
-from everyway import Message, Node, Protocol, Shared, action, always, choice, durable, each, on, volatile
+from everyway import (
+    Message,
+    Node,
+    Protocol,
+    Shared,
+    action,
+    always,
+    choice,
+    durable,
+    each,
+    eventually,
+    on,
+    volatile,
+)
 from everyway.counterexamples.drawing.svg import to_svg
 from everyway.counterexamples.terminal import to_text
 from everyway.models.catalogue import model
@@ -197,3 +210,20 @@ def atomic(world):
 
 def test_a_headline_has_the_values_that_break_the_promise_and_no_bystander():
     assert counterexample(Commit(), atomic).sentence == "W1.state = aborted and C.phase = committed."
+
+
+class Unreleased(Shared):
+    def variables(self):
+        return {"is_locked": False, "pc": each("ab", "idle")}
+
+    @action(thread=["a", "b"])
+    def work(self, now, thread):
+        if now.pc[thread] == "idle" and not now.is_locked:
+            now.is_locked, now.pc[thread] = True, "done"
+
+
+def test_a_stuck_process_is_named_with_the_guard_at_which_it_waits():
+    ends = eventually(lambda state: all(phase == "done" for phase in state.pc.values()), name="ends")
+    trace = counterexample(Unreleased(), ends)
+    assert waiting(trace) == ["work(b) is disabled: now.is_locked is true"]
+    assert "(pc[b] = idle)" in trace.sentence
