@@ -13,6 +13,7 @@ from typing import Any, TypeVar
 
 from attrs import field, frozen
 
+from everyway.language.action import Action
 from everyway.language.node import Node
 from everyway.language.observer import Event, Observer
 from everyway.language.world import World
@@ -83,6 +84,15 @@ class Attribute:
         """Return the functions that compute the attribute, for those nodes in which it is a property."""
         members = [getattr(kind, self.name, None) for kind in dict.fromkeys(map(type, nodes))]
         return [member.fget for member in members if isinstance(member, property) and member.fget]
+
+
+def may_have_changed(node: Node, action: Action) -> bool:
+    """Return False only for a node that a step has left alone, so that a promise may skip it.
+
+    A search is faster if a promise does not read the action, so the answer is always True. The prover needs far fewer
+    paths if only the acting node is examined, and substitutes that test.
+    """
+    return True
 
 
 @frozen
