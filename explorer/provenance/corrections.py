@@ -7,23 +7,27 @@ that can make a stored result wrong must also be listed here, under a new ``REVI
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from inspect import isfunction
 from itertools import chain, product
 from pathlib import Path
 
-from attrs import frozen
+from attrs import fields, frozen
 
 from everyway.inspection.classes import with_subclasses
 from everyway.inspection.ownership import namespace_of
 from everyway.inspection.references import names_in
+from everyway.invariants.machinery.connection import connect
 from everyway.invariants.machinery.fair_runs import properties_to_evaluate
+from everyway.invariants.machinery.needs import Observed, has_attribute, needs_of
 from everyway.invariants.machinery.property import Property, PropertyKind
+from everyway.invariants.machinery.state_constraint import without_boundary
 from everyway.language.action import Kind
 from everyway.language.faults import Faults
 from everyway.language.handler import Occasion, handlers_for, message_types
 from everyway.language.map import Map
 from everyway.language.message import Call
 from everyway.language.network import Network
-from everyway.language.node import Process
+from everyway.language.node import Process, is_exempt, survives
 from everyway.language.purity.model_code import ModelCode
 from everyway.language.semantics.resending import copy_limit
 from everyway.language.shared import Shared, layout_of
@@ -288,6 +292,57 @@ def _may_refuse_a_duplicate(subject: Subject) -> bool:
     return has_duplicates and any(getattr(node, "may_refuse", False) for node in system.start.values())
 
 
+def _has_clause(subject: Subject, name: str) -> bool:
+    """Return whether a promise uses a predicate of the invariant modules, such as "consensus.integrity"."""
+    predicates = [
+        part.predicate for part in properties_to_evaluate(map(without_boundary, subject.properties))
+    ]
+    return any(
+        isfunction(predicate)
+        and f"{predicate.__module__}.{predicate.__name__}" == f"everyway.invariants.{name}"
+        for predicate in predicates
+    )
+
+
+def _observes_interrupted_steps(subject: Subject) -> bool:
+    system = subject.system
+    if not (isinstance(system, System) and subject.faults.crashes):
+        return False
+    if _has_clause(subject, "leader_election.election_safety"):  # it missed a durable leadership too
+        return True
+    crashing = [kind for kind in system.node_classes if not is_exempt(kind, "crashes")]
+    has_volatile_field = any(survives(field) is False for kind in crashing for field in fields(kind))
+    return has_volatile_field and bool(connect(system, subject.properties).roster.observers)
+
+
+def _may_lose_votes_or_decisions(subject: Subject) -> bool:
+    system = subject.system
+    if not isinstance(system, System):
+        return False
+    added = connect(system, subject.properties).added_observers
+    needs = chain.from_iterable(map(needs_of, subject.properties))
+    return any(isinstance(need, Observed) and need.if_volatile and need.name in added for need in needs)
+
+
+def _records_without_time(subject: Subject) -> bool:
+    observers = subject.system.initial_observers if isinstance(subject.system, System) else ()
+    return any(getattr(observer, "keeps_time", None) is False for observer in observers)
+
+
+def _has_corrected_clause(subject: Subject) -> bool:
+    system, faults = subject.system, subject.faults
+    if not isinstance(system, System):
+        return False
+    candidates = sum(has_attribute(node, "is_leader") for node in system.start.values())
+    may_differ = {
+        "atomic_commit.decision_stability": bool(system.code.functions),  # with a coordinator of the user's
+        "consensus.integrity": bool(faults.wipes),
+        "delivery.at_least_once": bool(faults.crashes),
+        "leader_election.can_elect": dict(faults)["crashes"].count >= candidates,
+    }
+    return any(differs and _has_clause(subject, name) for name, differs in may_differ.items())
+
+
 CORRECTIONS = (
     Correction(2, "messages to a crashed node held back late timeouts", _has_late_timeouts_and_restarts),
     Correction(2, "the model's bound on its states was ignored", _has_boundary),
@@ -334,6 +389,10 @@ CORRECTIONS = (
     Correction(
         7, "the textbook 3PC refused a repeated pre-commit", _may_refuse_a_duplicate, shows_in_tables=True
     ),
+    Correction(7, "observers missed what an interrupted step wrote", _observes_interrupted_steps),
+    Correction(7, "atomic commit overlooked lost votes and decisions", _may_lose_votes_or_decisions),
+    Correction(7, "a recording ordered writes by the names of their clients", _records_without_time),
+    Correction(7, "a promise of an invariant module has been corrected", _has_corrected_clause, False),
 )
 
 

@@ -124,7 +124,9 @@ def consuming_a_withheld_message_waits(monkeypatch):
 
 
 def an_observer_may_notice_what_is_resent(monkeypatch):
-    monkeypatch.setattr(Events, "_observe", lambda self, name, observer, step: observer.observe(step.event))
+    monkeypatch.setattr(
+        Events, "_observe", lambda self, name, observer, step: self._after_events(name, observer, step.events)
+    )
     monkeypatch.setattr(events, "RESEND_FIELDS", ())
 
 
