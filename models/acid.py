@@ -83,7 +83,7 @@ class Server(Participant):
         if self.phase is Phase.PREPARED:
             return LATER
         locked = self.become(readers=self.readers | {reader})
-        return locked.send(reader, Value(self.is_new)).named("lock and read")
+        return locked.send(reader, Value(self.is_new)).named("grant a read lock")
 
     @on(Unlock)
     def unlock(self, _: Unlock, reader: NodeId) -> Steps:
@@ -116,7 +116,7 @@ class Reader(Node):
     def note(self, value: Value, server: NodeId) -> Steps:
         if not self.has_given_up:
             values = self.values | {(server, value.is_new)}
-            noted = self.become(values=values)
+            noted = self.become(values=values).named("record it")
             return noted.send(self.servers, Unlock()) if len(values) == len(self.servers) else noted
 
     @restart

@@ -190,7 +190,7 @@ class Worker(Node):
             return self.send(self.leaders, Done(message.task)).named("say again that it is done")
         if message.task not in self.taken:
             taken = self.become(taken=self.taken | {message.task})
-            return taken.send(self.store, Write(message.task, message.epoch))
+            return taken.send(self.store, Write(message.task, message.epoch)).named("execute it")
 
     @on(Written)
     def report(self, message: Written) -> Steps:

@@ -243,7 +243,7 @@ class Server(Node):
     @choice
     def take_command(self) -> Steps:
         if self.state is State.LEADER and len(self.log) < self.most_entries:
-            return self.take(Entry(self.term, self.id, self.taken + 1))
+            return self.take(Entry(self.term, self.id, self.taken + 1)).named("append a client's command")
 
     def take(self, entry: Entry) -> Step:
         """Return the step that appends an entry to the leader's log and sends it to the others."""

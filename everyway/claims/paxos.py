@@ -318,7 +318,7 @@ CLAIMS = (
     make_claim(
         "paxos.learn-by-proposal",
         "A value that a majority has accepted is the chosen value.",
-        Ruling.TRUE,
+        Ruling.CONDITIONAL,
         "True if acceptances of a single proposal are counted. Counting by value is wrong, which shows with "
         "3 or 4 proposal numbers.",
         (
@@ -349,12 +349,13 @@ CLAIMS = (
         "paxos.acceptor-accepts-once",
         "Only one value is chosen because an acceptor can accept only one proposal.",
         Ruling.FALSE,
-        "Acceptors may accept several proposals. Otherwise a split vote would be permanent.",
+        "Acceptors may accept several proposals. Otherwise those that accept a proposal which then fails "
+        "are lost to all later proposals, and too few may remain for a majority.",
         (
             violated(Paxos(), accepts_once, length=12),
             holds(AcceptOnce(), agreement),
             holds(AcceptOnce(proposers=3, learners=0), agreement, slow=True),
-            violated(AcceptOnce(2, 3, 0), paxos.can_finish, "a split vote is permanent", length=8),
+            violated(AcceptOnce(2, 3, 0), paxos.can_finish, "too few acceptors remain", length=8),
         ),
         "Lamport 2001, section 2.2, P2c",
     ),
@@ -392,7 +393,7 @@ CLAIMS = (
     make_claim(
         "paxos.can-finish",
         "Paxos can always still choose a value.",
-        Ruling.TRUE,
+        Ruling.CONDITIONAL,
         "True as long as an unused proposal number remains and a majority is up.",
         (
             holds(Paxos(), paxos.can_finish),

@@ -7,7 +7,7 @@ from fractions import Fraction
 from math import floor
 from typing import Any
 
-from everyway.invariants import every_step, possible
+from everyway.invariants import always, every_step, possible
 from everyway.language import Action, System, Timing, World, at_most
 from everyway.models import raft, raft_membership
 from everyway.models.raft import (
@@ -99,6 +99,17 @@ def chance_of_a_split(subject: SplitVote, _: object) -> Fraction:
     return chance(start)
 
 
+@always
+def deposed_leaders_give_no_stale_answer(world: World) -> Any:
+    """A leader of an outdated term does not answer a read with stale data."""
+    stale = world.observer("reads").stale
+    if stale is None:
+        return True
+    name, *_ = stale
+    newest_term = max(server.term for server in world.nodes(Server))
+    return world[name].term == newest_term or reads_are_fresh.predicate(world)
+
+
 CLAIMS = (
     make_claim(
         "raft.scope",
@@ -175,8 +186,8 @@ CLAIMS = (
         "raft.one-leader-at-a-time",
         "There is only one leader at a time.",
         Ruling.FALSE,
-        "There is at most one per term. An old leader may not know of the new term; it cannot commit, but "
-        "it can serve stale reads.",
+        "There is at most one per term. An old leader may not know of the new term; it cannot commit new "
+        "entries, but it can serve stale reads.",
         (violated(Raft(terms=2, entries=0), raft.one_leader_at_a_time, length=6),),
         "Ongaro & Ousterhout 2014, section 5",
     ),
@@ -260,10 +271,12 @@ CLAIMS = (
         "raft.leader-completeness",
         "An entry committed in one term is in the log of every later leader.",
         Ruling.TRUE,
-        "Servers vote only for candidates with up-to-date logs, and any two majorities intersect.",
+        "Servers vote only for candidates with up-to-date logs, and any two majorities intersect. A leader "
+        "also counts replicas only for entries of its own term.",
         (
             holds(Raft(**TURNS), raft.leader_completeness, "one candidate per term"),
             holds(Raft(), raft.leader_completeness, "any server may be a candidate", slow=True),
+            holds(Raft(terms=4, **TURNS), raft.leader_completeness, "4 terms, as figure 8 needs", slow=True),
             violated(NoUpToDateCheck(), raft.leader_completeness, "votes ignore the log"),
         ),
         "Ongaro & Ousterhout 2014, section 5.4",
@@ -272,7 +285,7 @@ CLAIMS = (
         "raft.state-machine-safety",
         "The leader commits a change once most followers have it, and it is then never lost.",
         Ruling.CONDITIONAL,
-        "True with the paper's rules on votes and terms. Without them, four servers can lose a committed entry.",
+        "True with the paper's rules on votes and terms. Without them, a committed entry can be lost.",
         (
             holds(Raft(**TURNS), raft.state_machine_safety, "one candidate per term"),
             holds(Raft(), raft.state_machine_safety, "any server may be a candidate", slow=True),
@@ -373,7 +386,7 @@ CLAIMS = (
     make_claim(
         "raft.eventual-equality",
         "All servers eventually agree.",
-        Ruling.TRUE,
+        Ruling.CONDITIONAL,
         "True once elections end, if no server stays down.",
         (
             holds(Raft(**TURNS), raft.eventual_equality, "one candidate per term"),
@@ -386,10 +399,12 @@ CLAIMS = (
         "raft.stale-read",
         "Reading from the leader returns the latest value.",
         Ruling.FALSE,
-        "The leader may have been deposed without knowing it. A read index prevents stale reads, and so "
-        "does a lease if clocks are accurate.",
+        "The leader may have been deposed without knowing it, and a new leader may not know yet what is "
+        "committed. A read index prevents stale reads, and so does a lease if clocks are accurate.",
         (
-            violated(LocalReads(), reads_are_fresh, "answers at once", length=10),
+            violated(LocalReads(), deposed_leaders_give_no_stale_answer, "an old leader answers at once"),
+            holds(RaftReads(**TURNS), deposed_leaders_give_no_stale_answer, "with a read index"),
+            violated(LocalReads(), reads_are_fresh, "any leader answers at once", length=10),
             violated(
                 NoEntryOfOwnTerm(),
                 reads_are_fresh,

@@ -144,9 +144,9 @@ def one_refuses_or_is_silent(world: World) -> bool:
 
 
 @leads_to(one_refuses_or_is_silent)
-def the_coordinator_aborts(world: World) -> bool:
+def the_coordinator_aborts(world: World) -> bool | str:
     """If a participant votes no or crashes before PreCommit, the coordinator aborts."""
-    return getattr(world["C"], "decision", None) is Decision.ABORT
+    return getattr(world["C"], "decision", None) is Decision.ABORT or "C never aborts"
 
 
 def count_policies(subject: Policy, check: Callable[..., Any]) -> tuple[int, int, int]:
@@ -226,7 +226,7 @@ CLAIMS = (
     ),
     make_claim(
         "3pc.inquiry",
-        "The inquiry is answered yes or no.",
+        "The inquiry (can-commit) is answered yes or no.",
         Ruling.DEFINITION,
         "This holds in every variant.",
         (
@@ -238,7 +238,7 @@ CLAIMS = (
     make_claim(
         "3pc.prepare-aborts",
         "If a participant votes no or times out, the transaction is aborted.",
-        Ruling.TRUE,
+        Ruling.CONDITIONAL,
         "True of the protocol as commonly taught. Skeen's protocol commits without a participant that falls "
         "silent after voting yes.",
         (

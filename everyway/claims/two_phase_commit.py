@@ -107,9 +107,12 @@ def a_yes_is_final(before: World, action: Action, after: World) -> Any:
 
 
 @always
-def the_coordinator_is_at_one_end(world: World) -> bool:
+def the_coordinator_is_at_one_end(world: World) -> bool | str:
     """Every message is from or to the coordinator."""
-    return all("C" in (envelope.sender, envelope.to) for envelope in world.in_flight())
+    for envelope in world.in_flight():
+        if "C" not in (envelope.sender, envelope.to):
+            return f"{envelope.sender} has sent a message to {envelope.to}"
+    return True
 
 
 @every_step
@@ -119,7 +122,8 @@ def the_prepared_only_wait(before: World, action: Action, after: World) -> Any:
     if acted is None or acted[0].phase is not Phase.PREPARED or action.is_fault or action.is_repair:
         return True
     _, now = acted
-    return now.phase is Phase.PREPARED or _received(action, Commit, Abort)
+    has_waited = now.phase is Phase.PREPARED or _received(action, Commit, Abort)
+    return has_waited or f"{now.id} decided without waiting for the coordinator"
 
 
 @possible(name="one waits for the other's vote")
@@ -342,8 +346,8 @@ CLAIMS = (
         "2pc.agreement",
         "Some participants may commit while others abort.",
         Ruling.FALSE,
-        "2PC satisfies agreement under all these faults; some participants only learn the decision earlier. "
-        "Omitting one of its rules violates agreement.",
+        "2PC satisfies agreement despite crashes, losses and early timeouts; some participants only learn the "
+        "decision earlier. Omitting one of its rules violates agreement.",
         (
             holds(
                 TwoPhaseCommit(2),
@@ -426,7 +430,7 @@ CLAIMS = (
     make_claim(
         "2pc.abort-validity",
         "If all participants vote yes, the coordinator commits.",
-        Ruling.TRUE,
+        Ruling.CONDITIONAL,
         "True if there are no faults and no early timeouts.",
         (
             holds(TwoPhaseCommit(2), abort_validity),
@@ -494,8 +498,7 @@ CLAIMS = (
         "2pc.all-block-forever",
         "If the coordinator crashes in the commit phase, all participants are blocked forever.",
         Ruling.FALSE,
-        "A participant that has the decision is done, one that has not voted may abort, and all continue "
-        "once the coordinator restarts.",
+        "A participant that has the decision is done, and the others continue once the coordinator restarts.",
         (
             reachable(
                 TwoPhaseCommit(2),
@@ -518,7 +521,7 @@ CLAIMS = (
         (
             reachable(TwoPhaseCommit(3), partial_commit),
             reachable(TwoPhaseCommit(3), aborted_beside_prepared),
-            unreachable(TwoPhaseCommit(3), committed_beside_undecided),
+            unreachable(TwoPhaseCommit(3), committed_beside_undecided, "the other has not even voted"),
             Calculation(
                 TwoPhaseCommit(3),
                 "the phases of other participants while one is prepared",
@@ -557,7 +560,7 @@ CLAIMS = (
     make_claim(
         "2pc.one-failure-aborts",
         "If one participant fails, the whole transaction is rolled back.",
-        Ruling.TRUE,
+        Ruling.CONDITIONAL,
         "True if it voted no or crashed permanently before voting yes, and the coordinator is up.",
         (
             reachable(TwoPhaseCommit(2), one_no_aborts_all),
@@ -601,7 +604,8 @@ CLAIMS = (
         "2pc.messages",
         "A commit with N participants takes 3N messages.",
         Ruling.TRUE,
-        "This excludes acknowledgements of the decision.",
+        "Each participant gets a request, sends a vote and gets the decision. Here the coordinator begins, and "
+        "is not itself a participant. The count excludes acknowledgements of the decision.",
         (
             *(
                 Calculation(

@@ -33,7 +33,7 @@ def test_a_system_is_reported_case_by_case(everyway):
 def test_a_false_claim_does_not_read_as_if_the_protocol_was_wrong(everyway):
     text = everyway("claims", "2pc.agreement", "--on", "1").stdout
     assert "false          Some participants may commit while others abort." in text
-    assert "2PC satisfies agreement under all these faults" in text
+    assert "2PC satisfies agreement despite crashes" in text
     assert "2PC keeps agreement under 1 loss, 1 crash of C and 1 restart" in text
 
 

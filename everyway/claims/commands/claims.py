@@ -214,12 +214,17 @@ def _print_summary(judged: list[Judgement], left: int, out: Console) -> None:
     states = sum(judgement.states for judgement in judged)
     missed = [judgement.claim.id for judgement in judged if not judgement.is_met]
     rulings = Counter(judgement.claim.ruling.value for judgement in judged)
-    say(
-        out,
-        f"{counted(len(judged), 'claim')}: {', '.join(f'{count} {word}' for word, count in rulings.items())}.",
-        "bold",
-    )
-    result = "all as expected" if not missed else f"not as expected: {', '.join(missed)}"
-    say(out, f"{counted(cases, 'case')}, {counted(states, 'state')}; {result}.", "bold red" if missed else "")
+    if judged:
+        say(
+            out,
+            f"{counted(len(judged), 'claim')}: {', '.join(f'{count} {word}' for word, count in rulings.items())}.",
+            "bold",
+        )
+        result = "all as expected" if not missed else f"not as expected: {', '.join(missed)}"
+        say(
+            out,
+            f"{counted(cases, 'case')}, {counted(states, 'state')}; {result}.",
+            "bold red" if missed else "",
+        )
     if left:
         say(out, f"Interrupted: {counted(left, 'claim')} not checked.", "yellow")
