@@ -8,6 +8,7 @@ from typing import Any
 from everyway.language.action import Action
 from everyway.language.arguments import adjustable_parameters, given_parameters
 from everyway.language.copying import construct, constructor_fields
+from everyway.language.handler import handlers_of
 from everyway.language.model import Model
 from everyway.language.protocol import Protocol
 from everyway.language.semantics.runs import Transition, follow, similarity
@@ -41,9 +42,16 @@ def divergence_from_base(system: TransitionSystem, run: Sequence[Transition]) ->
     if not (isinstance(model, Model) and type(model).variant):
         return None
     try:
-        return find_divergence(run, base_system(system), by_label=is_built_in(type(model)))
+        base = base_system(system)
+        if isinstance(system, System) and _handler_names(system).isdisjoint(_handler_names(base)):
+            return None  # it is another design, whose very first step differs
+        return find_divergence(run, base, by_label=is_built_in(type(model)))
     except Exception:  # the base was not checked: it may be abstract, or reject these faults or parameters
         return None
+
+
+def _handler_names(system: System) -> set[str]:
+    return {handler.name for kind in system.node_classes for handler in handlers_of(kind)}
 
 
 def find_divergence(

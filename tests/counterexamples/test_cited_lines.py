@@ -227,3 +227,7 @@ def test_a_stuck_process_is_named_with_the_guard_at_which_it_waits():
     trace = counterexample(Unreleased(), ends)
     assert waiting(trace) == ["work(b) is disabled: now.is_locked is true"]
     assert "(pc[b] = idle)" in trace.sentence
+
+
+def test_a_variant_that_shares_no_handler_with_its_base_has_no_divergence():
+    assert counterexample(model("cluster").variants()["as-noted"]()).divergence is None
