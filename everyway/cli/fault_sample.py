@@ -9,14 +9,15 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from attrs import frozen
+from attrs import Factory, frozen
 
 from everyway.api.frontier import sample_single_faults, trace_of
+from everyway.explorer import Outcome
 from everyway.explorer.control.deadline import overtime
 from everyway.invariants.machinery.property import claim_of
 from everyway.language import EverywayError
 
-from .summary import ResultLine
+from .summary import KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE, ResultLine
 from .time_bounds import declared_timing
 
 if TYPE_CHECKING:
@@ -34,12 +35,14 @@ class FaultSample:
 
     results: Sequence[ResultLine] = ()
     """One line for each promise that a fault breaks."""
-    remarks: Sequence[str] = ()
-    """What was searched."""
+    remarks: Mapping[str, list[str]] = Factory(dict)
+    """What was searched, or the error that ended the sample, by label."""
 
 
 def sample_faults(subject: Any, report: Report, options: Mapping[str, Any]) -> FaultSample:
     """Run the first stage of the automatic search on the instance of a check. ``options`` are as for ``climb``."""
+    from everyway.reports.frontier_wording import quoted
+
     limits = report.check.limits
     deadline = time.monotonic() + MAX_SECONDS
     if limits.max_seconds is not None:
@@ -58,11 +61,17 @@ def sample_faults(subject: Any, report: Report, options: Mapping[str, Any]) -> F
         firsts = [standing.breaks[0] for standing in found.standings if standing.breaks]
         breaks = [run for run in firsts if run.combination.faults and trace_of(run, overtime(deadline))]
     except EverywayError as error:
-        return FaultSample(remarks=[f"single faults, until an error: {str(error).splitlines()[0]}"])
+        line = ResultLine(KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE, "one fault leads to an error in the model")
+        return FaultSample([line], {"error": str(error).splitlines()})
     if not found.checks:
         return FaultSample()
-    outcome = "" if breaks else ", and found no violation"
-    return FaultSample([_result(run) for run in breaks], [f"a sample of the runs with one fault{outcome}"])
+    unconfirmed = [run for run in found.unconfirmed if run.combination.faults]
+    results = [_result(run) for run in (*breaks, *unconfirmed)]
+    lines = ["a sample of the runs with one fault" + ("" if results else ", and found no violation")]
+    for standing in found.standings:
+        if standing.boundary_note and not standing.breaks:
+            lines.append(f"for {quoted(claim_of(standing.property))}, {standing.boundary_note}")
+    return FaultSample(results, {"also tried": lines})
 
 
 def describe_whole_search(subject: Any, report: Report, words: Sequence[str], promises: Sequence[str]) -> str:
@@ -80,10 +89,9 @@ def describe_whole_search(subject: Any, report: Report, words: Sequence[str], pr
 def _result(found: Break) -> ResultLine:
     from everyway.reports.frontier_verdict import what_breaks
 
-    from .frontier_grid import KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE
-
     options = [f"--{kind} {count}" for kind, count in found.combination.faults.items()]
     if found.combination.copies is not None:
         options.append(f"--copies {found.combination.copies}")
-    text = f"holds without faults, but {what_breaks([found], 'it')}: add {' '.join(options)}"
+    doubt = " in an unconfirmed run" if found.verdict.outcome is Outcome.UNKNOWN else ""
+    text = f"holds without faults, but {what_breaks([found], 'it')}{doubt}: add {' '.join(options)}"
     return ResultLine(KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE, claim_of(found.verdict.property), text)

@@ -14,13 +14,12 @@ from everyway.reports.frontier_wording import PARTIAL_MARK, LineKind, describe_b
 from everyway.support.glyphs import for_encoding
 from everyway.support.printable import printable
 
-from .summary import MARKS, STYLES
+from .summary import KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE, MARKS, STYLES
 
 if TYPE_CHECKING:
     from rich.console import Console
     from rich.text import Text
 
-KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE = "!", "magenta"
 GAP = 2
 """The number of spaces between two columns."""
 NOTE_MARGIN = 4

@@ -127,7 +127,8 @@ def describe_progress(climb: Climb) -> str:
 
 def describe_next_step(climb: Climb) -> str:
     """Return what a search looks for after its table, for output that has no status line."""
-    has_sizes = any(axis.is_parameter and axis.usual < axis.highest for axis in climb.axes)
+    raisable = [axis for axis in climb.axes if axis.is_parameter and axis.usual < axis.highest]
+    has_sizes = any(type(axis.value(axis.usual)) is int for axis in raisable)
     return f"Now looking for bugs under mixed faults{' and in larger sizes' if has_sizes else ''} ..."
 
 

@@ -23,6 +23,7 @@ from everyway.reports.frontier_table import cell, columns, footnotes, rows, titl
 from everyway.reports.frontier_verdict import describe_outcome, what_breaks
 from everyway.reports.frontier_wording import (
     LineKind,
+    advise_on_switches,
     also_tried,
     commands,
     deciding_commands,
@@ -171,6 +172,7 @@ def printing_frontier(
         "notice": _notices(frontier, drawn),
         "try": [
             *advise_on_dead_nodes(bug.verdict for bug in frontier.mistakes),
+            *advise_on_switches(frontier),
             *deciding_commands(frontier, words),
         ],
         "prove": proof,

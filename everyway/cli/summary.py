@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 
 MARKS = {Outcome.HOLDS: "✓", Outcome.VIOLATED: "✗", Outcome.UNKNOWN: "?"}
 STYLES = {Outcome.HOLDS: "green", Outcome.VIOLATED: "bold red", Outcome.UNKNOWN: "yellow"}
+KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE = "!", "magenta"
 COLUMN = 10
 """The column at which text starts after labels such as "visited" and "notice"."""
 MORE_HINT = "--diagram run.svg, --report run.html, -v"

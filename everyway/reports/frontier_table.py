@@ -99,6 +99,10 @@ def footnotes(standing: Standing, kinds: list[str]) -> Iterator[tuple[str, LineK
         kind = LineKind.BUG if first.is_mistake else LineKind.KNOWN_LIMIT
         if not any(cell(standing, fault).kind is kind for fault in kinds):
             yield f"but broken {needs(first)}", kind
+    if standing.boundary_note and standing.survived:
+        yield f"but {standing.boundary_note}", LineKind.UNDECIDED
+    if "crashes" in kinds and standing.relies_on_restarts:
+        yield "assuming that every crashed node restarts", LineKind.PLAIN
     # Nothing makes progress with all nodes down, so the promise itself must excuse that.
     prop = standing.property
     if (

@@ -139,14 +139,23 @@ def _describe_size(parameter: str, value: int) -> str:
 
 
 def untried_faults(frontier: Frontier) -> Iterator[str]:
-    """Yield which faults a search without a bug has left out, and the options that include further kinds."""
+    """Yield which faults a search has left out, and the options that include further kinds."""
     if exceeded := _exceeded_assumptions(frontier):
         limits = ", ".join(f"{kind} ≤ {most}" for kind, most in exceeded.items())
         yield f"the assumed faults ({limits}): the search started above them, and may have missed a bug"
-    if frontier.not_tried and not frontier.mistakes:
+    names = [_FAULTS_ON_REQUEST.get(kind, plural(kind)) for kind in frontier.not_tried]
+    if frontier.mistakes:
+        if frontier.ended_by is Ending.BUG:
+            names.append("more faults and larger sizes")
+        if names:
+            yield ", ".join(names)
+        return
+    if names:
         options = " ".join(f"--{kind} 1" for kind in frontier.not_tried)
-        names = ", ".join(_FAULTS_ON_REQUEST.get(kind, plural(kind)) for kind in frontier.not_tried)
-        yield f"{names}: add --climb {options}"
+        yield f"{', '.join(names)}: add --climb {options}"
+    system = frontier.check.system
+    if frontier.kinds and "duplicates" not in frontier.kinds and system.networks == {Network.CONNECTION}:
+        yield "duplicates, which a connection rules out"
 
 
 def _exceeded_assumptions(frontier: Frontier) -> dict[str, int]:
@@ -285,7 +294,7 @@ def describe_standing(
     is_undecided = standing.outcome is Outcome.UNKNOWN or not (standing.survived or standing.breaks)
     if is_undecided and standing.unconfirmed not in drawn:
         yield _why_undecided(frontier, standing), LineKind.UNDECIDED
-    if standing.outcome is Outcome.HOLDS and standing.boundary_note:
+    if standing.outcome is Outcome.HOLDS and standing.boundary_note and not is_beside_table:
         yield standing.boundary_note, LineKind.UNDECIDED
     is_final = frontier.ended_by is not None
     if is_final and not is_beside_table and (limited := frontier.scope_of(standing).without_undecided):
@@ -471,7 +480,7 @@ def obstacle_lines(frontier: Frontier) -> Iterator[str]:
     if frontier.stuck_call:
         yield f"{frontier.stuck_call} in time: look for an endless loop"
     if frontier.growth is not None:
-        yield f"{describe_growth(frontier.growth)}, or try everyway prove"
+        yield describe_growth(frontier.growth)
     if frontier.is_out_of_memory:
         yield "the memory limit ended some checks: --memory sets another limit"
 
@@ -537,6 +546,15 @@ def deciding_commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]
     else:
         options += outside_arguments(frontier.check)
     yield command_line(["everyway", "check", *words, *options, *copies])
+
+
+def advise_on_switches(frontier: Frontier) -> Iterator[str]:
+    """Yield how to keep a switch at its default, if the first bug needs it flipped."""
+    flipped = frontier.mistakes[0].combination.parameters if frontier.mistakes else {}
+    for name, value in flipped.items():
+        if isinstance(value, bool):
+            option = f"--{'no-' if value else ''}{name.lstrip('_').replace('_', '-')}"
+            yield f"the search has flipped a switch; to keep it, add {option} --climb"
 
 
 def whole_search_command(check: Check, words: Sequence[str], promises: Sequence[str]) -> str:
@@ -612,7 +630,9 @@ def _parameter_arguments(system: TransitionSystem) -> Iterator[str]:
     """Yield the options for the parameters that were given, or that the search has changed."""
     model = model_of(system)
     for name, given in given_parameters(model).items():
-        if is_default(type(model), name, given) or not isinstance(given, int | float | str | Enum):
+        # Naming a switch keeps the automatic search from flipping it, even at its default.
+        is_implied = is_default(type(model), name, given) and not isinstance(given, bool)
+        if is_implied or not isinstance(given, int | float | str | Enum):
             continue
         value = given.name.lower().replace("_", "-") if isinstance(given, Enum) else given
         if name in (*FAULT_KINDS, "copies"):

@@ -81,7 +81,24 @@ def test_a_right_repair_is_sampled_with_its_own_parameters(everyway):
 def test_an_error_under_a_fault_is_reported_and_keeps_the_exit_code(everyway):
     result = everyway("check", f"{__file__}:Fragile", "--search", "dfs")
     assert result.exit_code == 0
+    assert "\n! one fault leads to an error in the model\n" in result.stdout
     assert "ZeroDivisionError" in result.stdout
+    assert "the network duplicates charge" in result.stdout
+
+
+@frozen
+class Repaired(Payment):
+    most: int = parameter(2, at_least=2, no_more_than=2)
+    fixed: bool = parameter(True)
+
+    def nodes(self):
+        return {name: Bank(1 if self.fixed else self.most) for name in ("shop", "bank")}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("options", ["--fixed", "--on 1"])
+def test_the_suggested_command_keeps_a_switch_that_is_on_by_default(everyway, options):
+    assert " --fixed --climb\n" in everyway("check", f"{__file__}:Repaired", *options.split()).stdout
 
 
 @pytest.mark.parametrize("options", ["--crashes 0", "--json", "--brief"])

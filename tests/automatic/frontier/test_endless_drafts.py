@@ -66,6 +66,12 @@ def test_the_verdict_names_the_counter_and_no_larger_search_is_advised(timing):
     assert list(deciding_commands(found, ["m.py"])) == []
 
 
+@pytest.mark.slow
+def test_a_small_budget_also_bounds_the_sample_of_one_endless_run(monkeypatch):
+    monkeypatch.setattr("everyway.automatic.frontier.climb.MAX_DEPTH", 200)
+    assert search(Ticking(), 1).work < 3
+
+
 @pytest.mark.parametrize(
     ("value_at", "name"),
     [
