@@ -21,7 +21,7 @@ from attrs import evolve, frozen, has
 
 from everyway.invariants import PropertyKind, always, broken, every_step, never
 from everyway.invariants.consistency import EverSeen
-from everyway.invariants.machinery.needs import has_attribute
+from everyway.invariants.machinery.needs import has_attribute, may_have_changed
 from everyway.invariants.quantified import every, every_pair
 from everyway.language import Map, Node, Step
 from everyway.language.step import Send
@@ -315,6 +315,7 @@ FUNCTIONS: dict[Any, Any] = {
     Step.named: lambda step, label: evolve(step, label=_text(label)),
     Step.because: lambda step, note: evolve(step, note=_text(note)),
     Step.weighted: _weighted,
+    may_have_changed: lambda node, action: node.id == action.node,  # a step changes no other node
     EverSeen: lambda of: Seen(of),
     always: lambda *arguments, **named: _claim(PropertyKind.ALWAYS, *arguments, **named),
     never: lambda *arguments, **named: _claim(PropertyKind.NEVER, *arguments, **named),
