@@ -55,6 +55,8 @@ class Expansion(NamedTuple):
     """The steps that make progress."""
     held: Mapping[HeldTimeout, Steps] | None
     """The held timeouts, each with the steps that it would add; None if all timeouts wait for ordinary steps."""
+    is_pruned: bool = False
+    """Whether the world is outside the boundary. It then has no steps and no held timeouts."""
 
 
 class RetryCycles:
@@ -63,11 +65,17 @@ class RetryCycles:
     Args:
         expand: returns a world's part of the graph. No world has observers or a record of due timeouts.
         on_limit: called with a timer that stays held in more than ``MAX_RETRY_CYCLE_WORLDS`` worlds.
+        on_boundary: called with a timeout that stays held up to a world outside the boundary, and with that world.
     """
 
-    def __init__(self, expand: Callable[[World], Expansion], on_limit: Callable[[Timer], None]) -> None:
+    def __init__(
+        self,
+        expand: Callable[[World], Expansion],
+        on_limit: Callable[[Timer], None],
+        on_boundary: Callable[[HeldTimeout, World], None],
+    ) -> None:
         self._expand = lru_cache(MAX_CACHED_WORLDS)(expand)
-        self._on_limit = on_limit
+        self._on_limit, self._on_boundary = on_limit, on_boundary
         self._known: defaultdict[HeldTimeout, dict[World, bool]] = defaultdict(dict)
         """Whether each timeout starves in each world."""
 
@@ -89,10 +97,10 @@ class RetryCycles:
 
     @cached_property
     def _next_level(self) -> RetryCycles:
-        return RetryCycles(self._expand_with_released, self._on_limit)
+        return RetryCycles(self._expand_with_released, self._on_limit, self._on_boundary)
 
     def _expand_with_released(self, world: World) -> Expansion:
-        steps, held = expansion = self._expand(world)
+        steps, held, _ = expansion = self._expand(world)
         if not held:
             return expansion
         steps, held = list(steps), dict(held)
@@ -130,7 +138,9 @@ class RetryCycles:
                 return {passed: False for passed in path if numbers[passed] < MAX_RETRY_CYCLE_WORLDS}
             numbers[world] = len(numbers)
             path.append(world)
-            steps, held = self._expand(world)
+            steps, held, is_pruned = self._expand(world)
+            if is_pruned:
+                self._on_boundary(timeout, world)
             if (held is not None and timeout not in held) or timeout.is_reset_by(world, steps):
                 return dict.fromkeys(path, False)
             untried.append([after for _, after in steps])
