@@ -46,7 +46,11 @@ def _bugs(frontier: Frontier) -> Iterator[str]:
     yield f"Bug found: {what_breaks([first], quoted(name))}"
     violated = [standing for standing in frontier.standings if standing.outcome is Outcome.VIOLATED]
     if others := [standing for standing in violated if claim_of(standing.property) != name]:
-        yield f"Also broken: {_names(others)}"
+        alike = [standing for standing in others if standing.breaks[0].combination == first.combination]
+        if alike:
+            yield f"Also broken: {_names(alike)}"
+        if rest := [standing for standing in others if standing not in alike]:
+            yield f"Broken under other conditions: {_names(rest)}"
 
 
 def _without_bug(frontier: Frontier) -> Iterator[str]:

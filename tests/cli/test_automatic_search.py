@@ -29,7 +29,7 @@ def test_a_bug_is_reported_with_its_fewest_faults_and_its_counterexample(everywa
     assert result.exit_code == 1
     assert "✗ no money from nowhere: violated by 1 duplicate in 4 steps:" in result.stdout
     assert ":22 self.euros > 0 is true: 1 > 0" in result.stdout
-    assert "bob receives deposit from ann: receive (:26)" in result.stdout
+    assert "bob receives deposit from ann: receive (:28)" in result.stdout
     assert max(map(len, result.stdout.splitlines())) <= 80
 
 

@@ -102,8 +102,8 @@ def test_an_unreached_goal_is_a_bug_also_outside_the_assumptions():
 def test_a_start_outside_the_assumptions_is_reported_with_a_command_within_them():
     found = search(once, {"duplicates": 0}, losses=1, duplicates=1, cuts=1, wipes=1)
     assert (found.outcome, breaks(found)) == (Outcome.UNKNOWN, [("1 duplicate", False)])
-    assert list(untried_faults(found))[:1] == [
-        "the assumed faults (duplicates ≤ 0): the search started above them, and may have missed a bug"
+    assert list(untried_faults(found)) == [
+        "the assumed faults (duplicates ≤ 0): the search started above them, and may have missed a bug",
     ]
     assert list(deciding_commands(found, ["pings"])) == [
         "everyway check pings --losses 1 --cuts 1 --wipes 1 --climb"
