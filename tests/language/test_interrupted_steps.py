@@ -117,3 +117,13 @@ class WithLambda(Protocol):
 def test_a_counterexample_whose_observer_cannot_be_pickled():
     found = climb(WithLambda, max_work=0.5, workers=2)
     assert found["no crash"].breaks[0].combination.faults == {"crashes": 1}
+
+
+def test_a_run_shows_the_erased_write_that_an_observer_saw():
+    @always
+    def writers_are_up(world):
+        return all(map(world.is_up, world.observer("seen").values))
+
+    report = check(observed_by(Writers()), writers_are_up, crashes=1)
+    [step] = report.trace(report["writers are up"]).steps
+    assert step.short_story.endswith("(after writing value = 1)")
