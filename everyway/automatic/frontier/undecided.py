@@ -28,10 +28,9 @@ def why_undecided(climb: Climb, config: Configuration) -> str:
 def _limit_reached(climb: Climb, config: Configuration) -> str:
     if (growth := find_growth(climb, config)) is not None:
         return f"{growth.name} keeps growing"
-    if any(
-        config in notes and config not in climb.held[name] for name, notes in climb.boundary_notes.items()
-    ):
-        return "a goal is true in no state within the boundary"
+    for name, notes in climb.boundary_notes.items():
+        if config in notes and config not in climb.held[name]:
+            return f"for '{name}', {notes[config]}"
     results = climb.history.explicit.items()
     if any(result.is_cut and is_below(other, config) for other, result in results):
         return "too many states for the limits of this search"
