@@ -58,4 +58,7 @@ BREAKS = {
     "WatchesItself": "can elect",
     "NobodyStands": "can elect",
 }
-UNDECIDED = {"prove": "its audit cannot reach every line of the observer"}
+UNDECIDED = {
+    "prove": "its audit cannot reach every line of the observer",
+    "simulate": "a walk ends where only faults can happen, as in the initial state",
+}
