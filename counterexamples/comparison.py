@@ -321,7 +321,20 @@ def _reduced_items(argument: ast.expr, scope: Scope, *, is_sum: bool) -> list[st
             if is_count and isinstance(loop.target, ast.Name):
                 counted = (inner for inner in scope.iterations([loop]) if inner.evaluate(term))
                 items = [inner.values[loop.target.id] for inner in counted]
+                if entries := _name_entries(loop.iter, items, scope):
+                    return entries
     return sorted(map(format_value, items))
+
+
+def _name_entries(iterable: ast.expr, counted: Sequence[Any], scope: Scope) -> list[str]:
+    """Return the counted items of ``pc.values()`` as ``pc[a]`` and so on; nothing for any other iterable."""
+    match iterable:
+        case ast.Call(func=ast.Attribute(value=owner, attr="values"), args=[]):
+            mapping = scope.evaluate(owner)
+            if isinstance(mapping, Mapping) and not any(isinstance(item, Node) for item in counted):
+                name = format_source(owner, scope)
+                return sorted(f"{name}[{format_value(key)}]" for key in mapping if mapping[key] in counted)
+    return []
 
 
 def _operands(expression: ast.expr, scope: Scope) -> Iterator[Operand]:

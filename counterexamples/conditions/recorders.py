@@ -11,6 +11,7 @@ import re
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
+from enum import Enum
 from pathlib import Path
 from typing import Any
 
@@ -77,6 +78,10 @@ class Evaluation:
     def _format_values(self, source: str) -> str:
         if not self.values or (self.is_true_equality and _ENDS_WITH_LITERAL.search(source)):
             return ""  # the outcome implies them
+        if self.operators in (("is",), ("is not",)) and all(isinstance(value, Enum) for value in self.values):
+            left, right = self.values
+            if source.endswith(f"{type(right).__name__}.{right.name}"):
+                return f"it is {type(left).__name__}.{left.name}"
         if self.operators and not source.endswith((" is None", " is not None")):
             return format_comparison(self.values, self.operators)
         return "a method" if inspect.ismethod(self.values[0]) else shorten_value(format_value(self.values[0]))

@@ -339,3 +339,9 @@ def test_a_liveness_violation_says_that_the_awaited_write_never_came():
         Request(), leads_to(lambda s: s.phase == "waiting", lambda s: s.phase == "served", name="p")
     )
     assert describe_causes(trace) == ["step 1: phase = waiting (no later step changed it)"]
+
+
+def test_a_count_of_the_values_of_a_mapping_names_the_entries():
+    pc = {"a": "done", "b": "idle", "c": "done"}
+    trace = trace_to(lambda w: sum(p == "done" for p in pc.values()) < 2, kind=always)
+    assert trace.sentence.endswith(" = 2 (pc[a] and pc[c]).")

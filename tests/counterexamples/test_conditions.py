@@ -2,6 +2,7 @@
 
 import random
 import sys
+from enum import Enum
 
 import pytest
 from attrs import frozen
@@ -11,7 +12,7 @@ from test_root_causes import counterexample
 
 from everyway import Message, Node, Protocol, Shared, action, always, check, choice, on, volatile
 from everyway.counterexamples.conditions.instrumentation import instrumented
-from everyway.counterexamples.conditions.recorders import logging_conditions
+from everyway.counterexamples.conditions.recorders import Evaluation, logging_conditions
 from everyway.counterexamples.expressions import format_comparison
 from everyway.counterexamples.labels import describe_change
 
@@ -191,3 +192,11 @@ def test_a_condition_is_shown_once_at_its_latest_step():
     assert [str(condition) for step in report.trace(report.shown()).steps for condition in step.deciding] == [
         "self.charges >= 0 is true: 1 >= 0",
     ]
+
+
+@pytest.mark.parametrize(("operator", "is_true"), [("is", False), ("is not", True)])
+def test_a_test_for_an_enum_member_names_the_actual_member(operator, is_true):
+    duty = Enum("Duty", "FOLLOW MAKE_READY")
+    site = ("model.py", 1, f"self.duty {operator} Duty.MAKE_READY")
+    evaluation = Evaluation(site, is_true, (duty.FOLLOW, duty.MAKE_READY), (operator,))
+    assert evaluation.describe().values == "it is Duty.FOLLOW"
