@@ -348,7 +348,7 @@ def _assumptions(
         states = counted(statistics.pruned, "state")
         yield Finding(
             SEARCH_PRUNED,
-            f"within_boundary pruned the search at {states}: nothing beyond the boundary was checked, and runs that "
+            f"within_boundary pruned {states}: nothing beyond the boundary was checked, and runs that "
             f"leave it count as recoverable and live",
             is_assumption=True,
         )

@@ -17,6 +17,7 @@ from everyway import (
     on,
     timeout,
 )
+from everyway.reports.wording import describe_scope
 
 ENGINES = ["auto", "reference", "diagrams"]
 
@@ -105,3 +106,12 @@ def test_the_bounds_of_a_safety_check_name_the_optional_steps():
         "never happen"
         not in check(Pair(), takes_over, fairness="exempt=speak", timeouts="early").check.bounds
     )
+
+
+@pytest.mark.parametrize(
+    ("leader", "kinds"),
+    [(Leader, "deliveries, choices and timeouts"), (SlowLeader, "deliveries and timeouts")],
+)
+def test_the_scope_names_only_the_kinds_of_steps_that_the_model_has(leader, kinds):
+    report = check(Pair(leader), finishes, fairness="exempt=speak")
+    assert describe_scope(report.check, [])[-1] == f"weak fairness of {kinds}; a run may leave out `speak`"
