@@ -105,6 +105,8 @@ class TableWalks(Walks):
         moving = steps.only(steps.changed)
         goes_on = np.zeros(len(self._numbers), np.bool_)
         goes_on[moving.at[self._kinds.of(self._model.actions)[moving.moves] == 0]] = True
+        if self.fault_rate > 0:  # the first step may be a fault even if nothing else is enabled
+            goes_on[moving.at[self._lengths[moving.at] == 0]] = True
         broken = {promise: self._follow(promise) for promise in self._left}
         for ends, going_on in zip(self._ends, self._going_on, strict=True):
             is_end = np.zeros(len(self._numbers), np.bool_)

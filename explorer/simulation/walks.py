@@ -268,6 +268,8 @@ class ReferenceWalks(Walks):
                 for promise in broken:
                     if promise in ends.over_time:
                         self._note(promise.name, here)
+        if moving and here.length == 0 and self.fault_rate > 0:
+            is_end = False  # a system that is idle from the start, such as a failover, needs a fault
         self.statistics.ends += is_end
         return [] if is_end else moving
 

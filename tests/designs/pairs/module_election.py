@@ -58,7 +58,4 @@ BREAKS = {
     "WatchesItself": "can elect",
     "NobodyStands": "can elect",
 }
-UNDECIDED = {
-    "prove": "its audit cannot reach every line of the observer",
-    "simulate": "a walk ends where only faults can happen, as in the initial state",
-}
+UNDECIDED = {"prove": "its audit cannot reach every line of the observer"}
