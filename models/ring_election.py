@@ -24,9 +24,11 @@ from everyway.invariants import (
     broken,
     consensus,
     eventually,
+    every_step,
     leader_election,
 )
 from everyway.language import (
+    Action,
     Event,
     Message,
     Network,
@@ -137,11 +139,14 @@ def the_greatest_leads(world: World) -> Any:
     return True
 
 
-a_leader_stays = evolve(
-    consensus.integrity,
-    name="a leader stays",
-    promise="Once a process knows a leader, that leader never changes.",
-)
+@every_step
+def a_leader_stays(before: World, action: Action, after: World) -> Any:
+    """Once a process knows a leader, that leader never changes."""
+    # Unlike consensus.integrity, this does not excuse a wipe.
+    for old, new in zip(before.nodes(Process), after.nodes(Process), strict=True):
+        if old.leader and new.leader != old.leader:
+            return broken(f"{new.id} knew the leader {old.leader}, and now knows {new.leader or 'none'}", new)
+    return True
 
 
 all_know = evolve(consensus.all_can_decide, name="all know", promise="All processes can learn the leader.")

@@ -42,6 +42,8 @@ from everyway.language import (
     volatile,
 )
 
+from . import commit_promises
+
 
 class Phase(Enum):
     """The phase of a node; the last two are decisions. Skeen calls them q, w, p, c and a."""
@@ -385,7 +387,7 @@ class ThreePhaseCommit(Protocol):
         return back <= asking | {e.to for kind in (Commit, Abort) for e in world.in_flight(kind)}
 
     def promises(self) -> Iterable[Property]:
-        return atomic_commit.promises
+        return commit_promises.promises
 
 
 # Variants: timeouts without a termination protocol. Each participant decides alone.
@@ -463,7 +465,7 @@ class AsNotedAbort(AsNoted):
         )
 
     def promises(self) -> Iterable[Property]:
-        return atomic_commit.promises
+        return commit_promises.promises
 
 
 class Binding(AsNoted):
@@ -475,7 +477,7 @@ class Binding(AsNoted):
         return LonelyParticipant(coordinator="C", initial="abort", waiting="abort", precommitted="commit")
 
     def promises(self) -> Iterable[Property]:
-        return atomic_commit.promises
+        return commit_promises.promises
 
 
 @frozen
@@ -500,4 +502,4 @@ class Policy(AsNoted):
         )
 
     def promises(self) -> Iterable[Property]:
-        return atomic_commit.promises
+        return commit_promises.promises

@@ -35,6 +35,8 @@ from everyway.language import (
     volatile,
 )
 
+from . import commit_promises
+
 
 class Phase(Enum):
     """The phase of a node; the last two are decisions."""
@@ -210,7 +212,7 @@ class TwoPhaseCommit(Protocol):
         return [[f"P{number}" for number in range(1, self.participants + 1)]]
 
     def promises(self) -> Iterable[Property]:
-        return atomic_commit.promises
+        return commit_promises.promises
 
 
 def as_transaction_commit(world: World) -> tuple[str, ...]:
@@ -351,11 +353,6 @@ class ParticipantLogLost(TwoPhaseCommit):
 
     variant = "participant-log-lost"
     participant_class = ForgetfulParticipant
-
-    def promises(self) -> Iterable[Property]:
-        # These participants restart and go on, so even forgetting a decision is a mistake.
-        stability = evolve(atomic_commit.decision_is_durable, name="decision stability")
-        return [stability if promise.name == stability.name else promise for promise in super().promises()]
 
 
 @frozen

@@ -15,11 +15,11 @@ from everyway.invariants.atomic_commit import (
     agreement,
     commit_is_possible,
     commit_validity,
-    decision_stability,
     non_blocking,
     yes_voters_can_decide,
 )
 from everyway.language import Action, Event, Faults, Kind, Observer, World, at_most
+from everyway.models.commit_promises import decision_stability
 from everyway.models.three_phase_commit import (
     Abort,
     AsNoted,

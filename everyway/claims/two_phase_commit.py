@@ -17,13 +17,13 @@ from everyway.invariants.atomic_commit import (
     agreement,
     commit_is_possible,
     commit_validity,
-    decision_stability,
     non_blocking,
     recovery,
     yes_voters_can_decide,
 )
 from everyway.language import Action, Event, Kind, Observer, System, World, at_most
 from everyway.models import gray_lamport
+from everyway.models.commit_promises import decision_stability
 from everyway.models.specifications import TransactionCommit
 from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.models.two_phase_commit import (
@@ -382,9 +382,7 @@ CLAIMS = (
         "A node writes its decision to disk before acting on it.",
         (
             holds(TwoPhaseCommit(2), decision_stability, **CRASH_AND_RESTART),
-            violated(
-                ParticipantLogLost(2), decision_stability, "not on disk", length=10, **CRASH_AND_RESTART
-            ),
+            violated(ParticipantLogLost(2), decision_stability, "not on disk", length=3, **CRASH_AND_RESTART),
         ),
         "Bernstein et al. 1987, section 7.4",
     ),

@@ -335,7 +335,7 @@ def _has_corrected_clause(subject: Subject) -> bool:
         return False
     candidates = sum(has_attribute(node, "is_leader") for node in system.start.values())
     may_differ = {
-        "atomic_commit.decision_stability": bool(system.code.functions),  # with a coordinator of the user's
+        "atomic_commit.decision_stability": True,
         "consensus.integrity": bool(faults.wipes),
         "delivery.at_least_once": bool(faults.crashes),
         "leader_election.can_elect": dict(faults)["crashes"].count >= candidates,

@@ -72,3 +72,8 @@ def test_the_smallest_process_never_leads():
 def test_an_invalid_arrangement_is_refused(arrangement):
     with pytest.raises(UsageError, match="arrangement must have 4 numbers of 1 or more"):
         check(RingElection(arrangement=arrangement))
+
+
+def test_a_process_that_loses_its_disk_forgets_the_leader():
+    assert_violated(RingElection(2), ring_election.a_leader_stays, wipes=1)
+    assert_holds(RingElection(2), ring_election.a_leader_stays, crashes=1, restarts=1)

@@ -189,3 +189,13 @@ def test_2pc_messages_are_those_of_the_paper():
     (start,) = system(AsNoted(2)).initial()
     assert not start.in_flight(Prepare)
     assert isinstance(start["C"], Coordinator)
+
+
+@pytest.mark.parametrize(
+    ("variant", "own", "of_module"),
+    [("coordinator-log-lost", HOLDS, VIOLATED), ("participant-log-lost", VIOLATED, VIOLATED)],
+)
+def test_the_models_decision_stability_concerns_only_participants(variant, own, of_module):
+    model = TwoPhaseCommit.variants()[variant]()
+    assert check(model, "decision stability", crashes=1, restarts=1).outcome is own
+    assert check(model, decision_stability, crashes=1, restarts=1).outcome is of_module
