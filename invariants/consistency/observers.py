@@ -308,7 +308,7 @@ def keeps_guarantee(
 ) -> Property:
     """Return the property that the history in a ``Recording`` observer always satisfies a session guarantee.
 
-    For example ``keeps_guarantee(monotonic_reads)``; if writes may overlap, give their order:
+    For example ``keeps_guarantee(monotonic_reads)``; if writes may overlap, give the order that they have in every run:
     ``keeps_guarantee(partial(monotonic_reads, order={"x": [1, 2]}), name="monotonic reads")``.
     """
 

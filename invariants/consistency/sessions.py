@@ -59,7 +59,9 @@ class _Versions:
             touch = one.returned == later.invoked and one.call.client != later.call.client
             if one.returned is None or one.returned > later.invoked or touch:
                 raise UsageError(
-                    f"{one} and {later} overlap: give the order of the writes with order={{key: [values]}}."
+                    f"{one} and {later} overlap: give the order of the writes with order={{key: [values]}}. "
+                    "If their order differs between the runs of a model, give each key one writer, or check "
+                    "sequential consistency."
                 )
         return values
 

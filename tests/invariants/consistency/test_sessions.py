@@ -78,6 +78,6 @@ def test_ambiguous_histories_are_refused():
         Operation(Call("A", "put", 1, "x"), None, 0, 3),
         Operation(Call("B", "put", 2, "x"), None, 1, 2),
     ]
-    with pytest.raises(UsageError, match="overlap: give the order of the writes"):
+    with pytest.raises(UsageError, match=r"overlap: give the order of the writes.*differs between the runs"):
         monotonic_reads(History(overlapping))
     assert monotonic_reads(History(overlapping), {"x": [2, 1]})
