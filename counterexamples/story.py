@@ -117,7 +117,9 @@ def conjugate(phrase: str) -> str:
 def capitalized(words: str, names: Collection[str] = ()) -> str:
     """Capitalize the first word of a sentence, unless it is in ``names`` or is an identifier such as v1."""
     first = re.match(r"(a|[a-z][a-z'’-]+)(?![\w.(\[])", words)
-    return words[:1].upper() + words[1:] if first and first[0] not in names else words
+    if not first or re.sub(r"['’]s$", "", first[0]) in names:
+        return words
+    return words[:1].upper() + words[1:]
 
 
 def calm(word: str, names: Collection[str] = ()) -> str:

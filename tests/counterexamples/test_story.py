@@ -4,7 +4,7 @@ import pytest
 
 from everyway import Faults, System, check
 from everyway.counterexamples.replay import replayed
-from everyway.counterexamples.story import describe_write
+from everyway.counterexamples.story import capitalized, describe_write
 from everyway.counterexamples.trace import Cause
 from everyway.explorer import Exploration
 from everyway.invariants.atomic_commit import agreement, non_blocking
@@ -47,3 +47,8 @@ def test_a_refusal_in_the_library_is_not_told_as_its_handlers_name():
     report = check("duel", "something is accepted")
     stories = [step.story for step in report.trace(report.shown()).steps if "receives accept" in step.story]
     assert [story.partition(" and ")[2].split()[0] for story in stories] == ["refuses", "refuses"]
+
+
+def test_the_possessive_of_a_name_is_not_capitalized():
+    assert capitalized("z's read() returned 0", ["z"]) == "z's read() returned 0"
+    assert capitalized("nobody's read() returned", ["z"]) == "Nobody's read() returned"
