@@ -17,3 +17,22 @@ def test_a_test_in_another_folder_loads_the_model_by_its_path(everyway, counting
     monkeypatch.delitem(sys.modules, "counting", raising=False)
     with pytest.raises(CounterexampleFound, match="at most n²"):
         runpy.run_path(str(test))["test_at_most_n"]()
+
+
+def test_tests_beside_models_of_the_same_name_each_get_their_own(everyway, counting, monkeypatch):
+    folders = [counting.parent / name for name in ("first", "second")]
+    for folder in folders:
+        folder.mkdir()
+        (folder / counting.name).write_text(counting.read_text())
+        everyway(
+            "check",
+            folder / counting.name,
+            "--start=-1",
+            "--max-states=5",
+            "--as-test",
+            folder / "test_found.py",
+        )
+    for folder in folders:
+        monkeypatch.syspath_prepend(folder)  # as pytest does
+        model = runpy.run_path(str(folder / "test_found.py"))["Counting"]
+        assert sys.modules[model.__module__].__file__ == str(folder / counting.name)
