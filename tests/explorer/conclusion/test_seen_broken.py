@@ -18,6 +18,7 @@ from everyway import (
     durable,
     eventually,
     on,
+    parameter,
     possible,
     recoverable,
     timeout,
@@ -234,3 +235,30 @@ def test_a_run_that_needs_a_withheld_copy_reaches_no_goal():
     nested = possible(lambda world: world["db"].depth == 2, name="nested")
     assert check(Batches, nested, premature=1, copies=1).outcome is Outcome.UNKNOWN
     assert check(Batches, nested, premature=1).outcome is Outcome.VIOLATED
+
+
+def test_a_promise_that_is_broken_without_faults_gets_no_notice_about_the_boundary():
+    class Refusal(Message): ...
+
+    class Closing(Queue):
+        @on(Poll)
+        def hand_out(self):
+            return self.send("W", Refusal() if self.is_taken else Job())
+
+        @choice
+        def close(self):
+            return self.become(is_taken=True)
+
+    @frozen
+    class Tight(Jobs):
+        room: int = parameter(3)
+
+        def nodes(self):
+            return {"Q": Closing(), "W": Worker()}
+
+        def within_boundary(self, world):
+            return len(world.in_flight()) <= self.room
+
+    found = plain_check(Tight, recoverable(is_done))
+    assert found.outcome is Outcome.VIOLATED
+    assert "progress-rests-on-boundary" not in [finding.code for finding in found.findings]
