@@ -58,6 +58,9 @@ def frame_of(trace: Trace) -> Frame:
     notes = (*map(str, trace.waiting), *notes)
     if trace.variant:
         notes += (f"This variant — {trace.variant}",)
+    if trace.is_unconfirmed:
+        notes += ("The promise is undecided: this violation may depend on the bound on copies of a message.",)
+        return Frame(f"Unconfirmed run: {headline}", promise, ending, notes, scope, is_violation=None)
     if not trace.is_violation:
         headline += ": an example"
     return Frame(headline, promise, ending, notes, scope, trace.is_violation)

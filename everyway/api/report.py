@@ -150,7 +150,8 @@ class Report(OldReportAttributes):
         if seen is None or seen.verdict.path is None or seen.verdict.outcome is not Outcome.VIOLATED:
             return None
         check = evolve(self.check, system=self.system.replace(copies=seen.copies))
-        return evolve(self, check=check).trace(seen.verdict)
+        trace = evolve(self, check=check).trace(seen.verdict)
+        return evolve(trace, is_unconfirmed=True)
 
     def shown(self) -> Verdict | None:
         """Return the verdict that ``draw`` shows; None if there is none.
@@ -188,6 +189,8 @@ class Report(OldReportAttributes):
             return path
         from everyway.counterexamples.render import save
 
+        if (unconfirmed := unconfirmed_run_to_draw(self)) is not None:
+            return save(unconfirmed, path, theme)
         verdict = self.shown()
         if verdict is None:
             raise UsageError("there is nothing to draw: no counterexample was found.")
@@ -297,3 +300,10 @@ class Report(OldReportAttributes):
 
 
 accept_old_report_arguments(Report)
+
+
+def unconfirmed_run_to_draw(report: Report) -> Trace | None:
+    """Return the first unconfirmed run, unless a promise is violated. A diagram prefers it to a witness."""
+    if any(verdict.outcome is Outcome.VIOLATED for verdict in report.verdicts):
+        return None
+    return next(filter(None, map(report.unconfirmed_trace, report.verdicts)), None)

@@ -101,26 +101,40 @@ def save_test(report: Report, path: Path | None, *, silent: bool) -> None:
 
 def save_pictures(report: Report, options: PictureOptions, *, silent: bool) -> None:
     """Save the pictures of the shortest counterexample, or of a witness if nothing is violated."""
+    from everyway.api.report import unconfirmed_run_to_draw
+
     if options.diagram is None and options.graph is None:
         return
     verdict = report.shown()
     trace = None if verdict is None else report.trace(verdict)
     if verdict is not None and trace is not None and trace.is_violation and options.graph is not None:
         trace = evolve(trace, way_out=report.explanation(verdict, trace).last_way_out)
-    for line in save_trace_pictures(report.check, trace, options, report.statistics):
+    unconfirmed = unconfirmed_run_to_draw(report)
+    for line in save_trace_pictures(report.check, trace, options, report.statistics, unconfirmed=unconfirmed):
         if not silent:
             typer.echo(printable(line), file=results())
 
 
 def save_trace_pictures(
-    check: Check, trace: Trace | None, options: PictureOptions, statistics: Statistics | None = None
+    check: Check,
+    trace: Trace | None,
+    options: PictureOptions,
+    statistics: Statistics | None = None,
+    *,
+    unconfirmed: Trace | None = None,
 ) -> list[str]:
-    """Save the requested pictures of a check and its run, if it has one; return the lines that announce them."""
+    """Save the requested pictures of a check and its run, if it has one; return the lines that announce them.
+
+    An ``unconfirmed`` run takes the place of the other in the diagram.
+    """
     from everyway.counterexamples.render import save
 
     lines = []
     if options.diagram is not None:
-        if trace is None:
+        if unconfirmed is not None:
+            save(unconfirmed, options.diagram, _theme(options))
+            lines.append(f"saved {options.diagram}: an unconfirmed run for '{unconfirmed.property}'")
+        elif trace is None:
             typer.echo(NOTHING_TO_DRAW, err=True)
         else:
             save(trace, options.diagram, _theme(options))
