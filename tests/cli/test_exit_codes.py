@@ -103,11 +103,12 @@ def test_ctrl_c_reports_partial_results(start, counting, tmp_path, pressed, opti
     process.send_signal(pressed)
     stdout, stderr = process.communicate(timeout=50)
     assert process.returncode == 130
-    assert "undecided" in stdout
     assert "interrupt" in stdout
     if "--json" in options:
         report = json.loads(stdout)
         assert (report["exit_code"], report["stopped_by"], report["outcome"]) == (130, "interrupt", "unknown")
+    else:
+        assert "undecided" in stdout
     assert "Traceback" not in stderr
 
 

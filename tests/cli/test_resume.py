@@ -13,6 +13,8 @@ import pytest
 
 from everyway.cli import trust
 from everyway.explorer.tables.checkpoints import checkpoint
+from everyway.inspection.loading import file_module
+from everyway.inspection.ownership import unload_module
 
 STATES = "--max-states"
 
@@ -31,7 +33,7 @@ def kept(everyway, mine, monkeypatch) -> Path:
     folder = mine.parent / "far" / "kept"
     assert everyway("check", "counting.py", STATES, 50, "--checkpoint", folder).exit_code == 3
     Path("it ran").unlink()
-    monkeypatch.delitem(sys.modules, "counting")  # as in another process
+    unload_module(file_module("counting.py"))  # as in another process
     monkeypatch.chdir(folder.parent)
     return folder
 

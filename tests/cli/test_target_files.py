@@ -79,7 +79,7 @@ def test_a_file_of_a_package_is_named_by_its_package(everyway, tmp_path):
     (tmp_path / "part.py").write_text("from . import other\n")
     error = everyway.complaint("check", tmp_path / "part.py")
     assert "part.py, line 1" in error
-    assert "package.module:Class" in error
+    assert "name it as package.module" in error
 
 
 NEEDY = '''

@@ -365,5 +365,7 @@ def test_a_counterexample_is_shortest_although_its_reduced_path_is_not(monkeypat
 
 @pytest.mark.slow
 def test_blocking_of_3pc_is_decided_in_a_twentieth_of_its_1_243_262_states():
-    report = check(ThreePhaseCommit(participants=4), "non-blocking", crashes=2, reduce=True)
+    report = check(
+        ThreePhaseCommit(participants=4), "non-blocking", crashes=2, timeouts="staggered", reduce=True
+    )
     assert (report.outcome, report.statistics.states) == (Outcome.HOLDS, 59_164)
