@@ -63,13 +63,13 @@ def messages_to_crashed_nodes_stay(original, tables, sender, to):
 
 
 @fault("explorer.tables.expansion", "Expander._late")
-def late_timeouts_never_fire(original, expander, rows, is_quiet):
-    return original(expander, rows, np.zeros_like(is_quiet))
+def late_timeouts_never_fire(original, expander, rows, is_quiet, *others):
+    return original(expander, rows, np.zeros_like(is_quiet), *others)
 
 
 @fault("explorer.tables.expansion", "Expander._late")
-def late_timeouts_fire_early(original, expander, rows, is_quiet):
-    return original(expander, rows, np.ones_like(is_quiet))
+def late_timeouts_fire_early(original, expander, rows, is_quiet, *others):
+    return original(expander, rows, np.ones_like(is_quiet), *others)
 
 
 @fault("explorer.tables.search", "TableSearch._finds_new_livelocks")

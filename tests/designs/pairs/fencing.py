@@ -75,3 +75,4 @@ promises = [new_value_stays]
 
 FAULTS = {"premature": 1}
 BREAKS = {"Wrong": "new value stays"}
+UNDECIDED = {"prove": "it does not read never_again"}
