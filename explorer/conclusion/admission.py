@@ -97,9 +97,10 @@ def _never_happened(check: Check, first: Decision[Explored], ignored: Sequence[s
     if first.search.is_complete or not suspects:
         return suspects
     larger = evolve(check, properties=[], limits=evolve(check.limits, max_states=MAX_FURTHER_STATES))
-    further = [evolve(larger, search="dfs")]
+    # The depth-first search stays small: in an infinite model, each of its states is larger than the last.
+    further = [evolve(check, properties=[], search="dfs"), larger]
     if isinstance(check.system, System) and check.system.faults != Faults():
-        further += [larger, evolve(larger, system=check.system.replace(faults=Faults()))]
+        further.append(evolve(larger, system=check.system.replace(faults=Faults())))
     for searched in further:
         decision = _search(searched, AuditLevel.NONE)
         found = suspects_in(searched, decision)
