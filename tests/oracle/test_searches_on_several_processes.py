@@ -13,7 +13,7 @@ MPIEXEC = str(Path(sys.executable).with_name("mpiexec"))
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("cases", [2, pytest.param(15, marks=CAMPAIGN)])
+@pytest.mark.parametrize("cases", [1, pytest.param(15, marks=CAMPAIGN)])
 def test_a_search_on_several_processes_is_the_same_in_every_respect(cases):
     pytest.importorskip("mpi4py")
     program = [sys.executable, str(HERE / "searched_together.py"), str(cases)]

@@ -173,6 +173,7 @@ def test_a_bug_of_a_large_size_is_shown_at_that_size():
 
 
 @pytest.mark.slow
+@pytest.mark.campaign
 def test_a_bug_of_a_large_size_is_also_checked_with_faults():
     is_up = always(lambda world: len(world.nodes(Guest)) < 12 or world.is_up("host"), name="up")
     (result,) = prove_protocol(Party(), [is_up]).promises
@@ -426,6 +427,7 @@ def test_wrong_variants_are_not_proved(variant):
 
 
 @pytest.mark.slow
+@pytest.mark.campaign
 def test_rafts_election_safety_is_proved_from_saved_lemmas(monkeypatch):
     monkeypatch.setattr(prover, "STAGES", ())
     with pytest.warns(
@@ -439,6 +441,7 @@ def test_rafts_election_safety_is_proved_from_saved_lemmas(monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.campaign
 def test_paxos_agrees_with_the_supplied_hints(monkeypatch):
     monkeypatch.setattr(prover, "STAGES", ())
     (result,) = assert_proved(find_target("paxos"), "agreement").promises

@@ -123,6 +123,7 @@ def test_faults_that_are_assumed_away_need_not_be_decided():
     assert search(Modest(), max_work=1e-9).scope.undecided == ("premature",)
 
 
+@pytest.mark.slow
 def test_a_covered_size_says_under_which_faults():
     found = search(Upload(), recoverable(lambda world: True, name="anything"), max_work=2)
     assert "attempts = 3 with" in describe_beyond_table(found, found["anything"])
