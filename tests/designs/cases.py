@@ -68,8 +68,9 @@ def campaign_cases():
 
 
 def _applies(route, design):
-    if route == "symbolic" and (any(design.faults.values()) or "@timeout" in design.model_source):
-        return False  # it has neither fault budgets nor late timeouts
+    needs_more = "@timeout" in design.model_source or "within_boundary" in design.model_source
+    if route == "symbolic" and (needs_more or any(design.faults.values())):
+        return False  # it has no late timeouts, boundaries or fault budgets
     return bool(design.node_names) or route not in ("assert_survives", *SAFETY_ROUTES)
 
 

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 from attrs import frozen
+from designs.design import DESIGNS
 from typer.testing import CliRunner
 
 from everyway import (
@@ -294,3 +295,11 @@ def test_the_command_reports_verdicts_and_exit_codes() -> None:
     code, text = run("--stations", "3", "--tokens", "2", "--max-seconds", "0")
     assert (code, text["outcome"], text["depth"]) == (3, "unknown", -1)
     assert CliRunner().invoke(app, ["symbolic", "2pc"]).exit_code == 2
+
+
+@pytest.mark.slow
+@pytest.mark.campaign
+def test_an_unbounded_counter_is_refused() -> None:
+    automata = Automata(System(DESIGNS["numbered_attempts"].variables["Right"]()))
+    with pytest.raises(UsageError, match="still reaches new states after 300,000 handler calls"):
+        automata.close()
