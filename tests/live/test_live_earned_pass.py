@@ -137,11 +137,11 @@ def test_a_fake_sees_repeated_headers_and_keeps_the_length_for_head(live):
     [
         (
             lambda: connect_redis().get("last"),
-            r"Unknown .* a random schedule \(b: SET; a: SET\) had an outcome",
+            r"Undecided .* a random schedule \(b: SET; a: SET\) had an outcome",
         ),
         (
             lambda: connect_redis().get("last") and None,
-            "Unknown .* had an outcome that the search did not see",
+            "Undecided .* had an outcome that the search did not see",
         ),
         (lambda: connect_redis().get("last") == b"b", "the check fails: it returned False"),
     ],

@@ -77,3 +77,4 @@ promises = [one_mail]
 
 FAULTS = {"crashes": 1, "restarts": 1}
 BREAKS = {"Wrong": "one mail"}
+UNDECIDED = {"prove": "it does not read a function in the field of an observer"}
