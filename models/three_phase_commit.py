@@ -41,8 +41,7 @@ from everyway.language import (
     timeout,
     volatile,
 )
-
-from . import commit_promises
+from everyway.models import commit_promises
 
 
 class Phase(Enum):

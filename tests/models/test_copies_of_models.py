@@ -17,6 +17,10 @@ def result(kind, **faults):
     return verdicts, sorted((notice.code, notice.subject) for notice in report.notices)
 
 
+def test_no_model_has_a_relative_import_which_would_fail_in_a_copy():
+    assert [name for name in PLACES if "\nfrom ." in inspect.getsource(inspect.getmodule(model(name)))] == []
+
+
 @pytest.mark.sampled(4)
 @pytest.mark.slow
 @pytest.mark.parametrize("name", PLACES)

@@ -46,7 +46,7 @@ class Trusting(Survivor):
 
 
 MUTANTS = {
-    "3pc.nonblocking": [Silent],
+    "3pc.nonblocking": [Silent, Trusting],
     "3pc.inquiry-not-binding": [Patient],
     "3pc.inquiry": [Silent],
     "3pc.default-commit": [Timid],
