@@ -235,7 +235,7 @@ def test_a_replica_that_lags_is_sequentially_consistent_but_not_linearizable(eng
     assert report["sequentially consistent"].outcome is Outcome.HOLDS
     assert (
         report.trace(verdict).sentence
-        == "Reader's read() returned 0, but a single copy would have returned 1."
+        == "reader's read() returned 0, but a single copy would have returned 1."
     )
 
 
