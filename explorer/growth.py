@@ -20,6 +20,8 @@ MIN_NEW_VALUES = 3
 """Number of new values in the second half of the search that count as growth."""
 MIN_INCREASES = 5
 """A part grows steadily if its largest size increases at this many depths, and in each quarter of a search's depth."""
+MIN_DEPTH = 12
+"""In a shallower search, a counter with a small bound may still be rising."""
 _FIELD_SEPARATOR = ", field "
 
 
@@ -109,6 +111,8 @@ def steadily_growing(values: Iterable[tuple[str, Any, int]], depth: int) -> Grow
         values: triples of part name, value, and a depth at which it was seen, in the order of depth.
         depth: the depth that the search has reached.
     """
+    if depth < MIN_DEPTH:
+        return None
     size = cache(_size)
     seen: dict[str, set[Any]] = defaultdict(set)
     largest: dict[str, Any] = {}
