@@ -19,12 +19,12 @@ import time
 from typing import Any
 
 from everyway import check
+from everyway.automatic.frontier.checks.tasks import CheckTemplate, clear_cache
+from everyway.automatic.frontier.checks.work import DEFAULT_WORK
 from everyway.automatic.frontier.climb import Climb
-from everyway.automatic.frontier.configurations import Configuration, is_below
-from everyway.automatic.frontier.extent import Extent
 from everyway.automatic.frontier.frontier import combination
-from everyway.automatic.frontier.tasks import CheckTemplate, clear_cache
-from everyway.automatic.frontier.work import DEFAULT_WORK
+from everyway.automatic.frontier.knowledge.extent import Extent
+from everyway.automatic.frontier.space.configurations import Configuration, is_below
 from everyway.language import EverywayError
 from everyway.models.catalogue import PLACES, model
 

@@ -14,7 +14,7 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from everyway.automatic.frontier.work import DEFAULT_WORK
+from everyway.automatic.frontier.checks.work import DEFAULT_WORK
 from everyway.models.catalogue import PLACES
 
 BUDGET_FACTOR = 3

@@ -15,10 +15,10 @@ import sys
 from collections import Counter
 
 from everyway import Limits, ModelError, Outcome, UsageError, check, climb
-from everyway.automatic.frontier.configurations import Configuration, ConfigurationSpace
-from everyway.automatic.frontier.evidence import Evidence
-from everyway.automatic.frontier.tasks import CheckTemplate
-from everyway.automatic.frontier.work import DEFAULT_WORK
+from everyway.automatic.frontier.checks.tasks import CheckTemplate
+from everyway.automatic.frontier.checks.work import DEFAULT_WORK
+from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.space.configurations import Configuration, ConfigurationSpace
 from everyway.automatic.mutation.mutants import mutants_of
 from everyway.invariants import PropertyKind
 from everyway.language import Model

@@ -18,8 +18,8 @@ from typing import Any
 from suite import run
 
 from everyway import climb
+from everyway.automatic.frontier.checks.work import DEFAULT_WORK
 from everyway.automatic.frontier.climb import Climb
-from everyway.automatic.frontier.work import DEFAULT_WORK
 
 SCRIPT = Path(__file__).resolve()
 DESIGNS = ("etcd", "curator", "morphium", "jraft")

@@ -204,7 +204,7 @@ def users_of(names: set[str], within: str = "everyway.explorer") -> set[str]:
 def test_only_engines_start_searches() -> None:
     # The proofs read the states and zones of a search, and have audits of their own.
     assert {module for module in users_of(SEARCHES) if not module.startswith(("explorer", "proofs"))} == {
-        "automatic.frontier.shared_tables",  # an engine
+        "automatic.frontier.checks.shared_tables",  # an engine
         "api.explanation",  # for a type annotation
     }
 

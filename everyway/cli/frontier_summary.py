@@ -12,7 +12,7 @@ from attrs import Factory, define, evolve
 from everyway.api.explanation import explain_variant
 from everyway.api.frontier import run_of
 from everyway.automatic.frontier.frontier import Break, Frontier, Standing
-from everyway.automatic.frontier.inference import REPAIRABLE
+from everyway.automatic.frontier.space.inference import REPAIRABLE
 from everyway.explorer import Outcome
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import System, World

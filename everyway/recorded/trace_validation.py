@@ -12,7 +12,7 @@ from pathlib import Path
 from attrs import evolve, field, frozen
 
 from everyway.api.report import Report
-from everyway.automatic.frontier.axes import axes_of
+from everyway.automatic.frontier.space.axes import axes_of
 from everyway.counterexamples.recording import record
 from everyway.counterexamples.story import calm
 from everyway.counterexamples.trace import Trace

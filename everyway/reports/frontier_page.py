@@ -9,9 +9,9 @@ from functools import partial
 from typing import Any
 
 from everyway.api.frontier import report_of, trace_of
-from everyway.automatic.frontier.axes import ANY
-from everyway.automatic.frontier.budgets import only
 from everyway.automatic.frontier.frontier import Break, Combination, Frontier, Standing, plural
+from everyway.automatic.frontier.space.axes import ANY
+from everyway.automatic.frontier.space.budgets import only
 from everyway.counterexamples.drawing.canvas import escaped
 from everyway.counterexamples.drawing.document import document
 from everyway.counterexamples.drawing.svg import to_svg

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from everyway.automatic.frontier.axes import ANY
 from everyway.automatic.frontier.frontier import Frontier, Standing, plural
-from everyway.automatic.frontier.inference import REPAIRABLE
+from everyway.automatic.frontier.space.axes import ANY
+from everyway.automatic.frontier.space.inference import REPAIRABLE
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import Network, System, Timeouts
 from everyway.language.faults import FAULTS

@@ -8,10 +8,8 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING, Any
 
 from everyway.api.frontier import trace_of
-from everyway.automatic.frontier.axes import ANY
-from everyway.automatic.frontier.budgets import Counts, only
+from everyway.automatic.frontier.checks.work import DEFAULT_WORK
 from everyway.automatic.frontier.climb import Ending
-from everyway.automatic.frontier.extent import is_single
 from everyway.automatic.frontier.frontier import (
     Break,
     Combination,
@@ -21,7 +19,9 @@ from everyway.automatic.frontier.frontier import (
     counted_faults,
     plural,
 )
-from everyway.automatic.frontier.work import DEFAULT_WORK
+from everyway.automatic.frontier.knowledge.extent import is_single
+from everyway.automatic.frontier.space.axes import ANY
+from everyway.automatic.frontier.space.budgets import Counts, only
 from everyway.explorer import Check, Outcome
 from everyway.explorer.audit import AUDIT_FAILED
 from everyway.explorer.copies import MAX_COPIES

@@ -167,7 +167,7 @@ def test_the_first_counterexample_is_printed_once_and_before_the_search_goes_on(
         print("the next stage", file=results())
         return iter(())
 
-    monkeypatch.setattr("everyway.automatic.frontier.plan.Plan._probe", next_stage)
+    monkeypatch.setattr("everyway.automatic.frontier.planning.plan.Plan._probe", next_stage)
     before, after = everyway("check", transfer, "--on", 1).stdout.split("the next stage")
     assert (before.count("ann: transfer"), after.count("ann: transfer")) == (1, 0)
     assert before.splitlines()[1] not in after

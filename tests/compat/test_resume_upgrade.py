@@ -10,8 +10,8 @@ import pytest
 
 from everyway import Limits, Outcome, check, climb
 from everyway.automatic.frontier import climb as climbing
-from everyway.automatic.frontier.axes import axes_of
-from everyway.automatic.frontier.journal import Journal, check_to_resume
+from everyway.automatic.frontier.space.axes import axes_of
+from everyway.automatic.frontier.storage.journal import Journal, check_to_resume
 from everyway.cli.target import find_target
 from everyway.explorer import Check
 from everyway.explorer.provenance import provenance

@@ -22,7 +22,7 @@ from everyway import (
     recoverable,
 )
 from everyway.api.frontier import trace_of
-from everyway.automatic.frontier import tasks
+from everyway.automatic.frontier.checks import tasks
 from everyway.explorer import Check, audit, explore
 from everyway.explorer.dead_messages.guesses import DeadMessages
 from everyway.explorer.diagrams.space import StateSpace

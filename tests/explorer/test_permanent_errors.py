@@ -6,7 +6,7 @@ import pytest
 from attrs import frozen
 
 from everyway import Faults, ModelError, Node, Protocol, always, check, choice, durable, eventually
-from everyway.automatic.frontier.cached_checker import CachedChecker
+from everyway.automatic.frontier.checks.cached_checker import CachedChecker
 from everyway.explorer import Check
 from everyway.explorer.tables.search import TableSearch
 

@@ -8,7 +8,7 @@ import pytest
 from attrs import Factory, field, frozen, validators
 
 from everyway import ModelError, Node, Protocol, UsageError, always, check, choice, parameter, volatile
-from everyway.automatic.frontier.axes import axes_of
+from everyway.automatic.frontier.space.axes import axes_of
 from everyway.automatic.mutation.mutants import mutants_of
 from everyway.language import System
 from everyway.language.arguments import adjustable_parameters, with_parameters

@@ -13,7 +13,7 @@ import pytest
 from attrs import frozen
 
 from everyway import Protocol, System, parameter
-from everyway.automatic.frontier.axes import axes_of
+from everyway.automatic.frontier.space.axes import axes_of
 from everyway.models import cap_policies, cluster, crdt, leader_workers, raft, split_brain
 from everyway.models.acid import Acid, NoTimeOut
 from everyway.models.catalogue import model

@@ -7,9 +7,9 @@ from everyway.explorer.liveness.boundary import GOAL_UNMET
 from everyway.explorer.mistakes.growth_probe import probe_growth
 from everyway.invariants.machinery.property import PropertyKind
 
-from .axes import ANY
 from .climb import Climb, Ending
-from .configurations import Configuration, is_below, is_unlimited, moved
+from .space.axes import ANY
+from .space.configurations import Configuration, is_below, is_unlimited, moved
 
 
 def why_undecided(climb: Climb, config: Configuration) -> str:

@@ -18,12 +18,12 @@ from typing import Any
 import attrs
 from attrs import evolve, field, frozen
 
-from everyway.automatic.frontier.axes import axes_of
-from everyway.automatic.frontier.cached_checker import CachedChecker
+from everyway.automatic.frontier.checks.cached_checker import CachedChecker
+from everyway.automatic.frontier.checks.engine_checks import check_by_method
+from everyway.automatic.frontier.checks.tasks import CheckTemplate, clear_cache
 from everyway.automatic.frontier.climb import Climb, stop_after
-from everyway.automatic.frontier.engine_checks import check_by_method
 from everyway.automatic.frontier.frontier import Break, Combination, Frontier, frontier_of
-from everyway.automatic.frontier.tasks import CheckTemplate, clear_cache
+from everyway.automatic.frontier.space.axes import axes_of
 from everyway.executors.pool import Job, Workers
 from everyway.explorer.check import Check
 from everyway.explorer.control.deadline import AbortedError, abort_condition, run_until, seconds_left

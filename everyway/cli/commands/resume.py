@@ -8,7 +8,7 @@ from typing import Annotated
 import attrs
 import typer
 
-from everyway.automatic.frontier import journal
+from everyway.automatic.frontier.storage import journal
 from everyway.cli.automatic_search import MaxWorkOption, OnOption, WithinOption
 from everyway.cli.command import command
 from everyway.cli.options import (

@@ -10,9 +10,10 @@ from test_plan import Dials
 from transfer import Transfer
 
 from everyway import Faults, Outcome, climb
-from everyway.automatic.frontier import evidence, shared_tables
-from everyway.automatic.frontier.cached_checker import CachedChecker
-from everyway.automatic.frontier.engine_checks import check_by_method
+from everyway.automatic.frontier.checks import shared_tables
+from everyway.automatic.frontier.checks.cached_checker import CachedChecker
+from everyway.automatic.frontier.checks.engine_checks import check_by_method
+from everyway.automatic.frontier.knowledge import evidence
 from everyway.explorer import Check
 from everyway.explorer.decide import AuditLevel
 from everyway.explorer.engine import Allowance
@@ -50,8 +51,8 @@ def test_an_unsupported_or_unfinished_check_decides_nothing():
 def test_the_search_decides_a_configuration_that_an_explicit_check_has_not(monkeypatch, tmp_path):
     monkeypatch.setattr(shared_tables, "work_of", lambda *_: math.inf)
     monkeypatch.setattr(evidence, "MANY_STATES", 0)
-    monkeypatch.setattr("everyway.automatic.frontier.plan.DEEP_ATTEMPTS", 0)
-    monkeypatch.setattr("everyway.automatic.frontier.plan.PROBES", 0)
+    monkeypatch.setattr("everyway.automatic.frontier.planning.plan.DEEP_ATTEMPTS", 0)
+    monkeypatch.setattr("everyway.automatic.frontier.planning.plan.PROBES", 0)
     for resumes in (False, True):
         found = climb(
             Dials(), within=math.inf, max_work=100, workers=1, checkpoints=tmp_path, resumes=resumes

@@ -8,8 +8,8 @@ import pytest
 from attrs import frozen
 
 from everyway import Faults, Limits, Node, Outcome, Protocol, always, choice, durable
-from everyway.automatic.frontier.cached_checker import UNLIMITED_WIDTH, CachedChecker
-from everyway.automatic.frontier.tasks import CheckTemplate, Task, clear_cache, run
+from everyway.automatic.frontier.checks.cached_checker import UNLIMITED_WIDTH, CachedChecker
+from everyway.automatic.frontier.checks.tasks import CheckTemplate, Task, clear_cache, run
 from everyway.explorer import Check, explore
 from everyway.language import System
 from everyway.models.bully import Bully

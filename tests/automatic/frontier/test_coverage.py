@@ -28,7 +28,7 @@ from everyway import (
     strength,
     timeout,
 )
-from everyway.automatic.frontier.cached_checker import CachedChecker, CheckResult
+from everyway.automatic.frontier.checks.cached_checker import CachedChecker, CheckResult
 from everyway.automatic.frontier.climb import stop_after
 from everyway.automatic.mutation import strength as mutation
 from everyway.code import client, process, service

@@ -21,7 +21,7 @@ from everyway import (
     parameter,
     timeout,
 )
-from everyway.automatic.frontier import plan
+from everyway.automatic.frontier.planning import plan
 from everyway.explorer.growth import MessageCount, steadily_growing
 from everyway.reports.frontier_verdict import describe_outcome
 from everyway.reports.frontier_wording import deciding_commands, undecided_faults

@@ -20,7 +20,7 @@ from everyway import (
     possible,
     restart,
 )
-from everyway.automatic.frontier import plan
+from everyway.automatic.frontier.planning import plan
 from everyway.reports.frontier_table import cell, columns, footnotes
 from everyway.reports.frontier_wording import describe_standing, visited_lines
 

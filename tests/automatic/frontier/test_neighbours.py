@@ -23,8 +23,8 @@ from everyway import (
     volatile,
 )
 from everyway.api.frontier import run_of, trace_of
-from everyway.automatic.frontier.axes import axes_of, with_copies_axis
-from everyway.automatic.frontier.journal_migration import migrate_levels
+from everyway.automatic.frontier.space.axes import axes_of, with_copies_axis
+from everyway.automatic.frontier.storage.journal_migration import migrate_levels
 from everyway.cli.frontier_progress import describe_progress
 from everyway.language import System
 from everyway.models.paxos import Paxos

@@ -4,10 +4,10 @@ import pytest
 from attrs import frozen
 
 from everyway import Faults, Message, Node, Outcome, Protocol, assume, choice, climb, durable, on, possible
-from everyway.automatic.frontier.cached_checker import CachedChecker
+from everyway.automatic.frontier.checks.cached_checker import CachedChecker
+from everyway.automatic.frontier.checks.tasks import CheckTemplate
 from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.frontier import frontier_of
-from everyway.automatic.frontier.tasks import CheckTemplate
 from everyway.language import ModelError
 from everyway.testing import assert_survives
 

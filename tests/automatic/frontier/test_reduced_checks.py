@@ -22,9 +22,9 @@ from everyway import (
     timeout,
 )
 from everyway.api.frontier import trace_of
-from everyway.automatic.frontier import plan, requests
-from everyway.automatic.frontier.axes import ANY
 from everyway.automatic.frontier.frontier import Size
+from everyway.automatic.frontier.planning import plan, requests
+from everyway.automatic.frontier.space.axes import ANY
 from everyway.reports.frontier_wording import describe_beyond_table
 
 

@@ -24,8 +24,8 @@ from everyway import (
     timeout,
 )
 from everyway.api.frontier import trace_of
-from everyway.automatic.frontier import tasks
-from everyway.automatic.frontier.cached_checker import UNLIMITED_WIDTH
+from everyway.automatic.frontier.checks import tasks
+from everyway.automatic.frontier.checks.cached_checker import UNLIMITED_WIDTH
 from everyway.cli.frontier_summary import printing_frontier
 from everyway.cli.options import ReportOptions
 from everyway.explorer import Limits

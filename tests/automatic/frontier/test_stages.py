@@ -7,8 +7,8 @@ from attrs import frozen
 from transfer import Careful
 
 from everyway import Message, Node, Outcome, Protocol, always, climb, durable, on, timeout, volatile
-from everyway.automatic.frontier import plan
 from everyway.automatic.frontier.climb import stop_after
+from everyway.automatic.frontier.planning import plan
 from everyway.models.raft import Raft
 from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.reports.frontier_wording import describe_standing, undecided_faults

@@ -31,8 +31,8 @@ from everyway import (
     volatile,
 )
 from everyway.api.frontier import survival
-from everyway.automatic.frontier.budgets import only
 from everyway.automatic.frontier.climb import stop_after
+from everyway.automatic.frontier.space.budgets import only
 from everyway.explorer import Check, explore
 from everyway.explorer.mistakes.vacuity import faults_that_never_struck
 from everyway.reports.frontier_page import cell_state

@@ -12,8 +12,8 @@ from attrs import frozen
 from transfer import Careful, Transfer
 
 from everyway import Faults, Node, Outcome, Protocol, UsageError, always, choice, climb, durable, parameter
-from everyway.automatic.frontier import tasks, work
-from everyway.automatic.frontier.cached_checker import CachedChecker
+from everyway.automatic.frontier.checks import tasks, work
+from everyway.automatic.frontier.checks.cached_checker import CachedChecker
 from everyway.automatic.frontier.climb import Ending
 from everyway.automatic.frontier.frontier import preview_of
 from everyway.explorer import Check

@@ -4,10 +4,10 @@ import pytest
 from attrs import evolve, frozen
 
 from everyway import Faults, Message, ModelError, Node, Protocol, System, always, choice, durable, on
-from everyway.automatic.frontier.axes import axes_of
-from everyway.automatic.frontier.configurations import ConfigurationSpace
-from everyway.automatic.frontier.novelty_bounds import Bounds, choose_bounds
-from everyway.automatic.frontier.novelty_schedule import FIRST_WORK, STRATEGIES, Schedule
+from everyway.automatic.frontier.space.axes import axes_of
+from everyway.automatic.frontier.space.configurations import ConfigurationSpace
+from everyway.automatic.frontier.space.novelty_bounds import Bounds, choose_bounds
+from everyway.automatic.frontier.space.novelty_schedule import FIRST_WORK, STRATEGIES, Schedule
 from everyway.automatic.novelty.search import NoveltySearch
 from everyway.automatic.novelty.strategy import Strategy
 from everyway.explorer.tables.search import TableSearch

@@ -5,11 +5,11 @@ import math
 import pytest
 
 from everyway import Shared, System, action, eventually, simulate
+from everyway.automatic.frontier.checks.tasks import CheckTemplate
 from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.frontier import frontier_of
-from everyway.automatic.frontier.novelty_schedule import STRATEGIES
-from everyway.automatic.frontier.shrunk_violations import add_sample
-from everyway.automatic.frontier.tasks import CheckTemplate
+from everyway.automatic.frontier.knowledge.shrunk_violations import add_sample
+from everyway.automatic.frontier.space.novelty_schedule import STRATEGIES
 from everyway.automatic.novelty.search import NoveltySearch
 from everyway.explorer import Check
 from everyway.explorer.shrinking.bounds import Counterexample, lower_bounds

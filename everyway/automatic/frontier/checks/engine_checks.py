@@ -7,6 +7,7 @@ from typing import Any, Protocol, runtime_checkable
 
 from attrs import evolve
 
+from everyway.automatic.frontier.space.inference import parts_read
 from everyway.explorer.check import Check
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import AuditLevel, decide
@@ -17,7 +18,6 @@ from everyway.invariants.machinery.property import Property
 from everyway.language.reads import Read
 
 from .cached_checker import CheckResult
-from .inference import parts_read
 from .work import Effort
 
 

@@ -8,15 +8,15 @@ from typing import Any
 
 from attrs import evolve
 
+from everyway.automatic.frontier.checks.coverage import with_budgets
+from everyway.automatic.frontier.space.axes import ANY, Axis
+from everyway.automatic.frontier.space.budgets import MAX_ANY, CheckedBudget, Counts, Survival, only
+from everyway.automatic.frontier.space.configurations import Configuration, is_below, is_unlimited, moved
 from everyway.explorer.check import as_system
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import EverywayError, System
 from everyway.language.arguments import with_parameters
 
-from .axes import ANY, Axis
-from .budgets import MAX_ANY, CheckedBudget, Counts, Survival, only
-from .configurations import Configuration, is_below, is_unlimited, moved
-from .coverage import with_budgets
 from .evidence import Evidence
 
 

@@ -14,6 +14,8 @@ from typing import Any
 
 from attrs import asdict, evolve, field, fields_dict, frozen
 
+from everyway.automatic.frontier.space.inference import parts_read
+from everyway.automatic.frontier.space.novelty_schedule import Attempt
 from everyway.automatic.novelty.search import NoveltySearch, Sample
 from everyway.automatic.novelty.strategy import Strategy
 from everyway.explorer.check import Check
@@ -36,8 +38,6 @@ from everyway.language.semantics.configuration import MAX_PARTITIONED_NODES
 from everyway.language.transition_system import TransitionSystem
 
 from .coverage import Coverage, measure_coverage, with_budgets
-from .inference import parts_read
-from .novelty_schedule import Attempt
 from .shared_tables import SharedTableEngine, SharedTableSearch, initial_states
 from .work import Effort
 

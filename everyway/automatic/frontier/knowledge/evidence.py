@@ -7,6 +7,19 @@ from typing import NamedTuple
 
 from attrs import evolve
 
+from everyway.automatic.frontier.checks.cached_checker import CheckResult, Violation
+from everyway.automatic.frontier.checks.coverage import MESSAGE_FAULTS, Coverage, TotalCoverage
+from everyway.automatic.frontier.checks.handler_errors import NO_HANDLER_FAILS
+from everyway.automatic.frontier.checks.tasks import CheckTemplate, TaskFailure
+from everyway.automatic.frontier.space.axes import ANY, Axis, axes_of, with_copies_axis
+from everyway.automatic.frontier.space.configurations import (
+    Configuration,
+    ConfigurationSpace,
+    is_below,
+    is_unlimited,
+    moved,
+)
+from everyway.automatic.frontier.space.inference import REPAIRABLE, names_used, restarts_repair
 from everyway.explorer.check import Check
 from everyway.explorer.conclusion.rules import removes_doubt
 from everyway.explorer.control.stop_reason import StopReason
@@ -17,14 +30,6 @@ from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import EverywayError, Faults, Model, System
 from everyway.language.arguments import with_parameters
 from everyway.language.fairness import Strength
-
-from .axes import ANY, Axis, axes_of, with_copies_axis
-from .cached_checker import CheckResult, Violation
-from .configurations import Configuration, ConfigurationSpace, is_below, is_unlimited, moved
-from .coverage import MESSAGE_FAULTS, Coverage, TotalCoverage
-from .handler_errors import NO_HANDLER_FAILS
-from .inference import REPAIRABLE, names_used, restarts_repair
-from .tasks import CheckTemplate, TaskFailure
 
 MANY_STATES = 100_000
 

@@ -9,6 +9,9 @@ from typing import Any
 
 from attrs import evolve
 
+from everyway.automatic.frontier.checks.cached_checker import Violation, normalize_path
+from everyway.automatic.frontier.space.axes import ANY, Axis
+from everyway.automatic.frontier.space.configurations import Configuration, is_below
 from everyway.automatic.novelty.search import Sample
 from everyway.explorer.check import Check, find_property
 from everyway.explorer.control.deadline import try_until
@@ -35,9 +38,6 @@ from everyway.language.semantics.runs import (
 )
 from everyway.language.time.timed_system import TimedSystem
 
-from .axes import ANY, Axis
-from .cached_checker import Violation, normalize_path
-from .configurations import Configuration, is_below
 from .evidence import Doubt, Evidence, LoweredViolation
 from .withheld_copies import is_real
 

@@ -8,6 +8,7 @@ from typing import Any
 
 from attrs import evolve, field, frozen
 
+from everyway.automatic.frontier.space.inference import names_used
 from everyway.explorer.check import Check
 from everyway.explorer.mistakes.slips import INEFFECTIVE_CODE, SLIP
 from everyway.explorer.mistakes.vacuity import (
@@ -29,8 +30,6 @@ from everyway.language.faults import FAULTS
 from everyway.language.finding import COPY_WITHHELD, Basis, Finding
 from everyway.language.handler import Occasion, handlers_for, message_types
 from everyway.language.transition_system import TransitionSystem, initial_nodes
-
-from .inference import names_used
 
 PARTITION_NAMES = frozenset(
     {"is_partitioned", "can_reach", "sides", "cut_off", "PARTITION", "HEAL", "is_fault", "is_repair"}

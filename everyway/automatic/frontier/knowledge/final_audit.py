@@ -6,14 +6,14 @@ fault budgets, so it shares no cache with the checks.
 
 from __future__ import annotations
 
+from everyway.automatic.frontier.checks.cached_checker import violations_in
+from everyway.automatic.frontier.space.configurations import Configuration, is_below, is_unlimited
 from everyway.explorer.audit import compare
 from everyway.explorer.control.deadline import try_until
 from everyway.explorer.sample import Sample
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.machinery.property import PropertyKind
 
-from .cached_checker import violations_in
-from .configurations import Configuration, is_below, is_unlimited
 from .evidence import Evidence
 from .shrunk_violations import add_with_numbers
 

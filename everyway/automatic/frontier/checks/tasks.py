@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 
 from attrs import evolve, field, frozen
 
+from everyway.automatic.frontier.space.novelty_schedule import Attempt
 from everyway.explorer.check import Check
 from everyway.explorer.control.deadline import AbortedError, abort_condition, run_until, seconds_left
 from everyway.explorer.control.interrupts import is_cancelled, raise_if_interrupted
@@ -29,7 +30,6 @@ from everyway.support.errors import UndeclaredFieldError
 from .cached_checker import CachedChecker, CheckResult
 from .engine_checks import check_by_method
 from .handler_errors import with_handler_promise
-from .novelty_schedule import Attempt
 
 MAX_CACHED_CHECKERS = 12
 """How many combinations of parameters keep their transition tables in each process."""

@@ -6,6 +6,8 @@ from functools import partial
 
 from attrs import evolve
 
+from everyway.automatic.frontier.checks.cached_checker import CheckResult
+from everyway.automatic.frontier.space.configurations import Configuration
 from everyway.explorer.check import find_property
 from everyway.explorer.control.deadline import try_until
 from everyway.explorer.copies import confirm
@@ -13,8 +15,6 @@ from everyway.explorer.shrinking.bounds import Counterexample
 from everyway.explorer.shrinking.violations import SAFETY
 from everyway.explorer.verdict import Outcome, Verdict
 
-from .cached_checker import CheckResult
-from .configurations import Configuration
 from .evidence import Evidence
 
 

@@ -13,19 +13,25 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
 
+from everyway.automatic.frontier.checks.work import DEFAULT_WORK, WorkBudget, work_of
+from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.space.axes import ANY, MAX_INCREASE, Axis
+from everyway.automatic.frontier.space.configurations import (
+    Configuration,
+    is_below,
+    is_unlimited,
+    joined,
+    moved,
+)
+from everyway.automatic.frontier.space.inference import REPAIRABLE, free_faults
+from everyway.automatic.frontier.space.novelty_bounds import Bounds, choose_bounds
+from everyway.automatic.frontier.space.novelty_schedule import FIRST_WORK, Schedule
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.portfolio.methods import Method
 from everyway.explorer.shrinking.violations import SAFETY
 
-from .axes import ANY, MAX_INCREASE, Axis
-from .configurations import Configuration, is_below, is_unlimited, joined, moved
-from .evidence import Evidence
-from .inference import REPAIRABLE, free_faults
 from .neighbours import Neighbours
-from .novelty_bounds import Bounds, choose_bounds
-from .novelty_schedule import FIRST_WORK, Schedule
 from .requests import Batches, History, Request
-from .work import DEFAULT_WORK, WorkBudget, work_of
 
 VERDICT_WORK, CELL_WORK = 20.0, 4.0
 """The work limits of a check without faults, and of the first try at a cell of the table."""

@@ -17,6 +17,10 @@ from typing import Any
 from attrs import asdict, define, evolve, field
 from filelock import FileLock
 
+from everyway.automatic.frontier.checks.cached_checker import AttemptResult, CachedChecker, CheckResult
+from everyway.automatic.frontier.planning.requests import Request
+from everyway.automatic.frontier.space.axes import COPIES, Axis, axes_of, with_copies_axis
+from everyway.automatic.frontier.space.configurations import Configuration, ConfigurationSpace, is_unlimited
 from everyway.explorer.check import Check
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
@@ -40,11 +44,7 @@ from everyway.language.transition_system import fault_budgets, model_of
 from everyway.support.input_files import MAX_STORED_BYTES, parse_json, read_lines
 from everyway.support.output_files import write_file
 
-from .axes import COPIES, Axis, axes_of, with_copies_axis
-from .cached_checker import AttemptResult, CachedChecker, CheckResult
-from .configurations import Configuration, ConfigurationSpace, is_unlimited
 from .journal_migration import migrate_levels
-from .requests import Request
 
 FORMAT = "everyway-climb/8"
 READABLE = (

@@ -7,17 +7,16 @@ from collections.abc import Iterator
 
 from attrs import frozen
 
+from everyway.automatic.frontier.checks.cached_checker import UNLIMITED_WIDTH, CheckResult
+from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.space.axes import ANY
+from everyway.automatic.frontier.space.configurations import Configuration, is_below
+from everyway.automatic.frontier.space.novelty_schedule import Attempt
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.growth import Growth
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.portfolio.methods import Method, engine_for_method
 from everyway.invariants.machinery.property import PropertyKind
-
-from .axes import ANY
-from .cached_checker import UNLIMITED_WIDTH, CheckResult
-from .configurations import Configuration, is_below
-from .evidence import Evidence
-from .novelty_schedule import Attempt
 
 SAMPLE_WIDTH, SAMPLE_WORK = 250, 0.1
 """How many states of each depth a sample expands in the first pass, and the work that is reserved for that."""

@@ -8,13 +8,13 @@ from collections.abc import Iterable, Sequence
 
 from attrs import frozen
 
+from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.space.configurations import Configuration, is_below, is_unlimited, joined
+from everyway.automatic.frontier.space.novelty_bounds import bounds_at
+from everyway.automatic.frontier.space.novelty_schedule import Attempt
 from everyway.automatic.novelty.strategy import Strategy
 from everyway.explorer.shrinking.violations import SAFETY
 
-from .configurations import Configuration, is_below, is_unlimited, joined
-from .evidence import Evidence
-from .novelty_bounds import bounds_at
-from .novelty_schedule import Attempt
 from .requests import Batches, Request
 
 SMALL_WORK, LARGE_WORK = 0.4, 1.2

@@ -8,12 +8,11 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from everyway.automatic.frontier.space.axes import COPIES, Axis
+from everyway.automatic.frontier.space.configurations import Configuration
 from everyway.explorer.provenance.provenance import OutdatedError
 from everyway.language.arguments import given_parameters
 from everyway.language.copying import with_fields
-
-from .axes import COPIES, Axis
-from .configurations import Configuration
 
 
 def migrate_levels(

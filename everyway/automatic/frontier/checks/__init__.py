@@ -1,0 +1,1 @@
+"""Runs one check, in any process."""

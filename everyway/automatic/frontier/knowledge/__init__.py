@@ -1,0 +1,1 @@
+"""What the checks so far have shown."""

@@ -1,0 +1,1 @@
+"""The configurations, and what carries over between them."""

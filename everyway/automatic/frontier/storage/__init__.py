@@ -1,0 +1,1 @@
+"""Stores results, so that a search can be resumed."""
