@@ -6,7 +6,7 @@ import signal
 from pathlib import Path
 
 import pytest
-from random_cases import ignore_source_constants, mark_unsampled_cases
+from testkit.random_cases import ignore_source_constants, mark_unsampled_cases
 
 ignore_source_constants()
 # By default, the collector scans thousands of tests and their modules again and again.

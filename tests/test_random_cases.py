@@ -17,8 +17,9 @@ def test_it(case): ...
 
 @pytest.mark.slow
 def test_the_sample_and_the_campaign_partition_the_cases(tmp_path):
-    for name in ("conftest.py", "random_cases.py"):
-        (tmp_path / name).write_bytes(Path(__file__).with_name(name).read_bytes())
+    (tmp_path / "testkit").mkdir()
+    for name in ("conftest.py", "testkit/__init__.py", "testkit/random_cases.py"):
+        (tmp_path / name).write_bytes((Path(__file__).parent / name).read_bytes())
     (tmp_path / "test_suite.py").write_text(SUITE, encoding="utf-8")
 
     def selected(marks):

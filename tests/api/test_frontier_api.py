@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 from attrs import evolve, frozen
-from transfer import Account, Careful, Deposit, Transfer
+from testkit.transfer import Account, Careful, Deposit, Transfer
 
 from everyway import (
     ModelError,

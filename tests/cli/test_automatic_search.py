@@ -10,9 +10,9 @@ from contextlib import suppress
 from pathlib import Path
 
 import pytest
-import transfer as accounts
 from attrs import frozen
 from rich.cells import cell_len
+from testkit import transfer as accounts
 
 from everyway import Node, Protocol, always, climb, never
 from everyway.cli.terminal import results

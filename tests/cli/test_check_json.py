@@ -7,7 +7,7 @@ import re
 from pathlib import Path
 
 import pytest
-from finding_codes import finding_codes
+from testkit.finding_codes import finding_codes
 
 from everyway.language.finding import Basis
 

@@ -1,8 +1,8 @@
 """A check that passes without a fault budget goes on with a sample of single faults."""
 
 import pytest
-import transfer
 from attrs import frozen
+from testkit import transfer
 
 from everyway import Envelope, Message, Node, Protocol, always, durable, on, parameter
 

@@ -6,7 +6,7 @@ import re
 from xml.etree import ElementTree
 
 import pytest
-from svg_boxes import SVG, rounded_boxes, words_of
+from testkit.svg_boxes import SVG, rounded_boxes, words_of
 
 from everyway import System
 from everyway.counterexamples.drawing.canvas import MAX_PIXELS, size_of

@@ -10,7 +10,7 @@ from contextlib import suppress
 from http.client import HTTPConnection
 
 import pytest
-from browser import PROGRAM, Browser, one_chromium  # noqa: F401
+from testkit.browser import PROGRAM, Browser, one_chromium  # noqa: F401
 
 from everyway import ModelError, UsageError, check
 from everyway.cli.server import HOST, PageBackend, create_server, page_url

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 
 import pytest
-import transfer
+from testkit import transfer
 
 
 @pytest.mark.slow

@@ -6,9 +6,9 @@ import re
 from xml.etree import ElementTree
 
 import pytest
-from faulty_models import Migration, Webhooks, counterexample
 from script import describe_causes
 from test_layout import words_of
+from testkit.faulty_models import Migration, Webhooks, counterexample
 
 from everyway import Protocol, always, every_step
 from everyway.code import client, process, service

@@ -5,9 +5,9 @@ from functools import partial
 
 import pytest
 from attrs import frozen
-from faulty_models import Link, Migration, Queue, counterexample
 from pings import Pings, Receiver, trace_to
 from script import describe_causes
+from testkit.faulty_models import Link, Migration, Queue, counterexample
 
 from everyway import (
     ModelError,

@@ -7,8 +7,8 @@ from enum import Enum
 import pytest
 from attrs import frozen
 from hypothesis import strategies
-from random_cases import tried
 from test_root_causes import counterexample
+from testkit.random_cases import tried
 
 from everyway import Message, Node, Protocol, Shared, action, always, check, choice, on, volatile
 from everyway.counterexamples.conditions.instrumentation import instrumented

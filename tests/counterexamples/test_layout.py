@@ -15,7 +15,7 @@ from sample_traces import (
     three_phase_commit,
 )
 from script import Script
-from svg_boxes import Box, rounded_boxes, words_of
+from testkit.svg_boxes import Box, rounded_boxes, words_of
 
 from everyway.counterexamples.drawing.layout import (
     LINE_HEIGHT,

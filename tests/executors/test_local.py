@@ -9,7 +9,7 @@ import time
 
 import psutil
 import pytest
-from transfer import Transfer
+from testkit.transfer import Transfer
 
 from everyway.executors import pool as workers
 from everyway.executors.local import cores, processes

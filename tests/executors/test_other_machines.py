@@ -15,8 +15,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import transfer
 from attrs import frozen
+from testkit import transfer
 
 import everyway
 from everyway import UsageError, climb, strength
@@ -111,7 +111,7 @@ def test_the_result_is_the_same_under_mpi() -> None:
 
 
 def test_the_source_of_a_user_model_is_sent() -> None:
-    assert "transfer.py" in sources_of(transfer.Transfer)
+    assert "testkit/transfer.py" in sources_of(transfer.Transfer)
     assert not sources_of(TwoPhaseCommit)
 
 

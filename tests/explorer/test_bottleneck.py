@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 import pytest
 from attrs import evolve, frozen
-from counters import Counter, Number, Pair
+from testkit.counters import Counter, Number, Pair
 
 from everyway import Limits, Map, Node, Protocol, Shared, System, action, always, check, choice, each
 from everyway.cli.progress import ADVICE_SECONDS, _advice, progress

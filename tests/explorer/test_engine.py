@@ -1,7 +1,7 @@
 """Both engines give the same report, and unknown engines and searches are refused."""
 
 import pytest
-from plain_systems import Graph
+from testkit.plain_systems import Graph
 
 from everyway import Faults, Limits, Outcome, System, UsageError, check, possible
 from everyway.explorer import Check, Exploration, explore

@@ -1,8 +1,8 @@
 """The part of the state that kept growing is named, whichever engine stopped."""
 
 import pytest
-from agreement import WAYS
-from counters import Counter, Flooding, Pair
+from testkit.agreement import WAYS
+from testkit.counters import Counter, Flooding, Pair
 
 from everyway import Limits, System
 from everyway.explorer.tables.search import TableSearch

@@ -3,8 +3,8 @@
 import pytest
 from attrs import frozen
 from hypothesis import strategies as st
-from plain_systems import Counting, Graph, fault
-from random_cases import tried
+from testkit.plain_systems import Counting, Graph, fault
+from testkit.random_cases import tried
 
 from everyway import (
     Faults,

@@ -5,10 +5,10 @@ from itertools import islice, product
 import attrs
 import pytest
 from attrs import evolve
-from generated_systems import Actor, Ledger, Ping, Pong, cases
 from hypothesis import event
 from hypothesis import strategies as st
-from random_cases import tried
+from testkit.generated_systems import Actor, Ledger, Ping, Pong, cases
+from testkit.random_cases import tried
 
 from everyway import Faults, Network, System, World
 from everyway.invariants import atomic_commit

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 from attrs import frozen
-from plain_systems import Graph, Move, fault, repair
+from testkit.plain_systems import Graph, Move, fault, repair
 
 from everyway import (
     Faults,

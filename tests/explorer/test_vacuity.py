@@ -2,7 +2,7 @@
 
 import pytest
 from attrs import frozen
-from plain_systems import Graph
+from testkit.plain_systems import Graph
 
 from everyway import (
     REMOVED,

@@ -2,7 +2,7 @@
 
 from formulas import formulas, letters
 from hypothesis import strategies as st
-from random_cases import tried
+from testkit.random_cases import tried
 
 from everyway.invariants.machinery.automaton import automaton_of
 from everyway.invariants.machinery.fair_runs import violating_ends

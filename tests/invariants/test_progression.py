@@ -1,7 +1,7 @@
 """Formula progression along a finite run gives the same verdict as evaluating the whole formula."""
 
 from formulas import formulas, letters
-from random_cases import tried
+from testkit.random_cases import tried
 
 from everyway.invariants.machinery.progression import Progression
 from everyway.invariants.machinery.temporal import truth

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from attrs import evolve, frozen
 from hypothesis import strategies as st
-from random_cases import tried
+from testkit.random_cases import tried
 
 from everyway import Faults, ModelError, Outcome, check
 from everyway.counterexamples.drawing.svg import to_svg

@@ -2,7 +2,7 @@ from __future__ import annotations
 
 import pytest
 from hypothesis import strategies as st
-from random_cases import tried
+from testkit.random_cases import tried
 
 from everyway.support import components as module
 from everyway.support.components import components_of

@@ -9,8 +9,8 @@ from contextlib import suppress
 from functools import partial
 
 import pytest
-from browser import PROGRAM, Browser
 from live_support import ACCOUNTS, balance, connect_redis, deposit, psycopg, redis, sql
+from testkit.browser import PROGRAM, Browser
 
 pytestmark = pytest.mark.slow
 

@@ -1,7 +1,7 @@
 """Redlock's assumptions about clocks, pauses and disks, and what happens without them."""
 
 import pytest
-from random_cases import CAMPAIGN
+from testkit.random_cases import CAMPAIGN
 
 from everyway import Faults, Outcome, Timeouts, Timing, at_most, check
 from everyway.models.redlock import Redlock, mutual_exclusion, nobody_gets_it, the_lock_is_free

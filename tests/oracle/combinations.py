@@ -16,10 +16,10 @@ from unittest import mock
 import attrs
 import test_split_variables_against_the_reference as split
 from attrs import evolve, frozen
-from generated_systems import Case, Ping, Pong, Reply, Rule, Scripted, Sending, cases
 from hypothesis import strategies as st
 from symmetric_systems import Company, symmetric_cases
 from test_the_language_against_naive_semantics import assert_same_steps
+from testkit.generated_systems import Case, Ping, Pong, Reply, Rule, Scripted, Sending, cases
 
 from everyway import (
     Limits,

@@ -8,9 +8,9 @@ from collections import Counter
 from unittest.mock import patch
 
 from attrs import evolve
-from generated_systems import Ping, cases
 from hypothesis import strategies as st
 from reducible_systems import Urgent, random_system
+from testkit.generated_systems import Ping, cases
 
 from everyway import (
     Fairness,

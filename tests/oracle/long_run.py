@@ -30,7 +30,7 @@ import dead_message_systems
 import hypothesis
 import reducible_systems
 from combinations import Combination, combinations, compare
-from random_cases import ignore_source_constants
+from testkit.random_cases import ignore_source_constants
 
 from everyway import System, UsageError
 from everyway.support.naming import counted

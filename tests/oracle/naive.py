@@ -15,7 +15,7 @@ from itertools import combinations, groupby, product
 from typing import Any, NamedTuple
 
 from attrs import evolve
-from generated_systems import (
+from testkit.generated_systems import (
     CALL_TIMEOUT,
     CELLS,
     CHOICES,

@@ -11,12 +11,12 @@ from tempfile import TemporaryDirectory
 from unittest import mock
 
 from attrs import evolve, frozen
-from generated_systems import Ping, cases
 from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
 from mpi4py import MPI
-from random_cases import ignore_source_constants
 from test_tables_against_the_reference import FEW, properties_for, questions
+from testkit.generated_systems import Ping, cases
+from testkit.random_cases import ignore_source_constants
 
 from everyway import Envelope, Limits, Node, Protocol, on
 from everyway.explorer import Check, explore

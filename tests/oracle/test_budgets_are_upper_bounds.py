@@ -9,10 +9,10 @@ from operator import attrgetter
 
 import pytest
 from attrs import evolve, frozen
-from generated_systems import Case, Ping, Reply, Rule, Script, Scripted, Sending, cases
 from hypothesis import strategies as st
 from naive import Model, Space
-from random_cases import CAMPAIGN, tried
+from testkit.generated_systems import Case, Ping, Reply, Rule, Script, Scripted, Sending, cases
+from testkit.random_cases import CAMPAIGN, tried
 
 from everyway import (
     Faults,

@@ -5,7 +5,7 @@ from unittest.mock import patch
 
 import pytest
 from async_programs import Requests, observed, random_script, run_for_real
-from random_cases import CAMPAIGN
+from testkit.random_cases import CAMPAIGN
 
 from everyway import Faults, Limits, System
 from everyway.code.runtime.execution import ProcessRun

@@ -8,7 +8,7 @@ from unittest.mock import patch
 
 from attrs import frozen
 from hypothesis import strategies as st
-from random_cases import tried
+from testkit.random_cases import tried
 
 from everyway import Faults, Limits, Protocol, System, at_most
 from everyway.code import client, process, service

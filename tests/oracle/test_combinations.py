@@ -4,7 +4,7 @@ import long_run
 import pytest
 from combinations import Combination, Indebted, combinations, compare
 from hypothesis import event
-from random_cases import tried
+from testkit.random_cases import tried
 
 from everyway.explorer.tables.expansion import Expander
 

@@ -12,9 +12,9 @@ from dead_message_systems import (
     stored,
     system_of,
 )
-from generated_systems import Ping
 from hypothesis import strategies as st
-from random_cases import tried
+from testkit.generated_systems import Ping
+from testkit.random_cases import tried
 
 from everyway import Limits, Outcome
 from everyway.explorer import Exploration

@@ -1,9 +1,9 @@
 """Depth-first search on tables agrees with the reference explorer on small random protocols."""
 
 import pytest
-from generated_systems import Case, cases
 from hypothesis import strategies as st
-from random_cases import tried
+from testkit.generated_systems import Case, cases
+from testkit.random_cases import tried
 
 from everyway import Limits, System, always, every_step, never, possible, recoverable
 from everyway.explorer import Check, Exploration, explore

@@ -7,12 +7,12 @@ from unittest import mock
 
 import pytest
 from attrs import evolve, frozen
-from generated_systems import Case, Scripted, cases
 from hypothesis import event
 from hypothesis import strategies as st
-from random_cases import tried
 from test_shared_variables_against_the_reference import Ruled, promises, rules
 from test_tables_against_the_reference import Question, properties_for
+from testkit.generated_systems import Case, Scripted, cases
+from testkit.random_cases import tried
 
 from everyway import Faults, Limits, Network, Protocol, System, Timeouts, always, every_step, recoverable
 from everyway.code import client, service

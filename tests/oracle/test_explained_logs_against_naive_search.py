@@ -7,9 +7,9 @@ from collections import deque
 from typing import Any
 
 from attrs import evolve
-from generated_systems import cases
 from hypothesis import strategies as st
-from random_cases import tried
+from testkit.generated_systems import cases
+from testkit.random_cases import tried
 
 from everyway import Action, Faults, Kind, System
 from everyway.recorded.matching.log_search import Line, LogSearch

@@ -6,7 +6,7 @@ before then, so the audit must reach the last phase with its budgets unspent.
 
 import pytest
 from attrs import frozen
-from injected_faults import fault
+from testkit.injected_faults import fault
 
 from everyway import (
     Message,

@@ -7,7 +7,7 @@ number of states and the verdicts with known ones, runs only in the tests.
 import numpy as np
 import pytest
 from attrs import frozen
-from injected_faults import fault
+from testkit.injected_faults import fault
 
 from everyway import (
     Envelope,

@@ -2,9 +2,9 @@
 
 from unittest import mock
 
-from generated_systems import cases
 from hypothesis import strategies as st
-from random_cases import tried
+from testkit.generated_systems import cases
+from testkit.random_cases import tried
 
 from everyway import Limits, Timeouts
 from everyway.explorer import Exploration

@@ -11,7 +11,7 @@ import attrs
 import pytest
 from attrs import frozen
 from hypothesis import strategies as st
-from random_cases import tried
+from testkit.random_cases import tried
 
 from everyway import (
     Message,

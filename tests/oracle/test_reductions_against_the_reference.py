@@ -4,9 +4,9 @@ from collections import Counter
 from functools import partial
 
 import pytest
-from generated_systems import Ping, Pong, Reply, Rule, Script, Scripted, Sending
-from random_cases import CAMPAIGN
 from reducible_systems import OBSERVERS, compare, random_system
+from testkit.generated_systems import Ping, Pong, Reply, Rule, Script, Scripted, Sending
+from testkit.random_cases import CAMPAIGN
 
 from everyway import Faults, Kind, Network, Outcome, System, always, at_most, check
 from everyway.explorer.reduction import events

@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from random_cases import CAMPAIGN
+from testkit.random_cases import CAMPAIGN
 
 HERE = Path(__file__).parent
 MPIEXEC = str(Path(sys.executable).with_name("mpiexec"))

@@ -5,10 +5,10 @@ affect are never put to sleep.
 """
 
 from attrs import evolve
-from generated_systems import cases
 from hypothesis import event
 from hypothesis import strategies as st
-from random_cases import tried
+from testkit.generated_systems import cases
+from testkit.random_cases import tried
 
 from everyway import Limits
 from everyway.explorer import Exploration

@@ -7,7 +7,7 @@ from unittest import mock
 
 import pytest
 from attrs import evolve, frozen
-from random_cases import CAMPAIGN
+from testkit.random_cases import CAMPAIGN
 
 from everyway import Limits, Map, Shared, action, always, each, every_step, possible, recoverable
 from everyway.explorer import Check, Exploration, explore

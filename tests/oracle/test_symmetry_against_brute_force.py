@@ -6,8 +6,8 @@ from itertools import pairwise
 
 from hypothesis import event
 from hypothesis import strategies as st
-from random_cases import tried
 from symmetric_systems import Hello, SymmetricCase, Word, orbits, symmetric_cases
+from testkit.random_cases import tried
 
 from everyway import Limits, Outcome, always, every_step, never, possible, recoverable
 from everyway.counterexamples.replay import replayed

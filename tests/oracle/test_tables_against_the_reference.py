@@ -7,10 +7,10 @@ from unittest import mock
 
 import pytest
 from attrs import frozen
-from generated_systems import Case, Ping, Pong, cases
 from hypothesis import event
 from hypothesis import strategies as st
-from random_cases import tried
+from testkit.generated_systems import Case, Ping, Pong, cases
+from testkit.random_cases import tried
 
 from everyway import Limits, Outcome, always, every_step, never, possible, recoverable
 from everyway.explorer import Check, Exploration, explore

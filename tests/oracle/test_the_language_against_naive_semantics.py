@@ -4,11 +4,11 @@ from collections import Counter
 from collections.abc import Iterator
 from itertools import pairwise
 
-from generated_systems import SMALL, Case, cases
 from hypothesis import event
 from hypothesis import strategies as st
 from naive import Actor, Call, Letter, Model, NaiveStep, Space, State
-from random_cases import tried
+from testkit.generated_systems import SMALL, Case, cases
+from testkit.random_cases import tried
 
 from everyway import (
     Faults,

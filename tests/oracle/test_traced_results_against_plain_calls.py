@@ -7,10 +7,10 @@ import pytest
 import test_split_variables_against_the_reference as split
 import test_symmetry_against_brute_force as symmetric
 import test_tables_against_the_reference as plain
-from generated_systems import cases
 from hypothesis import strategies as st
-from random_cases import tried
 from symmetric_systems import symmetric_cases
+from testkit.generated_systems import cases
+from testkit.random_cases import tried
 
 from everyway import Limits, Node
 from everyway.explorer.tables import property_cache

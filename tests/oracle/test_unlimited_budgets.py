@@ -1,11 +1,11 @@
 """A budget without a limit agrees with the naive semantics, and with the numbered budgets that it stands for."""
 
 from attrs import evolve
-from generated_systems import SMALL, cases
 from hypothesis import strategies as st
-from random_cases import tried
 from test_promises_over_time_on_tables import promises
 from test_the_language_against_naive_semantics import assert_same_counts, assert_same_steps
+from testkit.generated_systems import SMALL, cases
+from testkit.random_cases import tried
 
 from everyway import Faults, Outcome, Timeouts
 from everyway.explorer.tables.search import TableSearch

@@ -12,10 +12,10 @@ from typing import Any
 
 import pytest
 from attrs import evolve
-from generated_systems import Case, cases
 from hypothesis import assume
 from hypothesis import strategies as st
-from random_cases import tried
+from testkit.generated_systems import Case, cases
+from testkit.random_cases import tried
 
 from everyway import Faults, Limits, Network, System, Timeouts, always, at_most
 from everyway.explorer import Exploration

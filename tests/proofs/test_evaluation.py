@@ -6,8 +6,8 @@ import itertools
 
 import pytest
 from hypothesis import strategies as st
-from random_cases import tried
 from sample_theory import ELEMENTS, SPECIFICATION, THEORY, Level, Node, formulas, structures
+from testkit.random_cases import tried
 
 from everyway.language import UsageError
 from everyway.proofs.bridge.evaluation import compile_formula

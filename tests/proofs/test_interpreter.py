@@ -6,8 +6,8 @@ import random
 import operand_types
 import pytest
 from interpreted import compare, interpret, load
-from random_cases import CAMPAIGN
 from random_programs import expand
+from testkit.random_cases import CAMPAIGN
 
 from everyway.proofs.protocols.trusted.paths import Refusal
 from everyway.proofs.protocols.trusted.smt import Solver

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 from attrs import evolve
-from random_cases import CAMPAIGN
+from testkit.random_cases import CAMPAIGN
 from typer.testing import CliRunner
 
 from everyway import Faults, UsageError, at_most, check

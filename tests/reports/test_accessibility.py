@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from browser import PROGRAM, Browser, one_chromium  # noqa: F401
+from testkit.browser import PROGRAM, Browser, one_chromium  # noqa: F401
 
 from everyway import check, climb
 from everyway.claims import claims_of

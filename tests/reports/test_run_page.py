@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 from attrs import frozen
-from browser import PROGRAM, Browser, one_chromium  # noqa: F401
-from faulty_models import Link, Migration, Webhooks
+from testkit.browser import PROGRAM, Browser, one_chromium  # noqa: F401
+from testkit.faulty_models import Link, Migration, Webhooks
 
 from everyway import Node, Protocol, Report, Steps, always, check, choice
 from everyway.counterexamples.drawing import converters

@@ -7,7 +7,7 @@ import math
 import pytest
 from attrs import evolve
 from test_plan import Dials
-from transfer import Transfer
+from testkit.transfer import Transfer
 
 from everyway import Faults, Outcome, climb
 from everyway.automatic.frontier.checks import shared_tables

@@ -8,7 +8,7 @@ import time
 
 import pytest
 from attrs import asdict, frozen
-from transfer import Transfer
+from testkit.transfer import Transfer
 
 from everyway import (
     Faults,

@@ -3,10 +3,10 @@
 from collections import deque
 
 from attrs import evolve
-from generated_systems import cases
 from hypothesis import assume
 from hypothesis import strategies as st
-from random_cases import tried
+from testkit.generated_systems import cases
+from testkit.random_cases import tried
 
 from everyway import Faults
 

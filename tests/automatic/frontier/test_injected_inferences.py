@@ -4,8 +4,8 @@ import math
 
 import pytest
 from attrs import frozen
-from injected_faults import fault
 from test_statements_against_single_checks import Locking, verify
+from testkit.injected_faults import fault
 
 from everyway import (
     Message,

@@ -4,7 +4,7 @@ import math
 
 import pytest
 from attrs import frozen
-from transfer import Careful
+from testkit.transfer import Careful
 
 from everyway import Message, Node, Outcome, Protocol, always, climb, durable, on, timeout, volatile
 from everyway.automatic.frontier.climb import stop_after

@@ -10,7 +10,7 @@ from functools import cache
 
 import pytest
 from attrs import frozen
-from random_cases import CAMPAIGN
+from testkit.random_cases import CAMPAIGN
 
 from everyway import (
     Faults,

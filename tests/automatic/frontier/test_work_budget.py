@@ -9,7 +9,7 @@ from concurrent.futures import Executor, Future
 
 import pytest
 from attrs import frozen
-from transfer import Careful, Transfer
+from testkit.transfer import Careful, Transfer
 
 from everyway import Faults, Node, Outcome, Protocol, UsageError, always, choice, climb, durable, parameter
 from everyway.automatic.frontier.checks import tasks, work

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from transfer import Careful, Transfer
+from testkit.transfer import Careful, Transfer
 
 from everyway import Node, Protocol, System, strength
 from everyway.automatic.mutation.mutants import mutants_of

@@ -4,7 +4,7 @@ import json
 import warnings
 
 import pytest
-from finding_codes import finding_codes
+from testkit.finding_codes import finding_codes
 from typer.testing import CliRunner
 
 from everyway import check

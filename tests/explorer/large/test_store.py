@@ -2,7 +2,7 @@
 
 import numpy as np
 from hypothesis import strategies as st
-from random_cases import tried
+from testkit.random_cases import tried
 
 from everyway.explorer.large.store import SortedColumn
 from everyway.explorer.tables.arrays import GrowingArray

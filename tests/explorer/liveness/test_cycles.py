@@ -8,7 +8,7 @@ from itertools import chain, combinations
 
 from hypothesis import strategies as st
 from plain import drawn, states
-from random_cases import tried
+from testkit.random_cases import tried
 
 from everyway.explorer import Exploration, Outcome
 from everyway.invariants.machinery.fair_runs import lasso_satisfies, unfairness

@@ -8,7 +8,7 @@ from itertools import product
 
 from hypothesis import strategies as st
 from plain import Drawn, drawn
-from random_cases import tried
+from testkit.random_cases import tried
 
 from everyway import Outcome
 from everyway.explorer import Exploration

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 from attrs import frozen
-from plain_systems import Counting, Graph, Move, fault
+from testkit.plain_systems import Counting, Graph, Move, fault
 
 from everyway import (
     Faults,

@@ -13,7 +13,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 from attrs import evolve, frozen
-from markets import PROMISES, Starting, market, orderly
+from testkit.markets import PROMISES, Starting, market, orderly
 
 from everyway import (
     Faults,

@@ -1,8 +1,8 @@
 """Rows of several words, and rows that become wider in the middle of a search."""
 
 import pytest
-from agreement import assert_agree
-from counters import Counters
+from testkit.agreement import assert_agree
+from testkit.counters import Counters
 
 from everyway import (
     Limits,

@@ -1,8 +1,8 @@
 """Deep, narrow spaces are expanded many levels at a time, with the results of level-by-level search."""
 
 import pytest
-from agreement import assert_same_verdicts
 from attrs import evolve, frozen
+from testkit.agreement import assert_same_verdicts
 
 from everyway import (
     Faults,

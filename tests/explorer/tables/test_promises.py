@@ -1,8 +1,8 @@
 """A predicate is evaluated once for all states or steps that agree on what it reads."""
 
 import pytest
-from agreement import WAYS
-from markets import market
+from testkit.agreement import WAYS
+from testkit.markets import market
 
 from everyway import System, every_step, possible
 from everyway.explorer.tables.search import TableSearch

@@ -1,8 +1,8 @@
 """The result of a predicate is cached for all states that agree on what it reads."""
 
 import pytest
-from agreement import WAYS, assert_agree
 from attrs import frozen
+from testkit.agreement import WAYS, assert_agree
 
 from everyway import ModelError, Node, Protocol, System, always, choice, never, possible, volatile
 from everyway.explorer.tables.search import TableSearch

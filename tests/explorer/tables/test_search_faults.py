@@ -1,8 +1,8 @@
 """The table engine agrees with the reference explorer under every kind of fault."""
 
 import pytest
-from agreement import assert_agree
-from markets import PROMISES, Desk, Returning, Shop, Wary, market
+from testkit.agreement import assert_agree
+from testkit.markets import PROMISES, Desk, Returning, Shop, Wary, market
 
 from everyway import Kind, Network, always, every_step, never, possible, recoverable
 

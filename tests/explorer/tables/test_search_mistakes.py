@@ -1,9 +1,9 @@
 """Errors in a model are reported as by the reference explorer."""
 
 import pytest
-from agreement import WAYS
 from attrs import frozen
-from markets import Order, Shop, market
+from testkit.agreement import WAYS
+from testkit.markets import Order, Shop, market
 
 from everyway import ModelError, always, every_step, on, possible, recoverable
 from everyway.explorer import Exploration

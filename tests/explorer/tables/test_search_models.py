@@ -1,7 +1,7 @@
 """The table engine agrees with the reference explorer on the library's models."""
 
 import pytest
-from agreement import assert_agree
+from testkit.agreement import assert_agree
 
 from everyway import System
 from everyway.models.gray_lamport import TwoPhase

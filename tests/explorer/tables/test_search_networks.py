@@ -1,10 +1,10 @@
 """The table engine agrees with the reference explorer on every network."""
 
 import pytest
-from agreement import assert_agree
 from attrs import frozen
-from counters import Number
-from markets import PROMISES, Desk, Order, Shop, market
+from testkit.agreement import assert_agree
+from testkit.counters import Number
+from testkit.markets import PROMISES, Desk, Order, Shop, market
 
 from everyway import LATER, Faults, Kind, Limits, Network, Node, Protocol, System, choice, never, on, volatile
 

@@ -4,9 +4,9 @@ import math
 import time
 
 import pytest
-from agreement import WAYS, assert_same_verdicts
-from counters import Pair
-from markets import PROMISES, Starting, busy, calm, in_debt, market
+from testkit.agreement import WAYS, assert_same_verdicts
+from testkit.counters import Pair
+from testkit.markets import PROMISES, Starting, busy, calm, in_debt, market
 
 from everyway import Limits, System, always, never, possible
 from everyway.explorer import Exploration, time_limit

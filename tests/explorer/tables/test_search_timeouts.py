@@ -1,9 +1,9 @@
 """Both engines agree on timeouts, several initial states, observers and restricted budgets."""
 
 import pytest
-from agreement import assert_agree
 from attrs import frozen
-from markets import PROMISES, Bill, Desk, Shop, Starting, market
+from testkit.agreement import assert_agree
+from testkit.markets import PROMISES, Bill, Desk, Shop, Starting, market
 
 from everyway import (
     Faults,

@@ -3,9 +3,9 @@
 from itertools import permutations
 
 import pytest
-from consistency_oracle import is_result_of
 from hypothesis import strategies as st
-from random_cases import tried
+from testkit.consistency_oracle import is_result_of
+from testkit.random_cases import tried
 
 from everyway import UsageError
 from everyway.invariants.consistency import (

@@ -2,9 +2,9 @@
 
 import pytest
 from attrs import frozen
-from consistency_oracle import is_result_of
 from hypothesis import strategies as st
-from random_cases import tried
+from testkit.consistency_oracle import is_result_of
+from testkit.random_cases import tried
 
 from everyway.invariants.consistency import (
     Call,

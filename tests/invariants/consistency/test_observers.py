@@ -3,7 +3,7 @@
 import pytest
 from attrs import frozen
 from hypothesis import strategies as st
-from random_cases import tried
+from testkit.random_cases import tried
 
 from everyway import (
     Message,

@@ -1,9 +1,9 @@
 """Nodes with independent counters."""
 
 from attrs import frozen
-from markets import Order
 
 from everyway import Message, Node, NodeId, Protocol, choice, volatile
+from testkit.markets import Order
 
 
 @frozen

@@ -1,0 +1,1 @@
+"""Models, oracles and utilities that several test files share."""
