@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from testkit.random_cases import ignore_source_constants, mark_unsampled_cases
 
+pytest.register_assert_rewrite("testkit.frontier_oracle", "testkit.naive_comparison")
 ignore_source_constants()
 # By default, the collector scans thousands of tests and their modules again and again.
 gc.set_threshold(100_000)

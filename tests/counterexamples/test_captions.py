@@ -7,8 +7,8 @@ from xml.etree import ElementTree
 
 import pytest
 from script import describe_causes
-from test_layout import words_of
 from testkit.faulty_models import Migration, Webhooks, counterexample
+from testkit.svg_boxes import words_of
 
 from everyway import Protocol, always, every_step
 from everyway.code import client, process, service

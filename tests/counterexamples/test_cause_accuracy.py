@@ -2,7 +2,7 @@
 
 import pytest
 from attrs import frozen
-from test_root_causes import Credit, Hello, causes, counterexample
+from testkit.causes import Credit, Hello, causes, counterexample
 
 from everyway import Node, Protocol, Shared, action, always, choice, durable, on, volatile
 from everyway.counterexamples.explanation import blamed_steps

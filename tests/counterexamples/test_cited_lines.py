@@ -5,7 +5,7 @@ import linecache
 
 import pytest
 from attrs import frozen
-from test_root_causes import causes, counterexample, waiting
+from testkit.causes import causes, counterexample, waiting
 
 from everyway import (
     Message,

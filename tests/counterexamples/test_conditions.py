@@ -7,7 +7,7 @@ from enum import Enum
 import pytest
 from attrs import frozen
 from hypothesis import strategies
-from test_root_causes import counterexample
+from testkit.causes import counterexample
 from testkit.random_cases import tried
 
 from everyway import Message, Node, Protocol, Shared, action, always, check, choice, on, volatile

@@ -4,7 +4,7 @@ import itertools
 
 import pytest
 from attrs import frozen
-from test_root_causes import Bank, causes, counterexample, waiting
+from testkit.causes import Bank, causes, counterexample, waiting
 
 from everyway import (
     Fairness,

@@ -2,7 +2,7 @@
 
 import pytest
 from attrs import frozen
-from test_root_causes import counterexample
+from testkit.causes import counterexample
 
 from everyway import (
     Message,

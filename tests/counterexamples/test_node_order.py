@@ -4,8 +4,8 @@ import importlib
 
 import attrs
 import pytest
-from test_outside_models import CASES
-from test_root_causes import counterexample
+from testkit.causes import counterexample
+from testkit.outside_cases import CASES
 
 from everyway import Protocol, System
 from everyway.counterexamples.replay import replayed

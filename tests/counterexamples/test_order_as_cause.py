@@ -1,7 +1,7 @@
 """An overtaken message is named as a cause if the order matters. A value that changes after a read is not."""
 
 from attrs import frozen
-from test_root_causes import causes, counterexample
+from testkit.causes import causes, counterexample
 
 from everyway import (
     Map,

@@ -4,7 +4,7 @@ import re
 
 import pytest
 from attrs import frozen
-from test_root_causes import counterexample
+from testkit.causes import counterexample
 
 from everyway import (
     LATER,

@@ -2,7 +2,7 @@
 
 import pytest
 from attrs import frozen
-from test_root_causes import counterexample, waiting
+from testkit.causes import counterexample, waiting
 
 from everyway import LATER, Message, Node, Protocol, always, choice, eventually, on, recoverable, timeout
 from everyway.counterexamples.explanation import describe_cause

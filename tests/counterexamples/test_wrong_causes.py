@@ -1,7 +1,7 @@
 """An explanation names no message that is never sent, no swap of equal steps, and no writer that wrote nothing."""
 
 from attrs import frozen
-from test_root_causes import Bank, causes, counterexample
+from testkit.causes import Bank, causes, counterexample
 
 from everyway import (
     Message,

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from attrs import frozen
 from shortcut_models import Stream, Tank, is_above_floor
-from test_deadlocks_with_observers import Waiting
+from testkit.waiting_client import Waiting
 
 from everyway import (
     Limits,

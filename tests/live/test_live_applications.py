@@ -10,7 +10,7 @@ import tempfile
 from pathlib import Path
 
 import pytest
-from test_live_plugin import run_pytest
+from testkit.pytest_processes import run_pytest
 
 pytestmark = pytest.mark.slow
 

@@ -4,7 +4,7 @@ import sys
 from types import SimpleNamespace
 
 import pytest
-from test_live_plugin import run_pytest
+from testkit.pytest_processes import run_pytest
 
 from everyway.live import UnsupportedError
 

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 from live_support import connect_redis, psycopg, redis, sql
-from test_live_plugin import run_pytest
+from testkit.pytest_processes import run_pytest
 
 from everyway import UsageError
 from everyway.live.postgres.server import PostgresServer

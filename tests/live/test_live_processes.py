@@ -17,6 +17,7 @@ from contextlib import asynccontextmanager
 import psutil
 import pytest
 from live_support import ACCOUNTS, balance, connect_redis, deposit, outcomes, sql
+from testkit.c_programs import compile_c
 
 from everyway.live import UnsupportedError, procfs
 
@@ -82,13 +83,6 @@ def test_a_child_with_its_own_environment_uses_the_proxy(live, start):
     url = live.redis_url
     actors = {name: lambda name=name: STARTS[start]([client, "-u", url, "SET", "k", name]) for name in "ab"}
     assert outcomes(live, actors, lambda: connect_redis().get("k")) == [b"a", b"b"]
-
-
-def compile_c(folder, source, *options):
-    command = ["cc", "-x", "c", "-", "-o", folder / "program", *options]
-    if not shutil.which("cc") or subprocess.run(command, input=source, text=True, check=False).returncode:
-        pytest.skip("no C compiler for this program")
-    return str(folder / "program")
 
 
 @pytest.mark.slow

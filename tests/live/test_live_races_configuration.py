@@ -5,8 +5,8 @@ import socket
 from types import SimpleNamespace
 
 import pytest
-from test_live_plugin import run_pytest
-from test_live_processes import compile_c
+from testkit.c_programs import compile_c
+from testkit.pytest_processes import run_pytest
 
 from everyway.live.races.environment import choose_database_url
 from everyway.live.races.project import Project

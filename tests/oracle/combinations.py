@@ -14,12 +14,12 @@ from typing import Any
 from unittest import mock
 
 import attrs
-import test_split_variables_against_the_reference as split
 from attrs import evolve, frozen
 from hypothesis import strategies as st
-from symmetric_systems import Company, symmetric_cases
-from test_the_language_against_naive_semantics import assert_same_steps
+from testkit import split_variables as split
 from testkit.generated_systems import Case, Ping, Pong, Reply, Rule, Scripted, Sending, cases
+from testkit.naive_comparison import assert_same_steps
+from testkit.symmetric_systems import Company, symmetric_cases
 
 from everyway import (
     Limits,

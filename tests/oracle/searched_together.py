@@ -14,8 +14,8 @@ from attrs import evolve, frozen
 from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
 from mpi4py import MPI
-from test_tables_against_the_reference import FEW, properties_for, questions
 from testkit.generated_systems import Ping, cases
+from testkit.questions import FEW, properties_for, questions
 from testkit.random_cases import ignore_source_constants
 
 from everyway import Envelope, Limits, Node, Protocol, on

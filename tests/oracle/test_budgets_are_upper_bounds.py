@@ -10,8 +10,8 @@ from operator import attrgetter
 import pytest
 from attrs import evolve, frozen
 from hypothesis import strategies as st
-from naive import Model, Space
 from testkit.generated_systems import Case, Ping, Reply, Rule, Script, Scripted, Sending, cases
+from testkit.naive import Model, Space
 from testkit.random_cases import CAMPAIGN, tried
 
 from everyway import (

@@ -6,8 +6,8 @@ from itertools import product
 
 import pytest
 from attrs import frozen
-from test_withheld_copies import NAMES, Stage
 from testkit.random_cases import CAMPAIGN
+from testkit.stages import NAMES, Stage
 
 from everyway import Protocol, always, eventually, eventually_always, possible, recoverable, timeout
 from everyway.explorer import Check, Outcome

@@ -9,10 +9,10 @@ import pytest
 from attrs import evolve, frozen
 from hypothesis import event
 from hypothesis import strategies as st
-from test_shared_variables_against_the_reference import Ruled, promises, rules
-from test_tables_against_the_reference import Question, properties_for
 from testkit.generated_systems import Case, Scripted, cases
+from testkit.questions import Question, properties_for
 from testkit.random_cases import tried
+from testkit.shared_variable_systems import Ruled, promises, rules
 
 from everyway import Faults, Limits, Network, Protocol, System, Timeouts, always, every_step, recoverable
 from everyway.code import client, service

@@ -1,8 +1,8 @@
 """The faults that random cases draw rarely, in every case: each engine agrees with the naive semantics."""
 
 from hypothesis import strategies as st
-from test_the_language_against_naive_semantics import assert_same_counts, assert_same_steps
 from testkit.generated_systems import cases
+from testkit.naive_comparison import assert_same_counts, assert_same_steps
 from testkit.random_cases import tried
 
 from everyway import Faults

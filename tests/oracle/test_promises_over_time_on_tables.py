@@ -5,43 +5,16 @@ from unittest import mock
 from hypothesis import strategies as st
 from testkit.generated_systems import cases
 from testkit.random_cases import tried
+from testkit.temporal_promises import promises
 
 from everyway import Limits, System
 from everyway.explorer import Exploration, Outcome
 from everyway.explorer.liveness import candidates as arena
 from everyway.explorer.tables.search import TableSearch
 from everyway.invariants.machinery.fair_runs import lasso_satisfies, unfairness
-from everyway.invariants.machinery.temporal import (
-    always_eventually,
-    eventually,
-    eventually_always,
-    leads_to,
-    until,
-)
 from everyway.language.fairness import fairness_classes
 
 FAIRNESS = ["weak", "strong", "none", "weak,restarts=strong", "weak,heals=weak,timeouts=none"]
-
-
-def promises(goal: int):
-    def total(world):
-        return sum(actor.memory + actor.disk for actor in world) == goal
-
-    def quiet(world):
-        return not world.in_flight()
-
-    def grown(world):
-        return world["A"].memory > 0
-
-    return [
-        eventually(total),
-        always_eventually(quiet),
-        eventually_always(quiet),
-        leads_to(grown, total),
-        until(quiet, grown),
-        eventually(grown) & eventually_always(quiet),
-        ~always_eventually(total),
-    ]
 
 
 def text(search):

@@ -1,13 +1,12 @@
 """The language and the reference explorer agree with the naive semantics on small random protocols."""
 
-from collections import Counter
-from collections.abc import Iterator
 from itertools import pairwise
 
 from hypothesis import event
 from hypothesis import strategies as st
-from naive import Actor, Call, Letter, Model, NaiveStep, Space, State
 from testkit.generated_systems import SMALL, Case, cases
+from testkit.naive import Model, NaiveStep, Space, State
+from testkit.naive_comparison import assert_same_steps, explored, seen, text
 from testkit.random_cases import tried
 
 from everyway import (
@@ -15,100 +14,14 @@ from everyway import (
     Limits,
     Outcome,
     Timeouts,
-    World,
     always,
     every_step,
     never,
     possible,
     recoverable,
 )
-from everyway.explorer import Check, Exploration, explore
+from everyway.explorer import Exploration
 from everyway.invariants import no_deadlock
-from everyway.language.message import Call as Part
-
-
-def seen(case: Case, world: World) -> State:
-    """Convert a world to a state of the naive semantics."""
-    letters = [Letter(one.sender, one.to, one.message) for one in world.in_flight() if not one.call]
-    ledger = None
-    if case.protocol.is_observed:
-        kept = world.observer("ledger")
-        ledger = (kept.writer, kept.vanished, kept.struck)
-    actors = [Actor(actor.memory, actor.disk, world.is_up(actor)) for actor in world]
-    return State(
-        tuple(actors),
-        Model(case).in_pairs(letters),
-        tuple(sorted(calls_in(world), key=repr)),
-        world.cut_off or frozenset(),
-        world.left,
-        ledger,
-        world.start,
-        world.cells,
-        world.cut_links,
-        frozenset((node, handler, callee or "") for node, handler, callee in world.due_timeouts),
-    )
-
-
-def calls_in(world: World) -> Iterator[Call]:
-    """Yield the calls of a world in the form of the naive semantics."""
-    for node in world:
-        links = dict(world.mailboxes[world.roster.position[node.id]].links)
-        at_work = {caller for caller, link in links.items() if link.calls.at_work}
-        assert at_work == ({node.caller} if getattr(node, "caller", None) else set())
-        for caller, link in links.items():
-            for request in link.calls.forgotten:
-                yield Call(caller, node.id, "asked", False, request.message)
-            for request, count in link.calls.copies.counts if hasattr(link.calls, "copies") else ():
-                for copy in range(1, count + 1):
-                    yield Call(caller, node.id, "asked", False, request.message, copy)
-            if link.calls.at_work == (None,):
-                yield Call(caller, node.id, "at work", False)
-        for caller in world:
-            if node.id in getattr(caller, "calls", ()):
-                link = links.get(caller.id)
-                assert link
-                (sent,) = link.calls.open
-                if sent:
-                    where = "answered" if sent.call is Part.ANSWER else "asked"
-                    yield Call(caller.id, node.id, where, True, sent.message)
-                else:
-                    is_at_work = link.calls.at_work == (0,)
-                    yield Call(caller.id, node.id, "at work" if is_at_work else "silent", True)
-
-
-def text(case: Case, action, after: World) -> NaiveStep:
-    """Convert a step to the form of the naive semantics."""
-    what = action.kind.value + (" and crash" if action.crashed else "")
-    writes = frozenset((entry.key, entry.value) for entry in action.writes)
-    is_timer = action.kind.value == "timeout" and not action.is_false
-    timer = (action.node, action.handler, action.about or "") if is_timer else None
-    return NaiveStep(
-        what, action.node or "", action.is_fault, action.is_repair, seen(case, after), writes, timer
-    )
-
-
-def explored(case: Case, search: str = "bfs", properties=(), limits: Limits = SMALL) -> Exploration:
-    return Exploration(case.system(), properties, search=search, limits=limits).run()
-
-
-def assert_same_steps(case: Case, max_states: int) -> None:
-    model, system = Model(case), case.system()
-    starts = list(dict.fromkeys(seen(case, world) for world in system.initial()))
-    assert starts == model.initial()
-    for world in explored(case, limits=Limits(max_states=max_states)).states:
-        steps = list(system.steps(world))
-        assert Counter(text(case, *step) for step in steps) == Counter(model.moves(seen(case, world)))
-        assert len({action for action, _ in steps}) == len(steps), "two steps with equal actions"
-
-
-def assert_same_counts(case: Case) -> None:
-    """Assert that the tables and the decision diagrams count the states and steps of a small case correctly."""
-    if not explore(Check.of(case.system(), [], deadlock=False, limits=SMALL)).is_complete:
-        return
-    space = Space(Model(case))
-    for engine in ("auto", "diagrams"):
-        counts = explore(Check.of(case.system(), [], deadlock=False, engine=engine)).statistics
-        assert (counts.states, counts.transitions) == (len(space.depths), space.transitions), engine
 
 
 @tried(20, 40, case=cases())

@@ -4,13 +4,13 @@ from unittest import mock
 
 import numpy as np
 import pytest
-import test_split_variables_against_the_reference as split
-import test_symmetry_against_brute_force as symmetric
-import test_tables_against_the_reference as plain
 from hypothesis import strategies as st
-from symmetric_systems import symmetric_cases
+from testkit import questions as plain
+from testkit import split_variables as split
+from testkit import symmetric_promises as symmetric
 from testkit.generated_systems import cases
 from testkit.random_cases import tried
+from testkit.symmetric_systems import symmetric_cases
 
 from everyway import Limits, Node
 from everyway.explorer.tables import property_cache

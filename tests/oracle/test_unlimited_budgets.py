@@ -2,10 +2,10 @@
 
 from attrs import evolve
 from hypothesis import strategies as st
-from test_promises_over_time_on_tables import promises
-from test_the_language_against_naive_semantics import assert_same_counts, assert_same_steps
 from testkit.generated_systems import SMALL, cases
+from testkit.naive_comparison import assert_same_counts, assert_same_steps
 from testkit.random_cases import tried
+from testkit.temporal_promises import promises
 
 from everyway import Faults, Outcome, Timeouts
 from everyway.explorer.tables.search import TableSearch

@@ -6,38 +6,11 @@ from collections import Counter
 import pytest
 from attrs import frozen
 from reducible_systems import compare
+from testkit.stages import NAMES, Stage
 
-from everyway import Faults, Message, Node, Protocol, System, check, choice, durable, on, possible
+from everyway import Faults, Protocol, System, check, possible
 
-NAMES = "ABCD"
 MAX_STATES = 400
-
-
-class Note(Message):
-    value: int
-
-
-@frozen
-class Stage(Node):
-    rules: tuple
-    """Each is (phase, value received or None, next phase, pairs of a receiver and a value)."""
-    phase: int = durable(0)
-
-    def react(self, received):
-        for phase, trigger, after, sends in self.rules:
-            if (phase, trigger) == (self.phase, received):
-                step = self.become(phase=after)
-                for to, value in sends:
-                    step = step.send(to, Note(value))
-                yield step
-
-    @choice
-    def act(self):
-        return self.react(None)
-
-    @on(Note)
-    def hear(self, note):
-        return self.react(note.value)
 
 
 CLASSES = {name: type(f"Stage{name}", (Stage,), {"__module__": __name__}) for name in NAMES}

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from test_translation import WORLD, Node, Rank, a, b, done, has, likes, m, n
+from testkit.small_vocabulary import WORLD, Node, Rank, a, b, done, has, likes, m, n
 
 from everyway.proofs.induction.blame import blame
 from everyway.proofs.language import any_of, exists, for_all, given

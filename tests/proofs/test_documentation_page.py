@@ -8,7 +8,7 @@ import types
 from pathlib import Path
 
 import pytest
-from test_induction import INDUCTIVE, PROVABLE_VARIANTS
+from testkit.inductive_theories import INDUCTIVE, PROVABLE_VARIANTS
 
 from everyway.proofs.catalogue import THEOREMS
 from everyway.proofs.induction import Outcome, prove

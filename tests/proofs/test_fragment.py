@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from test_solver import Endless
+from endless import Endless
 
 from everyway.proofs.catalogue import THEOREMS
 from everyway.proofs.induction.fragment import leaves_fragment

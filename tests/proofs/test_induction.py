@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 from proved import proof
+from testkit.inductive_theories import INDUCTIVE, PROVABLE_VARIANTS
 
 from everyway.models.catalogue import PLACES
 from everyway.proofs.catalogue import THEOREMS
@@ -21,9 +22,6 @@ OBLIGATIONS = {
     "outbox": (6, 48, 3),
     "fencing": (3, 6, 2),
 }
-
-PROVABLE_VARIANTS = {("raft", "raises-term-on-restart")}
-"""Variants that are correct protocols."""
 
 REFUTED = {
     ("2pc", "abort-after-yes"): ["consecution of prepared-is-binding under choose-to-abort"],
@@ -80,8 +78,6 @@ REFUTED = {
     ("fencing", "forgetful-storage"): ["consecution of lower-tokens-are-refused under restart"],
     ("fencing", "forget-on-crash"): ["consecution of one-client-a-token under grant"],
 }
-
-INDUCTIVE = [name for name, theorem in THEOREMS.items() if theorem.kind == "induction"]
 
 
 @pytest.mark.parametrize("name", INDUCTIVE)

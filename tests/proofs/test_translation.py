@@ -6,15 +6,13 @@ import itertools
 import random
 
 import pytest
+from testkit.small_vocabulary import WORLD, Node, Rank, a, b, done, has, likes, m, n
 
 from everyway.proofs.catalogue import THEOREMS
 from everyway.proofs.induction.translation import Translation
 from everyway.proofs.language import (
     FALSE,
     TRUE,
-    Ordered,
-    Relation,
-    Sort,
     Structure,
     after,
     all_of,
@@ -29,23 +27,9 @@ from everyway.proofs.language import (
 from everyway.proofs.language.substitution import named, substitute
 from everyway.proofs.solver import Answer, SolverLimits, ask, check, new_solver
 
-
-class Node(Sort):
-    """A node."""
-
-
-class Rank(Ordered):
-    """A rank."""
-
-
-likes = Relation(Node, Node)
 likes.__set_name__(object, "likes")
-has = Relation(Node, Rank)
 has.__set_name__(object, "has")
-done = Relation()
 done.__set_name__(object, "done")
-n, m = Node("n"), Node("m")
-a, b, c = Rank("a"), Rank("b"), Rank("c")
 
 
 @pytest.mark.parametrize(
@@ -94,16 +78,6 @@ def test_elements_can_be_substituted_into_a_formula():
     formula = given(has(n, a), has(m, b)).then(exists(Node, lambda x: likes(x, n)), (n == m) | (a < b))
     shown = substitute(formula, named({n: "n1", m: "n2", a: "r1", b: "r2"}))
     assert str(shown) == "has(n1, r1) ∧ has(n2, r2) ⇒ (∃ node x: likes(x, n1)) ∧ (n1 = n2 ∨ r1 < r2)"
-
-
-WORLD = Structure(
-    {Node: ("x", "y"), Rank: (3, 5, 7)},
-    {
-        "likes": frozenset([("x", "y"), ("y", "y")]),
-        "has": frozenset([("x", 3), ("x", 7)]),
-        "done": frozenset(),
-    },
-)
 
 
 @pytest.mark.parametrize(

@@ -10,7 +10,7 @@ import threading
 from pathlib import Path
 
 import pytest
-from test_import_arrows import FILES
+from testkit.source_files import FILES
 
 from everyway import UsageError
 from everyway.support.output_files import write_file, write_python

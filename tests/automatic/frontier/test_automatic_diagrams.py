@@ -6,7 +6,7 @@ import math
 
 import pytest
 from attrs import evolve
-from test_plan import Dials
+from testkit.dials import Dials
 from testkit.transfer import Transfer
 
 from everyway import Faults, Outcome, climb

@@ -4,7 +4,7 @@ import math
 
 import pytest
 from attrs import frozen
-from test_statements_against_single_checks import Locking, verify
+from testkit.frontier_oracle import Locking, verify
 from testkit.injected_faults import fault
 
 from everyway import (

@@ -5,6 +5,7 @@ import math
 
 import pytest
 from attrs import frozen
+from testkit.dials import Dials
 
 from everyway import (
     Message,
@@ -210,24 +211,6 @@ def test_a_goal_that_no_fault_reaches_is_a_bug_once_the_faults_were_tried():
     found = search(Restarting(), never, max_work=0.01)
     assert found.outcome is Outcome.UNKNOWN
     assert list(deciding_commands(found, ["m.py"])) == ["everyway check m.py --max-work 100"]
-
-
-@frozen
-class Dial(Node):
-    can_fail = False
-    position: int = durable(0)
-
-    @choice
-    def turn(self):
-        return self.become(position=min(self.position + 1, 7))
-
-
-class Dials(Protocol):
-    def nodes(self):
-        return {f"D{number}": Dial() for number in range(6)}
-
-    def promises(self):
-        return [always(lambda world: world["D0"].position < 8, name="in range")]
 
 
 @pytest.mark.slow

@@ -15,6 +15,8 @@ from itertools import combinations, groupby, product
 from typing import Any, NamedTuple
 
 from attrs import evolve
+
+from everyway import Envelope
 from testkit.generated_systems import (
     CALL_TIMEOUT,
     CELLS,
@@ -27,8 +29,6 @@ from testkit.generated_systems import (
     Script,
     Sending,
 )
-
-from everyway import Envelope
 
 MAX_LOOKAHEAD_STATES = 1_000
 """A look-ahead that finds more states than this counts as infinite."""
