@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import Factory, frozen
 
-from everyway.api.frontier import sample_single_faults, trace_of
+from everyway.api.frontier import ClimbOptions, sample_single_faults, trace_of
 from everyway.explorer import Outcome
 from everyway.explorer.control.deadline import overtime
 from everyway.invariants.machinery.property import claim_of
@@ -39,7 +39,9 @@ class FaultSample:
     """What was searched, or the error that ended the sample, by label."""
 
 
-def sample_faults(subject: Any, report: Report, options: Mapping[str, Any]) -> FaultSample:
+def sample_faults(
+    subject: Any, report: Report, properties: Sequence[str] | None, options: ClimbOptions
+) -> FaultSample:
     """Run the first stage of the automatic search on the instance of a check. ``options`` are as for ``climb``."""
     from everyway.reports.frontier_wording import quoted
 
@@ -49,15 +51,9 @@ def sample_faults(subject: Any, report: Report, options: Mapping[str, Any]) -> F
         deadline = min(deadline, report.began + limits.max_seconds)
     if (seconds := deadline - time.monotonic()) <= 0:
         return FaultSample()
+    options = {**options, "memory": limits.max_memory, "timing": report.check.timing}
     try:
-        found = sample_single_faults(
-            subject,
-            max_work=MAX_WORK,
-            within=seconds,
-            memory=limits.max_memory,
-            timing=report.check.timing,
-            **options,
-        )
+        found = sample_single_faults(subject, properties, MAX_WORK, seconds, **options)
         firsts = [standing.breaks[0] for standing in found.standings if standing.breaks]
         breaks = [run for run in firsts if run.combination.faults and trace_of(run, overtime(deadline))]
     except EverywayError as error:

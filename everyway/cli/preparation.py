@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import os
 from collections.abc import Container, Sequence
-from typing import Annotated, Any, get_args
+from typing import Annotated, Any, cast, get_args
 
 import typer
 from typer.core import TyperCommand
 
-from everyway.cli.options import SEARCH, option
 from everyway.explorer import Check, CheckOptions
-from everyway.explorer.check import OldEngine, SystemOptions
+from everyway.explorer.check import Engine, OldEngine, SystemOptions
 from everyway.explorer.control.building import build_within
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.deprecated import THREADS_ADVICE
@@ -21,7 +20,7 @@ from everyway.language.faults import FAULTS
 from everyway.support.quantity import parse_count, parse_duration, parse_size
 
 from .description import print_parameters
-from .options import EnvironmentOptions, FaultOptions, ModelOptions
+from .options import SEARCH, EnvironmentOptions, FaultOptions, ModelOptions, Role, option
 from .parameters import build, faults
 from .target import find_target, may_be_target
 from .terminal import console
@@ -31,8 +30,9 @@ WORDS = "everyway.words"
 StrictOption = Annotated[
     bool,
     typer.Option("--strict", help="Fail (exit code 1) on a notice, such as a fault that cannot occur."),
+    Role.NEUTRAL,
 ]
-ThreadsOption = Annotated[str, option("Deprecated: has no effect.", "N", SEARCH)]
+ThreadsOption = Annotated[str, option("Deprecated: has no effect.", "N", SEARCH), Role.SINGLE]
 _SHARED_FLAGS = ("--strict", "--reduce")
 _SHARED_WITH_MODELS = (
     *_SHARED_FLAGS,
@@ -87,10 +87,10 @@ def warn_of_threads(threads: str) -> None:
         typer.echo(f"warning: --threads is deprecated: {THREADS_ADVICE}.", err=True)
 
 
-def engine_of(name: str) -> str:
+def engine_of(name: str) -> Engine:
     """Return the engine for a value of ``--engine``, with a warning if the value is deprecated."""
     if name not in get_args(OldEngine):
-        return name
+        return cast(Engine, name)  # Check refuses an unknown one
     typer.echo(
         f"warning: --engine {name} is deprecated: there is one table engine, so leave it out.", err=True
     )

@@ -24,7 +24,7 @@ def as_quantity(parameter: inspect.Parameter) -> tuple[inspect.Parameter, Callab
     """Return a parameter as Typer should see it, and the function that converts its value."""
     if get_origin(parameter.annotation) is not Annotated:
         return parameter, _unchanged
-    kind, option, *_ = get_args(parameter.annotation)
+    kind, option, *metadata = get_args(parameter.annotation)
     if not isinstance(option, OptionInfo) or option.count or option.max is not None:  # such as a port
         return parameter, _unchanged
     flag = f"--{parameter.name.replace('_', '-')}"
@@ -37,7 +37,7 @@ def as_quantity(parameter: inspect.Parameter) -> tuple[inspect.Parameter, Callab
         return parameter, _unchanged
     option = copy.copy(option)  # commands share their options
     option.parser, option.metavar = _unchanged, option.metavar or metavar
-    return parameter.replace(annotation=Annotated[kind, option]), parse
+    return parameter.replace(annotation=Annotated[kind, option, *metadata]), parse
 
 
 def _parse_count(flag: str, least: float | None, value: str | int | None) -> int | None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import webbrowser
-from typing import Annotated, Any
+from typing import Annotated
 
 import typer
 
@@ -21,7 +21,7 @@ from everyway.cli.options import (
 from everyway.cli.preparation import WORDS, ModelCommand, check_of, environment_of, subject_of
 from everyway.cli.progress import progress
 from everyway.cli.terminal import results
-from everyway.explorer import DEFAULT_MAX_STATES, Limits
+from everyway.explorer import DEFAULT_MAX_STATES, CheckOptions, Limits
 from everyway.language import Faults, Protocol
 from everyway.support.shell import command_line
 
@@ -63,11 +63,10 @@ def explore(
         max_seconds=DEFAULT_SECONDS if max_seconds is None else max_seconds,
     )
     subject = subject_of(context, model)
-    options: Any = {**environment_of(context, environment), "limits": limits}
+    options: CheckOptions = {**environment_of(context, environment), "limits": limits}
 
     def search(faults: Faults | None) -> Report:
-        with_faults: Any = {**options, "faults": faults}
-        asked = check_of(subject, property, None, with_faults)
+        asked = check_of(subject, property, None, {**options, "faults": faults})
         with progress(is_wanted=True) as show_progress:
             return run(asked, on_progress=show_progress)
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Annotated, Any
+from typing import Annotated
 
 import typer
 
@@ -33,6 +33,7 @@ from everyway.cli.preparation import (
     words_of,
 )
 from everyway.cli.progress import progress
+from everyway.explorer.check import SearchOptions
 from everyway.explorer.control.interrupts import interruptible
 from everyway.language.transition_system import fault_budgets
 from everyway.reports.check_json import exit_code
@@ -80,7 +81,7 @@ def simulate(
     """
     validate_picture_paths(pictures)
     subject = subject_of(context, model)
-    options: Any = {**environment_of(context, environment), "engine": engine_of(engine)}
+    options: SearchOptions = {**environment_of(context, environment), "engine": engine_of(engine)}
     options["deadlock"] = False if property and deadlock is None else deadlock
     options["strict"] = bool(context.params.get("strict"))  # unless it is a parameter of the model
     with interruptible():

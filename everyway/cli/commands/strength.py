@@ -9,9 +9,10 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from everyway.api.frontier import ClimbOptions
 from everyway.api.frontier import strength as run
 from everyway.automatic.mutation.strength import MutantResult, Strength
-from everyway.cli.automatic_search import ClimbOptions, parse_workers
+from everyway.cli.automatic_search import RunOptions, parse_workers
 from everyway.cli.command import command
 from everyway.cli.options import (
     EnvironmentOptions,
@@ -58,7 +59,7 @@ def strength(
     property: PropertyOption = [],  # noqa: B006
     environment: EnvironmentOptions,
     fairness: Annotated[str, option("As for `everyway check`.", "none|weak|strong|...")] = "",
-    climbing: ClimbOptions,
+    climbing: RunOptions,
     memory: MemoryOption = "",
     report: ReportOptions,
 ) -> int:
@@ -69,7 +70,7 @@ def strength(
     behaves differently: either a promise is missing, or that code is unnecessary.
     """
     asked = subject_of(context, model)
-    options: Any = {
+    options: ClimbOptions = {
         **environment_of(context, environment),
         "fairness": fairness_of(asked, fairness),
         "deadlock": False if property else None,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any
+from typing import Annotated
 
 import typer
 
@@ -39,7 +39,7 @@ def conform(
     time unless --timeouts says otherwise.
     """
     subject = subject_of(context, model)
-    options: Any = environment_of(context, environment)
+    options = environment_of(context, environment)
     limit = DEFAULT_MAX_STATES if max_states is None else max_states
     print_json(as_json(suite_of(subject, role, max_states=limit, **options)))
     return 0
