@@ -25,6 +25,9 @@ _MOVES = {
     ("api", "inspection"): "loading",
     ("api", "recorded"): "trace_validation",
     ("explorer", "automatic"): "frontier mutation",
+    ("automatic.frontier", "automatic.frontier.space"): "axes budgets configurations",
+    ("automatic.frontier", "automatic.frontier.checks"): "tasks work",
+    ("automatic.frontier", "automatic.frontier.storage"): "journal",
     ("counterexamples", "counterexamples.drawing"): "svg theme",
 }
 CURRENT_PATHS = {

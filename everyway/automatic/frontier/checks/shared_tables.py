@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from functools import partial
 from typing import Any
 
@@ -22,16 +21,8 @@ from everyway.explorer.tables.arrays import slices
 from everyway.explorer.tables.order import Beam
 from everyway.explorer.tables.search import TableSearch
 from everyway.explorer.tables.symmetry.symmetry import MAX_FULL_PROPERTY_GROUP, interchangeable
-from everyway.explorer.tables.verdicts import (
-    Trapped,
-    at_boundary,
-    decide_temporal,
-    trapped,
-    violation_in_trap,
-)
 from everyway.explorer.tables.worker import Worker
-from everyway.explorer.time_limit import SearchAborted
-from everyway.explorer.verdict import Outcome, Verdict
+from everyway.explorer.verdict import Path, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import FAULT_KINDS, Budget, Faults, System
 from everyway.language.shared import Shared
@@ -49,6 +40,7 @@ class SharedTableSearch(TableSearch):
     """A search that starts with the given fault budget instead of the system's, and may have a work limit."""
 
     order: Beam
+    max_trap_states = MAX_CONFIRMED_TRAP_STATES
     discarded = Statistics()
     final_effort = Effort()
     """The counts after the verdicts. They exclude the audit, whose size depends on earlier checks."""
@@ -123,44 +115,24 @@ class SharedTableSearch(TableSearch):
                 for offset, number in zip(offsets[first].tolist(), numbers.tolist(), strict=True):
                     yield block.start + offset, position, number
 
+    def is_shortest_run(self, prop: Property, path: Path) -> bool:
+        """Return whether no shorter run can be among the states that the beam has left out."""
+        if prop.kind is PropertyKind.POSSIBLE:
+            return False  # no witness is shown, so none is worth shortening
+        if prop.kind is PropertyKind.RECOVERABLE:
+            return self.is_complete
+        return self.order.first_cut is None or len(path) <= self.order.first_cut + 2
+
     def verdicts(self) -> tuple[Verdict, ...]:
-        """Return the verdicts without witnesses and reasons, which few of the many checks would ever show."""
+        """Return the verdicts of the table engine, and record the effort. Every loop is left to be shrunk."""
         if self._verdicts is None:
-            verdicts = {prop: Verdict(prop, Outcome.UNKNOWN) for prop in self.properties}
-            with self.time_limit.replaying(), suppress(SearchAborted, MemoryError):
-                for prop in self.properties:
-                    verdicts[prop] = at_boundary(self, self._verdict(prop))
-            self._verdicts = tuple(verdicts.values())
+            with self.time_limit.replaying():
+                self._verdicts = tuple(
+                    verdict if verdict.loop is None else evolve(verdict, is_shortest=False)
+                    for verdict in super().verdicts()
+                )
             self.final_effort = self.effort
         return self._verdicts
-
-    def _verdict(self, prop: Property) -> Verdict:
-        if prop.kind is PropertyKind.TEMPORAL:
-            return evolve(decide_temporal(self, prop, []), is_shortest=False)
-        if prop.kind is PropertyKind.POSSIBLE:
-            if prop in self.found:
-                number, _ = self.found[prop]
-                return Verdict(prop, Outcome.HOLDS, self.path_to(number), is_shortest=False)
-            is_exhaustive = self.is_complete and not self.statistics.pruned
-            return Verdict(prop, Outcome.VIOLATED if is_exhaustive else Outcome.UNKNOWN)
-        if prop.kind is PropertyKind.RECOVERABLE:
-            is_trapped = trapped(self, prop)
-            if is_trapped.any():
-                path = self.path_to(self.order.nearest(is_trapped))
-                violation_in_trap(self, prop, path[-1].state, MAX_CONFIRMED_TRAP_STATES)
-                return Verdict(
-                    prop,
-                    Outcome.VIOLATED,
-                    path,
-                    is_shortest=self.is_complete,
-                    trapped=Trapped(self, is_trapped),
-                )
-        elif prop in self.found:
-            number, is_step = self.found[prop]
-            path = self.path_to(number, prop if is_step else None)
-            is_shortest = self.order.first_cut is None or len(path) <= self.order.first_cut + 2
-            return Verdict(prop, Outcome.VIOLATED, path, is_shortest=is_shortest)
-        return Verdict(prop, Outcome.HOLDS if self.is_complete else Outcome.UNKNOWN)
 
 
 class _DeadMessageSearch(SharedTableSearch, DeadMessageSearch):
@@ -177,10 +149,6 @@ class _DeadMessageSearch(SharedTableSearch, DeadMessageSearch):
     @property
     def lacks_dead_messages(self) -> bool:
         return self.is_complete and self.statistics.is_reduced and not self._dead.removed_at
-
-    def _verdict(self, prop: Property) -> Verdict:
-        [verdict] = self.with_shortest_runs([super()._verdict(prop)], MAX_CONFIRMED_TRAP_STATES)
-        return verdict
 
 
 @frozen
