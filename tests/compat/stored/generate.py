@@ -64,6 +64,7 @@ SEARCHES["bf8e7b3"] = SEARCHES["4098ef5"] | {
     "bully-climb": "bully --max-work 1 --on 1",
 }
 SEARCHES["ee5b30e"] = SEARCHES["bf8e7b3"] | {"timers": "3pc --losses 2 --property agreement --max-states 200"}
+SEARCHES["bd70248"] = SEARCHES["ee5b30e"]
 SEARCHES["bf8e7b3"]["raft-climb"] = "raft --max-work 1 --on 1"
 REPORTS = {
     "29bda4e": {
@@ -78,10 +79,12 @@ REPORTS["4098ef5"] = REPORTS["29bda4e"] | {"prove-protocol": "prove --model gray
 REPORTS["e6212a4"] = REPORTS["4098ef5"]
 REPORTS["bf8e7b3"] = REPORTS["4098ef5"]
 REPORTS["ee5b30e"] = REPORTS["4098ef5"]
+REPORTS["bd70248"] = REPORTS["4098ef5"]
 LEMMAS = {"4098ef5": {"gray-lamport": "--model gray-lamport", "2pc": "--model 2pc --property agreement"}}
 LEMMAS["e6212a4"] = LEMMAS["4098ef5"]
 LEMMAS["bf8e7b3"] = LEMMAS["4098ef5"]
 LEMMAS["ee5b30e"] = LEMMAS["4098ef5"]
+LEMMAS["bd70248"] = LEMMAS["4098ef5"]
 REGRESSION_TESTS = {
     "4098ef5": {
         "blocking": "2pc --crashes 1",
@@ -113,6 +116,7 @@ REGRESSION_TESTS["ee5b30e"] = REGRESSION_TESTS["bf8e7b3"] | {
     "partition": "3pc --partitions 1 --property agreement",
     "wipe": "paxos --wipes 1 --property agreement",
 }
+REGRESSION_TESTS["bd70248"] = REGRESSION_TESTS["ee5b30e"] | {"timers": "3pc --losses 2 --property agreement"}
 REPORTED = "2pc --crashes 1 --json"
 """The release's report on this check is kept too: a resumed search must end with the same result."""
 
