@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from functools import lru_cache
 from typing import Any, Generic, TypeVar, overload
 
 from attrs import field, frozen
@@ -13,11 +15,24 @@ K = TypeVar("K")
 V = TypeVar("V")
 D = TypeVar("D")
 
+MAX_SCANNED_ENTRIES = 16
+"""Up to this size, scanning the entries is faster than building a dict."""
+_ABSENT = object()
+
 
 def _entries(content: Any) -> frozenset[tuple[Any, Any]]:
     if isinstance(content, frozenset):
         return content
     return frozenset(dict(content).items())
+
+
+@lru_cache(maxsize=16)
+def _index(_identity: int, entries: frozenset[tuple[Any, Any]]) -> dict[Any, Any]:
+    """Return the entries as a dict. Only the latest maps have one, so that stored states take no more memory.
+
+    The cache key includes ``id(entries)``, because equal entries may still differ, as 1 and True do.
+    """
+    return dict(entries)
 
 
 @frozen(eq=False, repr=False)
@@ -57,7 +72,9 @@ class Map(Mapping[K, V], Generic[K, V]):
     def get(self, key: K, default: V | D) -> V | D: ...
     def get(self, key: Any, default: Any = None) -> Any:
         """Return the value stored for ``key``, or else the ``default`` argument (not the map's own default)."""
-        # Maps are small, so a linear scan is faster than building a dict.
+        if len(self.entries) > MAX_SCANNED_ENTRIES:
+            with suppress(TypeError):  # an unhashable key may equal a stored one, as a set equals a frozenset
+                return _index(id(self.entries), self.entries).get(key, default)
         for one, value in self.entries:
             if one == key:
                 return value
@@ -71,7 +88,7 @@ class Map(Mapping[K, V], Generic[K, V]):
         return len(self.entries)
 
     def __contains__(self, key: object) -> bool:
-        return any(one == key for one, _ in self.entries)
+        return Map.get(self, key, _ABSENT) is not _ABSENT
 
     def put(self, key: K, value: V) -> Map[K, V]:
         """Return a copy in which ``key`` has this value."""

@@ -363,7 +363,8 @@ def _writes_width(writes: Sequence[Sequence[str]]) -> float:
 def routes(messages: Sequence[TraceMessage], nodes: Sequence[str]) -> tuple[Route, ...]:
     """Return the routes of all messages that are delivered or lost during the run."""
     place = {node: position for position, node in enumerate(nodes)}
-    busy: dict[tuple[str, int], list[tuple[int, int, int]]] = {}
+    # Routes are placed from the last to the first, so a track is free up to the start of its latest route.
+    free_until: dict[tuple[str, int, int], int] = {}
     found = []
     ended = [(message.delivered_by or message.lost_by or 0, message) for message in messages]
     for end, message in sorted(ended, key=lambda one: -one[0]):
@@ -371,24 +372,20 @@ def routes(messages: Sequence[TraceMessage], nodes: Sequence[str]) -> tuple[Rout
         if not end or end == sent:  # an answer that nobody waits for is never in flight
             continue
         side: Literal[-1, 1] = 1 if place[message.to] >= place[message.sender] else -1
-        taken = busy.setdefault((message.sender, side), [])
-        track = next(
-            track
-            for track in itertools.count()
-            if not any(other == track and first < end and sent < last for other, first, last in taken)
-        )
-        taken.append((track, sent, end))
+        track = 0
+        while free_until.get((message.sender, side, track), end) < end:
+            track += 1
+        free_until[message.sender, side, track] = sent
         found.append(Route(message, sent, end, side, track))
     return tuple(_with_labels(sorted(found, key=lambda route: route.end)))
 
 
 def _with_labels(found: Sequence[Route]) -> Iterator[Route]:
     """Yield the routes with their labels. A long label loses the prefix that it shares with another."""
-    labels = dict.fromkeys(route.message.short_label or route.message.label for route in found)
+    prefixes = _shared_prefixes({route.message.short_label or route.message.label for route in found})
     for route in found:
         words = route.message.short_label or route.message.label
-        others = (common_prefix(words, other) for other in labels if other != words)
-        shared_prefix = max(others, key=len, default="")
+        shared_prefix = prefixes[words]
         words = without_fields(
             words, lambda text: text_width(text, LABEL_SIZE) <= MAX_LABEL_WIDTH, shared_prefix
         )
@@ -398,6 +395,15 @@ def _with_labels(found: Sequence[Route]) -> Iterator[Route]:
         elif route.message.copy_of is not None:
             words += " (again)"
         yield evolve(route, label=words, shared_prefix=shared_prefix)
+
+
+def _shared_prefixes(labels: set[str]) -> dict[str, str]:
+    """Return the longest prefix that each label shares with another. That other is adjacent in sorted order."""
+    prefixes = dict.fromkeys(labels, "")
+    for label, following in itertools.pairwise(sorted(labels)):
+        prefixes[following] = common_prefix(label, following)
+        prefixes[label] = max(prefixes[label], prefixes[following], key=len)
+    return prefixes
 
 
 def _marks(trace: Trace) -> list[Mark]:

@@ -56,3 +56,26 @@ def test_a_map_can_be_a_field_of_a_node(engine):
     report = check(Shop(), all_sold, engine=engine)
     assert report.statistics.states == 9
     assert report.verdicts[0].length == 4
+
+
+def test_reading_all_of_a_large_map_takes_linear_work():
+    comparisons = []
+
+    class Key(int):
+        __hash__ = int.__hash__
+
+        def __eq__(self, other):
+            comparisons.append(other)
+            return int(self) == int(other)
+
+    large = Map({Key(number): number for number in range(200)})
+    assert list(large.values()) == list(range(200))
+    assert all(Key(number) in large for number in range(200))
+    assert str(large).endswith("199: 199}")
+    assert len(comparisons) < 200 * 25
+
+
+def test_a_large_map_answers_like_a_small_one():
+    ones, truths = (Map({frozenset([key]): value for key in range(50)}, default=0) for value in (1, True))
+    assert [repr(one[frozenset([7])]) for one in (ones, truths)] == ["1", "True"]
+    assert (ones[{7}], ones["absent"], ones.get("absent"), [] in ones) == (1, 0, None, False)
