@@ -38,20 +38,6 @@ STATE = "everyway-launcher.json"
 BUILD_INPUTS = ("pyproject.toml", "setup.py", "explorer/*/*.[ch]", "everyway/live/shim.c")
 """Patterns of the files that the installation depends on."""
 MAX_TEST_PROCESSES = 8
-CORE_TESTS = (
-    "tests/test_classics.py",
-    "tests/language",
-    "tests/invariants",
-    "tests/explorer/test_reference.py",
-    "tests/explorer/test_engine.py",
-    "tests/explorer/test_recoverability.py",
-    "tests/counterexamples",
-    "tests/cli/test_summary.py",
-    "tests/inspection",
-    "tests/pytest_plugin",
-    "examples",
-)
-"""What `test` runs unless files are named: each step from a model to its report. CI runs all other tests too."""
 
 
 class SetupError(Exception):
@@ -267,11 +253,11 @@ def execute(command: list[str]) -> int:
     return subprocess.run(command).returncode
 
 
-def core_test_options() -> list[str]:
-    """Return pytest's options for the core tests that are not marked slow."""
+def count_test_processes() -> int:
+    """Return the number of processes on which to run the tests."""
     # `-n auto` would count physical cores, including those that this process may not use.
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
-    return ["-n", str(min(cores, MAX_TEST_PROCESSES)), "-m", "not slow", *CORE_TESTS]
+    return min(cores, MAX_TEST_PROCESSES)
 
 
 def main(arguments: list[str]) -> int:
@@ -288,7 +274,7 @@ def main(arguments: list[str]) -> int:
         if any(os.path.exists(word.partition("::")[0]) for word in rest):
             return execute([pytest, *rest])
         os.chdir(ROOT)
-        return execute([pytest, *core_test_options(), *rest])
+        return execute([pytest, "-n", str(count_test_processes()), *rest])
     everyway = str(program(set_up({"mcp"} if name == "mcp" else set()), "everyway"))
     return execute([everyway, *([*rest, "--help"] if name == "help" else arguments)])
 

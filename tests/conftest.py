@@ -17,6 +17,17 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
     signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
+def pytest_configure(config):
+    """Without a path, run the quick tests in ``testpaths``, or let ``-m`` select among all tests."""
+    if config.args_source is not pytest.Config.ArgsSource.TESTPATHS:
+        return
+    if config.option.markexpr:
+        config.args = ["tests", "examples"]
+        config.args_source = pytest.Config.ArgsSource.ARGS
+    else:
+        config.option.markexpr = "not slow and not campaign"
+
+
 @pytest.hookimpl(tryfirst=True)  # before -m selects by marks
 def pytest_collection_modifyitems(items):
     mark_unsampled_cases(items)

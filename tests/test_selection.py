@@ -1,0 +1,113 @@
+"""Which tests run with plain ``pytest``, in CI and in the campaign, and in which order."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+pytestmark = pytest.mark.slow
+
+ROOT = Path(__file__).resolve().parents[1]
+QUICK_AND_SLOW = """
+import pytest
+
+def test_quick(): ...
+
+@pytest.mark.slow
+def test_slow(): ...
+"""
+SAMPLED = """
+import pytest
+
+@pytest.mark.sampled(2)
+@pytest.mark.parametrize("case", ["quick", *(pytest.param(n, marks=pytest.mark.slow) for n in range(9))])
+def test_it(case): ...
+"""
+UNEVEN = """
+import campaign, pytest
+
+ran = []
+
+@pytest.fixture(autouse=True)
+def time_is_up_after_four_tests(request):
+    ran.append(request.node)
+    if len(ran) == 4:
+        request.config.stash[campaign.DEADLINE] = 0
+
+@pytest.mark.parametrize("case", range(7))
+def test_many(case): ...
+
+@pytest.mark.parametrize("case", range(2))
+def test_two(case): ...
+
+def test_one(): ...
+"""
+
+
+@pytest.fixture
+def run(tmp_path):
+    """Return a function that runs pytest on the given files, with this project's configuration."""
+    for folder in ("tests/testkit", "examples"):
+        (tmp_path / folder).mkdir(parents=True)
+    for name in ("pyproject.toml", "tests/conftest.py", "tests/testkit/random_cases.py"):
+        shutil.copy(ROOT / name, tmp_path / name)
+    environment = os.environ | {"PYTHONPATH": str(ROOT / ".ci"), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+
+    def run_pytest(files, *arguments):
+        for name, code in files.items():
+            (tmp_path / "tests" / name).write_text(code, encoding="utf-8")
+        command = [sys.executable, "-m", "pytest", "-q", "-rp", *arguments]
+        return subprocess.check_output(command, cwd=tmp_path, env=environment, text=True)
+
+    return run_pytest
+
+
+def passed(output):
+    return re.findall(r"^PASSED tests/(\S+)", output, re.M)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "expected"),
+    [
+        ("", ["test_classics.py::test_quick"]),
+        ("-p xdist.plugin -n 1", ["test_classics.py::test_quick"]),
+        ("tests/test_other.py", ["test_other.py::test_quick", "test_other.py::test_slow"]),
+        ("-m slow", ["test_classics.py::test_slow", "test_other.py::test_slow"]),
+        ("-p xdist.plugin -n 1 -m slow", ["test_classics.py::test_slow", "test_other.py::test_slow"]),
+    ],
+)
+def test_only_the_quick_core_tests_run_unless_a_path_or_a_mark_is_given(run, arguments, expected):
+    files = {"test_classics.py": QUICK_AND_SLOW, "test_other.py": QUICK_AND_SLOW}
+    assert passed(run(files, *arguments.split())) == expected
+
+
+def test_every_path_of_the_core_tests_exists(pytestconfig):
+    assert [path for path in pytestconfig.getini("testpaths") if not (ROOT / path).exists()] == []
+
+
+def test_the_sample_and_the_campaign_partition_the_cases(run):
+    sample = passed(run({"test_classics.py": SAMPLED}, "-m", "not campaign"))
+    campaign = passed(run({"test_classics.py": SAMPLED}, "-m", "campaign"))
+    assert "test_classics.py::test_it[quick]" in sample
+    assert (len(sample), len(campaign), len({*sample, *campaign})) == (3, 7, 10)
+
+
+def test_a_campaign_reaches_every_function_before_it_repeats_one(run):
+    first, again, other = (
+        run({"test_classics.py": UNEVEN}, "-p", "campaign", f"--campaign-seed={seed}") for seed in (1, 1, 2)
+    )
+    assert passed(first) == passed(again) != passed(other)
+    for output in (first, other):
+        assert len({test.partition("[")[0] for test in passed(output)[:3]}) == 3
+    assert "campaign with seed 1: ran 4 of 10 cases (40%), 3 of 3 test functions" in first
+
+
+def test_no_worker_starts_a_test_after_the_time_of_the_campaign(run):
+    options = "-p xdist.plugin -n 1 --dist load --maxschedchunk 1 -p campaign --campaign-seconds=0"
+    assert "ran 0 of 10 cases (0%), 0 of 3 test functions" in run(
+        {"test_classics.py": UNEVEN}, *options.split()
+    )
