@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from everyway.support.errors import UsageError
@@ -11,11 +11,14 @@ from everyway.support.output_files import write_file
 from .drawing.canvas import MAX_PIXELS, size_of
 from .drawing.converters import svg_to_pdf, svg_to_png
 from .drawing.digraph import to_graphviz
+from .drawing.mermaid import to_mermaid
 from .drawing.svg import to_svg
 from .drawing.theme import ThemeName
 from .trace import Trace
 
 FORMATS = (".svg", ".png", ".pdf", ".gv", ".dot")
+RUN_FORMATS = (*FORMATS, ".mmd")
+"""The sequence diagram of a run can also be saved for Mermaid."""
 
 
 class UnknownFormat(UsageError, ValueError):
@@ -27,7 +30,8 @@ def save(trace: Trace, path: str | Path, theme: ThemeName = "light") -> Path:
 
     Args:
         trace: the run to draw.
-        path: the file to write. Its suffix selects the format: ``.svg``, ``.png``, ``.pdf``, ``.gv`` or ``.dot``.
+        path: the file to write. Its suffix selects the format: ``.svg``, ``.png``, ``.pdf``, ``.gv`` or ``.dot``
+            for Graphviz, or ``.mmd`` for Mermaid, whose viewer chooses the theme.
         theme: ``"light"``, ``"dark"``, or for SVG ``"auto"`` to follow the reader's browser.
 
     Raises:
@@ -35,8 +39,12 @@ def save(trace: Trace, path: str | Path, theme: ThemeName = "light") -> Path:
         MissingProgram: for PDF where typst is not installed; a ``ValueError``.
         OSError: if the file cannot be written.
     """
+    path = Path(path)
+    if checked_suffix(path, RUN_FORMATS) == ".mmd":
+        write_file(path, to_mermaid(trace))
+        return path
     return save_picture(
-        Path(path), theme, lambda theme: to_svg(trace, theme), lambda theme: to_graphviz(trace, theme).source
+        path, theme, lambda theme: to_svg(trace, theme), lambda theme: to_graphviz(trace, theme).source
     )
 
 
@@ -59,10 +67,15 @@ def save_picture(
     return path
 
 
-def checked_suffix(path: Path) -> str:
+def checked_suffix(path: Path, formats: Sequence[str] = FORMATS) -> str:
     """Return a path's suffix in lower case. Raises ``UnknownFormat`` if it is not supported."""
     suffix = path.suffix.lower()
-    if suffix not in FORMATS:
+    if suffix == ".mmd" and suffix not in formats:
+        raise UnknownFormat(
+            f"cannot draw {path.name}: only the sequence diagram of a run can be saved for Mermaid, as with "
+            f"`everyway check --diagram`. For this picture, use one of {', '.join(formats)}."
+        )
+    if suffix not in formats:
         asked = f"'{path.suffix}'" if path.suffix else "a name without a suffix"
         page = (
             f" For a page, use `everyway check` with --report {path.name}."
@@ -70,6 +83,6 @@ def checked_suffix(path: Path) -> str:
             else ""
         )
         raise UnknownFormat(
-            f"cannot draw {path.name}: {asked} is not a picture format. Use one of {', '.join(FORMATS)}.{page}"
+            f"cannot draw {path.name}: {asked} is not a picture format. Use one of {', '.join(formats)}.{page}"
         )
     return suffix

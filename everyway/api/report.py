@@ -175,8 +175,8 @@ class Report(OldReportAttributes):
         path.
 
         Args:
-            path: the file to write. Its suffix selects the format: ``.svg``, ``.png``, ``.pdf``, ``.gv``, or ``.html``
-                for the interactive run page.
+            path: the file to write. Its suffix selects the format: ``.svg``, ``.png``, ``.pdf``, ``.gv``, ``.mmd``
+                for Mermaid, or ``.html`` for the interactive run page.
             theme: ``"light"``, ``"dark"``, or for SVG ``"auto"`` to follow the reader's browser.
 
         Raises ``UsageError`` if there is nothing to draw, or the format is unknown.

@@ -45,12 +45,13 @@ def validate_picture_paths(options: PictureOptions) -> None:
 
     Raises ``UsageError`` for an unknown format, or if the converter for the format is missing.
     """
-    paths = [path for path in (options.diagram, options.graph) if path is not None]
-    if paths:
-        from everyway.counterexamples.drawing.converters import require_pdf
-        from everyway.counterexamples.render import checked_suffix
+    if options.diagram is None and options.graph is None:
+        return
+    from everyway.counterexamples.drawing.converters import require_pdf
+    from everyway.counterexamples.render import FORMATS, RUN_FORMATS, checked_suffix
 
-        if ".pdf" in [checked_suffix(path) for path in paths]:
+    for path, formats in ((options.diagram, RUN_FORMATS), (options.graph, FORMATS)):
+        if path is not None and checked_suffix(path, formats) == ".pdf":
             require_pdf()
 
 

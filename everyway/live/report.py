@@ -262,7 +262,7 @@ class LiveReport:
         """Write the report to a file, whose suffix selects the format.
 
         ``.json`` is the whole report. The others need a counterexample: ``.schedule`` for ``Live.replay``, ``.html``
-        for the run page, and ``.svg``, ``.png`` or ``.pdf`` for the diagram.
+        for the run page, and ``.svg``, ``.png``, ``.pdf`` or ``.mmd`` (Mermaid) for the diagram.
 
         Raises ``UsageError`` if there is no counterexample, or no such format.
         """

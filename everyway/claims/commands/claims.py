@@ -71,7 +71,7 @@ def claims(
     ] = None,
     diagram: Annotated[
         Path | None,
-        option("Save the first run of one claim as a sequence diagram (.svg, .png, .pdf).", "FILE"),
+        option("Save the first run of one claim as a sequence diagram (.svg, .png, .pdf, .mmd).", "FILE"),
     ] = None,
     on: Annotated[
         str,

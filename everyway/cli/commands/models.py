@@ -64,7 +64,7 @@ def show(
     from everyway.explorer.check import as_system
     from everyway.explorer.mistakes.growth_probe import GrowthWatch
 
-    validate_picture_paths(PictureOptions(diagram))
+    validate_picture_paths(PictureOptions(graph=diagram))  # state machines have the formats of a graph
     subject = subject_of(context, model)
     options = environment_of(context, environment)
     roles = role_diagram(subject, state_field=state_field, max_states=max_states, **options)
