@@ -26,6 +26,8 @@ from .trace import Trace, TraceStep
 
 MAX_REPEATED_CHARS = 32
 """If the two values of a collection are longer together, a change shows only what was added and removed."""
+MAX_TUPLE_STATE_CHARS = 50
+"""If two states that are tuples are longer together, a step shows only the items that it changed."""
 _PHASE_NAME = re.compile(r"(^|_)(state|status|role|phase|stage|mode|pc)$")
 
 
@@ -128,6 +130,11 @@ def describe_changes(action: Any, before: Any, after: Any, first: Collection[str
 
     In a world these are the fields of the node that acted, because writes to shared variables have their own texts.
     """
+    if tuple in (type(before), type(after)) and before != after:
+        old, new = format_pair(before, after)
+        has_same_shape = type(after) is type(before) and len(after) == len(before)
+        if len(old + new) <= MAX_TUPLE_STATE_CHARS or not has_same_shape:
+            return (f"{old} → {new}",)
     found = sorted(_changed_fields(action, before, after), key=lambda one: one[0][1] not in first)
     return tuple(describe_change(name or "state", old, new) for (_, name), old, new in found)
 

@@ -31,15 +31,20 @@ def values_of(state: Any, only: str | None = None) -> dict[Location, Any]:
         }
         return {location: value for node in state for location, value in values_of(node).items()} | cells
     if isinstance(state, Mapping):
-        return {("", str(key)): value for key, value in state.items()}
+        return {("", _item_name(key)): value for key, value in state.items()}
     if attrs.has(type(state)):
         owner = state.id if isinstance(state, Node) else ""
         fields = (one.name for one in attrs.fields(type(state)) if not is_managed_field(one))
         return {(owner, name): getattr(state, name) for name in fields}
     if isinstance(state, tuple):
         names = getattr(state, "_fields", range(len(state)))
-        return {("", str(name)): value for name, value in zip(names, state, strict=True)}
+        return {("", _item_name(name)): value for name, value in zip(names, state, strict=True)}
     return {("", ""): state}
+
+
+def _item_name(key: Any) -> str:
+    """Return the name of an item of a state. A bare index would look like a value."""
+    return str(key) if isinstance(key, str) else f"state[{format_value(key)}]"
 
 
 def with_value(state: Any, location: Location, value: Any) -> Any:
@@ -70,7 +75,7 @@ def parts_of(state: Any) -> Parts:
         nodes = ((node.id, f"{node}{'' if state.is_up(node) else ' (down)'}") for node in state)
         return (*nodes, *variables_of(state))
     if isinstance(state, Mapping):
-        return tuple((str(key), format_value(value)) for key, value in state.items())
+        return tuple((_item_name(key), format_value(value)) for key, value in state.items())
     if attrs.has(type(state)):
         return tuple(
             (field.name, format_value(getattr(state, field.name))) for field in attrs.fields(type(state))
