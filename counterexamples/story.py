@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from typing import Any
 
 from everyway.language.action import Action, Kind
@@ -12,7 +12,7 @@ from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.naming import enumerated, spaced
 
-from .expressions import format_value
+from .expressions import format_value, shorten_value
 from .labels import describe_writes, is_built_in, with_labels
 from .trace import Cause
 
@@ -24,34 +24,51 @@ _NO_VERBS = re.compile(
 )
 
 
-def told(action: Any, system: TransitionSystem | None = None, *, with_writes: bool = True) -> str:
+def told(
+    action: Any,
+    system: TransitionSystem | None = None,
+    *,
+    with_writes: bool = True,
+    picks: Sequence[str] = (),
+) -> str:
     """Return an action as a sentence without its full stop: the node, its trigger, and its reaction.
 
     For example "P1 receives prepare from C and votes yes". The handlers of a ``system`` from the library are named in
     prose, and others by their identifiers. Diagrams pass ``with_writes=False``, because they show writes in a column.
+    ``picks`` are the options that ``now.pick`` returned, which an action does not store.
     """
     if isinstance(action, Act):
-        return action.name + (
-            f"({', '.join(map(format_value, action.arguments))})" if action.arguments else ""
-        )
+        arguments = f"({', '.join(map(format_value, action.arguments))})" if action.arguments else ""
+        return action.name + arguments + (f" {describe_picks(picks)}" if picks else "")
     if not isinstance(action, Action):
         return capitalized(str(action))
     action = with_labels(action)
-    return _sentence(action.describe_event(in_prose=True), action, system, with_writes=with_writes)
+    return _sentence(action.describe_event(in_prose=True), action, system, picks, with_writes=with_writes)
 
 
-def told_without_sender(delivery: Action) -> str:
+def describe_picks(picks: Sequence[str]) -> str:
+    """Describe the results of ``now.pick`` in one step.
+
+    >>> describe_picks(["P1", "commit"])
+    'picks P1, then commit'
+    """
+    return f"picks {', then '.join(map(shorten_value, picks))}"
+
+
+def told_without_sender(delivery: Action, picks: Sequence[str]) -> str:
     """Return a delivery in a user's model as a short sentence, for a diagram whose arrow shows the sender."""
     delivery = with_labels(delivery)
     assert delivery.envelope is not None
     if not delivery.handler:
         return f"{delivery.node} ignores {delivery.envelope.message}"
     return _sentence(
-        f"{delivery.node} receives {delivery.envelope.message}", delivery, None, with_writes=False
+        f"{delivery.node} receives {delivery.envelope.message}", delivery, None, picks, with_writes=False
     )
 
 
-def _sentence(words: str, action: Action, system: TransitionSystem | None, *, with_writes: bool) -> str:
+def _sentence(
+    words: str, action: Action, system: TransitionSystem | None, picks: Sequence[str], *, with_writes: bool
+) -> str:
     """Complete the words for an event with the node's reaction."""
     if action.kind is not Kind.OTHER:
         reaction = _reaction(action, system)
@@ -59,9 +76,11 @@ def _sentence(words: str, action: Action, system: TransitionSystem | None, *, wi
     reason = action.note.removeprefix("timeout: ")
     is_new = reason not in (action.label, "timeout", "") and reason not in words
     details = [reason] if is_new else []
+    if picks:
+        details.append(describe_picks(picks))
     if action.writes and with_writes:
         details.append(", ".join(describe_writes(action)))
-    if action.outcome and action.sent and action.label == spaced(action.handler):
+    if action.outcome and action.sent and action.label == spaced(action.handler) and not picks:
         # The handler's alternative steps share one label, so distinguish them by what they send.
         details.append(f"sends {enumerated(list(dict.fromkeys(one.message for one in action.sent)))}")
     if action.is_repeated:

@@ -183,6 +183,7 @@ def _step(step: TraceStep) -> dict[str, Any]:
         "state": step.chip,
         "source": step.source or None,
         "note": step.note or None,
+        "picks": list(step.picks),
         "message": step.message,
         "sent": list(step.sent),
         "crashed": step.crashed,
