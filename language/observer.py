@@ -16,8 +16,8 @@ from .watchable import Watchable
 class Event:
     """A step as observers see it: the action, and the acting node before and after it.
 
-    If a crash interrupts a step and resets volatile fields, there are two events: the step with the state that it
-    wrote, and then the crash. Only the second has ``action.crashed``.
+    If a crash interrupts a step, there are two events: the step as far as it got, and then a ``Kind.CRASH``. Only the
+    second has ``action.crashed``.
     """
 
     action: Action
@@ -48,8 +48,13 @@ def events_of(
     The messages that left before a crash may reveal the written state, so observers must see it although no world
     contains it.
     """
-    if written is None or not (action.crashed and action.wrote) or written == after:
+    if not action.crashed:
         return (Event(action, before, after),)
+    if not action.wrote:
+        # A wipe takes effect before the handler runs, and leaves nothing for the crash to reset.
+        written = after if action.kind is Kind.WIPE else before
+    elif written is None:
+        written = after
     step = evolve(action, crashed=False, unsent=())
     crash = Action(Kind.CRASH, node=action.node, crashed=True, unsent=action.unsent)
     return Event(step, before, written), Event(crash, written, after)

@@ -35,7 +35,7 @@ from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem, fault_budgets, time_bounds
 from everyway.support.naming import hyphenated
 
-REVISION = 7
+REVISION = 8
 """Stored with every search. ``everyway-checkpoint/6`` and ``everyway-climb/1`` have revision 1."""
 MODELS_THAT_MERGED_COPIES = frozenset(
     f"everyway.models.{name}"
@@ -343,6 +343,20 @@ def _has_corrected_clause(subject: Subject) -> bool:
     return any(differs and _has_clause(subject, name) for name, differs in may_differ.items())
 
 
+def _has_boundary_and_timeouts(subject: Subject) -> bool:
+    system = subject.system
+    return isinstance(system, System) and system.has_handlers(Occasion.TIMEOUT) and _has_boundary(subject)
+
+
+def _may_observe_crashes(subject: Subject) -> bool:
+    """Return whether an observer runs the user's code under crashes. Those of the library have not changed."""
+    system = subject.system
+    if not (isinstance(system, System) and subject.faults.crashes):
+        return False
+    observers = connect(system, subject.properties).initial_observers
+    return bool(ModelCode([*observers, *map(type, observers)]).functions)
+
+
 CORRECTIONS = (
     Correction(2, "messages to a crashed node held back late timeouts", _has_late_timeouts_and_restarts),
     Correction(2, "the model's bound on its states was ignored", _has_boundary),
@@ -393,6 +407,8 @@ CORRECTIONS = (
     Correction(7, "atomic commit overlooked lost votes and decisions", _may_lose_votes_or_decisions),
     Correction(7, "a recording ordered writes by the names of their clients", _records_without_time),
     Correction(7, "a promise of an invariant module has been corrected", _has_corrected_clause, False),
+    Correction(8, "the boundary could keep a timeout from firing", _has_boundary_and_timeouts, False),
+    Correction(8, "observers could miss a crash in the middle of a step", _may_observe_crashes),
 )
 
 

@@ -4,6 +4,7 @@ import pytest
 from attrs import frozen
 
 from everyway import (
+    Kind,
     Message,
     Node,
     Observer,
@@ -101,6 +102,49 @@ def test_the_step_and_the_crash_are_one_event_each():
         if action.crashed
     }
     assert diaries == {(("choice", False, 0, 1), ("crash", True, 1, 0))}
+
+
+@frozen
+class DurableWriter(Node):
+    sends_first: bool
+    value: int = durable(0)
+
+    @choice
+    def write(self):
+        if not self.value:
+            step = self.become(value=1).send("R", Stored())
+            return step.sending_first() if self.sends_first else step
+
+
+class Stored(Message): ...
+
+
+def crashed_nodes(event):
+    return [event.node] if event.kind is Kind.CRASH else []
+
+
+@frozen
+class DurableWrite(Protocol):
+    sends_first: bool
+
+    def nodes(self):
+        return {"A": DurableWriter(self.sends_first), "R": Reader()}
+
+    def observers(self):
+        return {"crashed": EverSeen(crashed_nodes)}
+
+
+@always
+def crashes_are_seen(world):
+    return world.is_up("A") or "A" in world.observer("crashed").values
+
+
+@pytest.mark.parametrize("sends_first", [False, True])
+@pytest.mark.parametrize(
+    "options", [{}, {"engine": "reference"}, {"engine": "diagrams"}, {"reduce": True}], ids=str
+)
+def test_a_crash_that_resets_nothing_is_an_event_too(sends_first, options):
+    assert check(DurableWrite(sends_first), crashes_are_seen, crashes=1, **options).outcome is Outcome.HOLDS
 
 
 class WithLambda(Protocol):

@@ -332,7 +332,7 @@ class Ledger(Observer):
             seen = evolve(seen, writer=event.node)
         if event.kind.value in ("loss", "drop"):
             seen = evolve(seen, vanished=min(seen.vanished + 1, 2))
-        if event.kind.value == "crash" or event.action.crashed:
+        if event.kind.value == "crash":
             seen = evolve(seen, struck=True)
         return seen
 

@@ -128,13 +128,13 @@ class Steps:
         writes_last = self._interpreter.comparisons.truth(step.fields["writes_last"])
         is_cut = self._is_cut_by_a_crash(owner, step, writes_last)
         is_up = True if kind is Kind.RESTART else None  # None: as before
-        written = after
+        written = node if writes_last else after
         if is_cut or kind is Kind.CRASH:
-            after, is_up = self._crashed(owner, me, node if writes_last else after), False
+            after, is_up = self._crashed(owner, me, written), False
 
         action = _action(kind, taken, name, handler_name, crashed=is_cut)
         events = [_event(action, node, after)]
-        if is_cut and not writes_last and self._is_crash_observed_apart(written, after):
+        if is_cut:  # as in ``events_of``
             events = [
                 _event(_action(kind, taken, name, handler_name), node, written),
                 _event(_action(Kind.CRASH, None, name, crashed=True), written, after),
@@ -182,13 +182,6 @@ class Steps:
         """
         is_distinct = step.fields["sends"] != () and (self._is_watched or writes_last)
         return self.can_crash(owner) and is_distinct and self._paths.choose(2) == 1
-
-    def _is_crash_observed_apart(self, written: Record, after: Record) -> bool:
-        """Return whether observers get an interrupted step as two events, as in ``events_of``.
-
-        They do if the crash changes a field. Where it may, each answer gets a path, which only adds behaviour.
-        """
-        return bool(self._observers) and written.fields != after.fields and self._paths.choose(2) == 1
 
     def _crashed(self, owner: str, me: Me, node: Record) -> Record:
         """Return a node with its volatile fields reset. One that nothing ever writes has its initial value anyway."""
