@@ -108,6 +108,15 @@ class Exploration(ReferenceGraph, Visitor):
             self.statistics.cut = self._states.is_expanded.count(False)
             if self._undecided_timer is not None:
                 self.stopped_by = StopReason.LARGE_ROUND
+        system = self.system
+        if (
+            self.is_complete
+            and self.statistics.pruned
+            and isinstance(system, System)
+            and system.has_late_timeouts
+        ):
+            with self.time_limit:
+                self.statistics.waiting_timers = self._waiting_timers(system)
 
     @property
     def _undecided_timer(self) -> Timer | None:

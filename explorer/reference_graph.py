@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain, compress
 from typing import TYPE_CHECKING, Any
 
 from everyway.invariants.machinery.property import Property, PropertyKind
-from everyway.language.action import is_fault, is_repair
+from everyway.language.action import Action, is_fault, is_repair
 from everyway.language.fairness import fairness_classes
+from everyway.language.semantics.due_timeouts import without_due
+from everyway.language.semantics.retry_cycles import HeldTimeout
+from everyway.language.semantics.timeout_steps import TimeoutRule, progress_and_timers
+from everyway.language.system import System
 from everyway.language.transition_system import SearchedSystem, TransitionSystem
+from everyway.language.world import Timer
 
 from .engine import Explored, Recalled
 from .growth import Growth, fastest_growing
@@ -49,6 +56,31 @@ class ReferenceGraph(BoundedSearch):
     def _steps(self, state: Any) -> list[Step]:
         with self.time_limit:
             return self._searched.steps(state)
+
+    def _waiting_timers(self, system: System) -> frozenset[Timer]:
+        """Return the late timers that the boundary keeps waiting in a complete search."""
+        from .liveness.wait_graph import WaitGraph
+
+        worlds = list(dict.fromkeys(map(without_due, self.states)))
+        numbers = {world: number for number, world in enumerate(worlds)}
+        is_within = [not self._searched.is_pruned(world) for world in worlds]
+        labels: dict[Action, int] = {}
+        edges = []
+        running: defaultdict[HeldTimeout, list[int]] = defaultdict(list)
+        firing: defaultdict[HeldTimeout, list[int]] = defaultdict(list)
+        rule = TimeoutRule(system)
+        for number, world in compress(enumerate(worlds), is_within):
+            steps, timers = progress_and_timers(system, rule, world)
+            for action, after in steps:
+                edges.append((number, numbers[without_due(after)], labels.setdefault(action, len(labels))))
+            for timeout, fires in timers.items():
+                running[timeout].append(number)
+                if fires:
+                    firing[timeout].append(number)
+        all_steps = chain.from_iterable(map(self._steps, self.states))
+        within = (action for action, after in all_steps if not self._searched.is_pruned(after))
+        graph = WaitGraph(system, is_within, edges, list(labels), within, self.time_limit)
+        return graph.waiting_late_timers(running, firing)
 
     def _fair_graph(self) -> StateGraph:
         """Return the explored graph, with the fairness class of each step; self-loops are left out."""

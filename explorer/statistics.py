@@ -12,6 +12,7 @@ from attrs import define, field, frozen
 from everyway.invariants.machinery.property import Broken, Property
 from everyway.language.action import Action, Kind
 from everyway.language.semantics.livelocks import MAX_LOOKAHEAD_WORLDS
+from everyway.language.world import Timer
 from everyway.support.naming import counted
 
 from .bottleneck import Bottleneck
@@ -117,6 +118,8 @@ class Statistics:
     """The engines that the portfolio tried, in order."""
     has_violation: bool = field(default=False, eq=False, repr=False)
     """For progress reports: whether the running search has found a violation, which is not yet confirmed."""
+    waiting_timers: frozenset[Timer] = field(default=frozenset(), eq=False, repr=False)
+    """After a complete search: the timers that are kept waiting until a run leaves ``within_boundary``."""
 
     def count(self, action: Any, times: int = 1) -> None:
         """Count a step taken ``times`` times."""

@@ -1,27 +1,58 @@
-"""Leaves a verdict undecided if it may rest on a timer that is held for ever (``semantics/retry_cycles.py``)."""
+"""Leaves a verdict undecided if it may rest on a timer that never fires.
+
+The timer is either held through more retries than the look-ahead explores (``semantics/retry_cycles.py``), or kept
+waiting until a run leaves the boundary (``wait_graph.py``).
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 
+from everyway.explorer.engine import Explored
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.language.finding import Finding
 from everyway.language.semantics.timeout_steps import TIMEOUT_HELD
+from everyway.language.system import System
+from everyway.language.world import Timer
 
 
-def doubt_if_held(
-    verdict: Verdict, rules: Iterable[Finding], *, is_pruned: bool, is_complete: bool
-) -> Verdict:
-    """Return a verdict, or an undecided one that names the timer, given the rules that its system has applied.
+def doubt_if_held(verdict: Verdict, system: System, search: Explored) -> Verdict:
+    """Return a verdict of a search, or an undecided one that names the timer.
 
-    A complete search without a boundary has seen the end of all retries. Otherwise the missing timeout may lead to
-    further states, or out of a trap or a loop of timeouts.
+    The missing timeout may lead to further states, or out of a trap or a loop.
     """
-    reason = min((rule.text for rule in rules if rule.code == TIMEOUT_HELD), default="")
-    if not reason or verdict.outcome is Outcome.UNKNOWN or (is_complete and not is_pruned):
+    if timers := search.statistics.waiting_timers:
+        # A trap lacks no timeout, as no run leaves the boundary from there. An unconfirmed run keeps its own reason.
+        if not verdict.unconfirmed and (verdict.path is None or _loops_through_timeout(verdict)):
+            why = _describe_waiting(min(timers, key=str), system)
+            return Verdict(verdict.property, Outcome.UNKNOWN, why=why, rests_on_boundary=True)
         return verdict
-    if verdict.path is not None and not verdict.trapped:
-        loop = () if verdict.loop is None else verdict.path[verdict.loop + 1 :]
-        if not any(visit.action.is_late for visit in loop):
-            return verdict
-    return Verdict(verdict.property, Outcome.UNKNOWN, why=reason, rests_on_boundary=is_pruned)
+    why = _why_held(system.applied_rules)
+    # A complete search has seen the end of all retries.
+    if not why or search.is_complete or verdict.outcome is Outcome.UNKNOWN:
+        return verdict
+    if verdict.path is None or verdict.trapped or _loops_through_timeout(verdict):
+        is_pruned = search.statistics.pruned > 0
+        return Verdict(verdict.property, Outcome.UNKNOWN, why=why, rests_on_boundary=is_pruned)
+    return verdict
+
+
+def _why_held(rules: Iterable[Finding]) -> str:
+    return min((rule.text for rule in rules if rule.code == TIMEOUT_HELD), default="")
+
+
+def _loops_through_timeout(verdict: Verdict) -> bool:
+    if verdict.path is None or verdict.loop is None:
+        return False
+    return any(visit.action.is_late for visit in verdict.path[verdict.loop + 1 :])
+
+
+def _describe_waiting(timer: Timer, system: System) -> str:
+    if system.has_late_timeouts:
+        advice = "cap the counter in its handler, as in min(n + 1, 3), so that it stays within the boundary"
+    else:
+        advice = "widen the boundary until the timer can expire"
+    return (
+        f"timeout {timer.handler} of {timer.node} does not fire in some runs, because other steps go on until they "
+        f"leave within_boundary; for a verdict, {advice}"
+    )

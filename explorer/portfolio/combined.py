@@ -52,6 +52,7 @@ class CombinedSearch(Explored):
             statistics.action_counts |= other.statistics.action_counts
             statistics.sent |= other.statistics.sent
         if other.is_complete:
+            statistics.waiting_timers |= other.statistics.waiting_timers
             statistics.is_reduced |= other.statistics.is_reduced
             statistics.sample = statistics.sample or other.statistics.sample
 

@@ -21,6 +21,8 @@ from everyway.language.message import NodeId
 from everyway.language.world import Timer, World
 from everyway.support.components import components_of
 
+from .due_timeouts import timer_of
+from .handler_outcome import HandlerOutcome
 from .livelocks import BottomComponent
 
 MAX_RETRY_CYCLE_WORLDS = 1_000
@@ -32,16 +34,20 @@ Steps = Sequence[tuple[Action, World]]
 
 
 class HeldTimeout(NamedTuple):
-    """A held timer, with what would reset it."""
+    """A timer that waits, with what would reset it."""
 
     timer: Timer
     awaited: frozenset[NodeId]
     touched: frozenset[int]
     """The cells that it reads or writes."""
 
-    def is_reset_by(self, world: World, steps: Steps) -> bool:
-        """Return whether in one of some steps its node hears from an awaited node, even if it only replies."""
-        activity = BottomComponent.of([world], [action for action, _ in steps])
+    @classmethod
+    def of(cls, outcome: HandlerOutcome) -> HeldTimeout:
+        """Return the timer of a timeout handler's outcome."""
+        return cls(timer_of(outcome.action), frozenset(outcome.awaited), frozenset(outcome.touched))
+
+    def is_reset_in(self, activity: BottomComponent) -> bool:
+        """Return whether its node hears from an awaited node in some steps, even if it only replies."""
         node = self.timer.node
         return activity.is_heard(node, self.awaited, self.touched) or any(
             envelope.to == node and envelope.sender in self.awaited for envelope in activity.answered
@@ -55,8 +61,6 @@ class Expansion(NamedTuple):
     """The steps that make progress."""
     held: Mapping[HeldTimeout, Steps] | None
     """The held timeouts, each with the steps that it would add; None if all timeouts wait for ordinary steps."""
-    is_pruned: bool = False
-    """Whether the world is outside the boundary. It then has no steps and no held timeouts."""
 
 
 class RetryCycles:
@@ -65,17 +69,11 @@ class RetryCycles:
     Args:
         expand: returns a world's part of the graph. No world has observers or a record of due timeouts.
         on_limit: called with a timer that stays held in more than ``MAX_RETRY_CYCLE_WORLDS`` worlds.
-        on_boundary: called with a timeout that stays held up to a world outside the boundary, and with that world.
     """
 
-    def __init__(
-        self,
-        expand: Callable[[World], Expansion],
-        on_limit: Callable[[Timer], None],
-        on_boundary: Callable[[HeldTimeout, World], None],
-    ) -> None:
+    def __init__(self, expand: Callable[[World], Expansion], on_limit: Callable[[Timer], None]) -> None:
         self._expand = lru_cache(MAX_CACHED_WORLDS)(expand)
-        self._on_limit, self._on_boundary = on_limit, on_boundary
+        self._on_limit = on_limit
         self._known: defaultdict[HeldTimeout, dict[World, bool]] = defaultdict(dict)
         """Whether each timeout starves in each world."""
 
@@ -97,10 +95,10 @@ class RetryCycles:
 
     @cached_property
     def _next_level(self) -> RetryCycles:
-        return RetryCycles(self._expand_with_released, self._on_limit, self._on_boundary)
+        return RetryCycles(self._expand_with_released, self._on_limit)
 
     def _expand_with_released(self, world: World) -> Expansion:
-        steps, held, _ = expansion = self._expand(world)
+        steps, held = expansion = self._expand(world)
         if not held:
             return expansion
         steps, held = list(steps), dict(held)
@@ -138,10 +136,9 @@ class RetryCycles:
                 return {passed: False for passed in path if numbers[passed] < MAX_RETRY_CYCLE_WORLDS}
             numbers[world] = len(numbers)
             path.append(world)
-            steps, held, is_pruned = self._expand(world)
-            if is_pruned:
-                self._on_boundary(timeout, world)
-            if (held is not None and timeout not in held) or timeout.is_reset_by(world, steps):
+            steps, held = self._expand(world)
+            activity = BottomComponent.of([world], [action for action, _ in steps])
+            if (held is not None and timeout not in held) or timeout.is_reset_in(activity):
                 return dict.fromkeys(path, False)
             untried.append([after for _, after in steps])
             edges += [(world, after) for _, after in steps]
