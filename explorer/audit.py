@@ -26,6 +26,7 @@ from everyway.support.naming import counted, hyphenated
 from .engine import Explored
 from .mistakes.awaited_choices import awaited_choices
 from .mistakes.purity import Purity
+from .mistakes.reset_timers import reset_timers
 from .sample import Sample
 from .verdict import Outcome, Verdict
 
@@ -145,6 +146,8 @@ def compare(sample: Sample, verdicts: Sequence[Verdict], search: Explored | None
     findings = tuple(dict.fromkeys(_unheeded_messages(sample, verdicts)))
     if claims:
         findings += tuple(awaited_choices(sample))
+    if search is not None:
+        findings += tuple(reset_timers(sample, _unsuspected_handlers(verdicts, search)))
     refuted = {prop: found for prop in claims if (found := sample.refutation(prop)) is not None}
     difference = ""
     if refuted:
@@ -168,6 +171,14 @@ def compare(sample: Sample, verdicts: Sequence[Verdict], search: Explored | None
     return Audit(
         tuple(revised), (engine_fault(difference, is_symmetry_assumed=is_assumed), *findings), difference
     )
+
+
+def _unsuspected_handlers(verdicts: Iterable[Verdict], search: Explored) -> set[tuple[str | None, str]]:
+    """Return the node and the name of each handler that has run. If a goal is unreached, any may be the reason."""
+    goals = [verdict for verdict in verdicts if verdict.property.kind is PropertyKind.POSSIBLE]
+    if any(goal.outcome is not Outcome.HOLDS for goal in goals):
+        return set()
+    return {(action.node, action.handler) for action in search.statistics.action_counts}
 
 
 def engine_fault(difference: str, *, is_symmetry_assumed: bool = False) -> Finding:

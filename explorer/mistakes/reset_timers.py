@@ -1,0 +1,123 @@
+"""Finds the message that keeps resetting a timer, which may explain an unreached goal or an unused handler."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Container, Iterator
+
+from everyway.explorer.sample import Sample
+from everyway.language.action import Action, Kind, is_fault, is_repair
+from everyway.language.finding import Finding
+from everyway.language.handler import Occasion, handlers_for
+from everyway.language.message import NodeId
+from everyway.language.node import role_of
+from everyway.language.semantics.livelocks import BottomComponent
+from everyway.language.semantics.retry_cycles import HeldTimeout
+from everyway.language.system import System
+from everyway.language.time.clocks import Clocks
+from everyway.language.time.timed_system import TICK, TimedSystem
+from everyway.language.world import World
+from everyway.support.components import components_of
+from everyway.support.naming import hyphenated
+
+from .awaited_choices import TIMEOUT_WAITED
+
+Transition = tuple[World, Action, World]
+
+
+def reset_timers(sample: Sample, ignored: Container[tuple[NodeId | None, str]]) -> Iterator[Finding]:
+    """Yield an assumption for each timeout that a cycle of a sample resets, and that does not fire in that cycle.
+
+    A timeout is left out if its handler is ``ignored`` at some node of the same role.
+    """
+    clocks = sample.system.clocks if isinstance(sample.system, TimedSystem) else None
+    system = sample.system if clocks is None else clocks.system
+    if not isinstance(system, System) or not (clocks or system.has_late_timeouts):
+        return
+    wanted = _timeouts_except(system, ignored)
+    for cycle, fired in _cycles(_transitions(sample)) if wanted else ():
+        for before, action, after in cycle:
+            if clocks is None:
+                timers = _reset_late_timers(system, before, action)
+            else:
+                timers = _reset_clocks(clocks, before, action, after)
+            for node, handler in timers:
+                role = system.roles[node]
+                if (role, handler) in wanted and (node, handler) not in fired:
+                    wanted.remove((role, handler))
+                    text = f"{role}: {_describe_step(system, action)} keeps resetting the timeout {handler}"
+                    yield Finding(TIMEOUT_WAITED, text, is_assumption=True, subject=handler, role=role)
+            if not wanted:
+                return
+
+
+def _timeouts_except(system: System, ignored: Container[tuple[NodeId | None, str]]) -> set[tuple[str, str]]:
+    """Return the role and the name of each timeout handler that is ignored at no node. Nothing resets those of code."""
+    found, excluded = set(), set()
+    for name, node in system.start.items():
+        for handler in handlers_for(type(node), Occasion.TIMEOUT):
+            found.add((role_of(type(node)), handler.name))
+            if (name, handler.name) in ignored or name in system.clocked:
+                excluded.add((role_of(type(node)), handler.name))
+    return found - excluded
+
+
+def _transitions(sample: Sample) -> list[Transition]:
+    """Return the steps of a sample other than faults and repairs, without clock values."""
+    steps = [(before, action, after) for before, own in sample.with_steps() for action, after in own]
+    if isinstance(sample.system, TimedSystem):
+        steps = [(before.world, action, after.world) for before, action, after in steps if action is not TICK]
+    return [
+        (before, action, after)
+        for before, action, after in steps
+        if not (is_fault(action) or is_repair(action))
+    ]
+
+
+def _cycles(
+    transitions: list[Transition],
+) -> Iterator[tuple[list[Transition], set[tuple[NodeId | None, str]]]]:
+    """Yield the steps within each SCC, with the node and the handler of the timeouts that fire in its states."""
+    if not transitions:
+        return
+    numbers: dict[World, int] = {}
+    sources = [numbers.setdefault(before, len(numbers)) for before, _, _ in transitions]
+    targets = [numbers.setdefault(after, len(numbers)) for _, _, after in transitions]
+    component = components_of(len(numbers), sources, targets).tolist()
+    inside: defaultdict[int, list[Transition]] = defaultdict(list)
+    fired: defaultdict[int, set[tuple[NodeId | None, str]]] = defaultdict(set)
+    for source, target, (before, action, after) in zip(sources, targets, transitions, strict=True):
+        if component[source] == component[target]:
+            inside[component[source]].append((before, action, after))
+        if action.kind is Kind.TIMEOUT:
+            fired[component[source]].add((action.node, action.handler))
+    for number, steps in inside.items():
+        yield steps, fired[number]
+
+
+def _reset_late_timers(system: System, before: World, action: Action) -> Iterator[tuple[NodeId, str]]:
+    """Yield the running timers whose node hears from an awaited node in a step."""
+    activity = BottomComponent.of([before], [action])
+    for name in system.roster.names:
+        if name != action.node and not action.writes:
+            continue
+        for outcome in system.outcomes_of(before, name):
+            if outcome.action.kind is Kind.TIMEOUT and HeldTimeout.of(outcome).is_reset_in(activity):
+                yield name, outcome.action.handler
+
+
+def _reset_clocks(
+    clocks: Clocks, before: World, action: Action, after: World
+) -> Iterator[tuple[NodeId, str]]:
+    """Yield the running timers that a step restarts under time bounds."""
+    for timer, is_reset in clocks.timers(before, action, after):
+        if is_reset and timer in clocks.running(before):
+            yield timer
+
+
+def _describe_step(system: System, action: Action) -> str:
+    envelope = action.envelope
+    if envelope is not None and not action.writes:
+        return f"message {hyphenated(type(envelope.message).__name__)} from {system.roles[envelope.sender]}"
+    assert action.node is not None  # the network resets no timer
+    return f"the step {action.handler} of {system.roles[action.node]}"
