@@ -64,36 +64,35 @@ GUIDES = {
 }
 """The page that explains a section. Its entries here have only their summary, arguments and members."""
 
-DESCRIBED_MEMBERS = {
-    "Process": "caller calls",
-    "Envelope": "",
-    "Event": "",
-    "Outcome": "worst",
-    "Verdict": "path broken why loop times trapped has_run",
-    "Simulation": "unfinished steps_taken distinct",
+LISTED_MEMBERS = {
+    "Envelope": "sender to message",
+    "Verdict": "property outcome length is_shortest path broken why loop times trapped has_run unconfirmed",
     "CheckOptions": "faults copies timing limits stop_when_decided",
-    "Run": "errors crashed",
     "Step": "send call answer hang_up named because weighted sending_first",
     "Protocol": "name variant fairness promises configured variants network links timeouts timing merges_copies "
-    "assumes may_be_unused nodes variables observers",
+    "assumes may_be_unused nodes in_flight variables observers interchangeable is_final state_constraint",
     "Network": "",
     "Timeouts": "",
-    "Fairness": "exempt per parsed updated",
+    "Fairness": "deliveries choices timeouts suspicions restarts heals exempt per parsed updated",
     "Timing": "",
-    "Shared": "may_be_unused",
+    "Shared": "may_be_unused variables promises interchangeable",
+    "Map": "get put merged without",
     "World": "cut_links nodes live is_up in_flight observer is_partitioned sides can_reach faults_left",
-    "Action": "node handler envelope about sent unsent writes crashed is_false is_fault is_repair resets_node",
+    "Action": "kind node handler envelope about sent unsent writes crashed is_false is_fault is_repair resets_node",
     "Kind": "DROP OTHER",
-    "Property": "",
-    "Report": "check is_complete stopped stopped_by outcome notices assumptions trace draw explanation",
+    "Property": "name",
+    "Report": "check verdicts statistics is_complete stopped stopped_by outcome notices assumptions trace draw "
+    "draw_graph explanation",
     "RoleDiagram": "save",
     "System": "",
-    "Faults": "heals",
-    "Limits": "",
+    "Faults": "losses duplicates crashes restarts partitions heals suspicions premature cuts wipes",
+    "ModelError": "",
+    "UsageError": "",
+    "UnsupportedError": "",
     "LiveReport": "outcome why schedules steps returned conflicts notices not_explored schedule as_json save",
     "explanation.Conflict": "pattern target description steps",
 }
-"""For these classes, the members that get a description. The others are only named: they mainly serve everyway
+"""For these classes, the members that the page lists, besides the values of an enum. The others mainly serve everyway
 itself, or another entry or page explains them."""
 
 OMITTED_ARGUMENTS = {
@@ -131,8 +130,8 @@ assert report["non-blocking"].length == 2
 ```
 
 **This page defines the public API**, together with the commands, the [JSON schemas](json.md), the library's protocols
-and the names that this manual imports. Every other module and name is internal and may change.
-[Upgrading](../upgrading.md) lists deprecated names.
+and the names that this manual imports. Every other module is internal and may change. The page omits members that
+mainly serve everyway itself. [Upgrading](../upgrading.md) lists deprecated names.
 
 Any function may raise `UsageError` for an invalid argument, and `ModelError` for an invalid model. The page is
 generated from the docstrings; `help(everyway.check)` prints a whole one, with its examples. An argument
@@ -214,12 +213,12 @@ def _items(title: str, body: str, omitted: list[str]) -> list[str]:
 
 
 def _member_lists(class_name: str, members: dict[str, Any]) -> Iterator[str]:
-    described = DESCRIBED_MEMBERS.get(class_name, " ".join(members)).split()
+    listed = LISTED_MEMBERS.get(class_name, " ".join(members)).split()
     items, others = [], []
     for name, member in members.items():
-        if name in described and member.docstring:
+        if name in listed and member.docstring:
             items.append(_wrap(f"- {_spelling(member)}: {_summary(member)}", indent="  "))
-        else:
+        elif name in listed or name.isupper():
             others.append(f"`{name}`")
     if items:
         yield "\n".join(items)
