@@ -7,7 +7,7 @@ from pathlib import Path
 import live_support  # noqa: F401  # skips the module without the servers
 import pytest
 from compat.surface import json_breaks
-from test_live_races_projects import run_pytest
+from testkit.race_runs import run_pytest
 
 from everyway.testing import CounterexampleFound
 
