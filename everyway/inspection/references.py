@@ -119,12 +119,18 @@ def imports_in(code: CodeType, package: str | None) -> Iterator[str]:
                 yield from accumulate(name.split("."), "{}.{}".format)
 
 
-def imports_in_source(source: bytes, package: str | None) -> Iterator[str]:
+def imports_in_source(
+    source: bytes, package: str | None, *, only_in_functions: bool = False
+) -> Iterator[str]:
     """Yield the names of the modules that a file may import, also inside functions; none if it cannot be parsed."""
     try:
         tree = ast.parse(source)
     except (SyntaxError, ValueError):
         return
+    if only_in_functions:
+        tree.body = [
+            node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)
+        ]
     for node in ast.walk(tree):
         if isinstance(node, ast.Import):
             yield from (alias.name for alias in node.names)

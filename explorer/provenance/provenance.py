@@ -20,6 +20,7 @@ import attrs
 import numpy as np
 from attrs import define, field
 
+from everyway.inspection.inputs import Inputs, digest_input, merge_inputs, recording_inputs
 from everyway.inspection.ownership import (
     Owner,
     find_module,
@@ -37,7 +38,6 @@ from everyway.support.printable import printable
 
 from .corrections import REVISION
 from .fingerprint import Constants
-from .inputs import Inputs, digest_input, merge_inputs, recording_inputs
 from .sources import digest, is_support, model_files, own_digest, package_digests
 
 RESTARTED = "restarted"

@@ -9,6 +9,7 @@ LAYOUTS = {
     "inline": ("spec.py", None),
     "sibling": ("spec.py", "rules.py"),
     "folders": ("models/spec.py", "invariants/rules.py"),
+    "namesakes": ("models/spec.py", "invariants/spec.py"),
 }
 """The files of the model and of its promises."""
 NAMINGS = ("file", "dotted", "object")

@@ -1,4 +1,4 @@
-"""A file has one module under all its names, an edit is noticed, and a promise about twin classes is refused."""
+"""A file has one module under all its names, a change is noticed, and namesakes are kept apart or refused."""
 
 import importlib
 import runpy
@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from everyway import UsageError, check
+from everyway import EverywayError, UsageError, check
 from everyway.executors.cluster import sources_of
 from everyway.explorer import Check
 from everyway.explorer.provenance.corrections import corrections_since
@@ -50,7 +50,7 @@ def _project(tmp_path, monkeypatch):
     save("dials.py", MODEL)
     save("dial_rules.py", RULES)
     yield
-    for name in [name for name in sys.modules if "dial_" in name or name.endswith("dials")]:
+    for name in [name for name in sys.modules if "dial_" in name or "dials" in name]:
         del sys.modules[name]
 
 
@@ -133,3 +133,188 @@ def test_a_file_in_utf16_is_refused_with_the_remedy():
     Path("dials.py").write_text(MODEL, encoding="utf-16")
     with pytest.raises(UsageError, match=r"dials.py has null bytes, .* Save it as UTF-8"):
         outcome()
+
+
+def with_limit(expression):
+    imports = "import os, runpy\nfrom pathlib import Path\n"
+    return imports + MODEL.replace("LIMIT = 2", f"LIMIT = int({expression})")
+
+
+@pytest.mark.parametrize(
+    "expression",
+    [
+        "os.getenv('DIAL', 1)",
+        "os.environ.copy().get('DIAL', 1)",
+        "1 + ('DIAL' in os.environ)",
+        "Path('limit.txt').read_text()",
+        "1 + Path('wide.flag').exists()",
+        "1 + os.path.isfile('wide.flag')",
+        "1 + len(list(Path().glob('*.flag')))",
+        "runpy.run_path('limit.py')['N']",
+        "Path('limit.py').read_text()[-1]",
+        "__import__('dial_limit').N",
+    ],
+)
+def test_a_model_runs_again_only_after_its_setting_has_changed(expression, monkeypatch):
+    save("dials.py", with_limit(expression))
+    save("dial_limit.py", "import os\nN = os.getenv('DIAL', 1)")
+    save("limit.txt", "1")
+    save("limit.py", "N = 1")
+    assert outcome() == "holds"
+    assert file_module("dials.py") is file_module("dials.py")
+    monkeypatch.setenv("DIAL", "2")
+    for name, text in {"limit.txt": "2", "limit.py": "N = 2", "wide.flag": ""}.items():
+        save(name, text)
+    assert outcome() == "violated"
+
+
+def test_a_default_that_the_model_sets_is_no_change(monkeypatch):
+    monkeypatch.setenv("DIAL", "")  # so that it is removed afterwards
+    monkeypatch.delenv("DIAL")
+    save("dials.py", with_limit("os.environ.setdefault('DIAL', '1')"))
+    assert file_module("dials.py") is file_module("dials.py")
+
+
+def test_a_model_that_is_built_keeps_its_setting(monkeypatch):
+    save("dials.py", with_limit("os.getenv('DIAL', 2)"))
+    panel = file_module("dials.py").Panel()
+    monkeypatch.setenv("DIAL", "1")
+    assert [outcome(panel), outcome()] == ["violated", "holds"]
+
+
+def test_a_module_that_the_user_has_imported_keeps_its_setting(monkeypatch):
+    save("dial_own.py", with_limit("os.getenv('DIAL', 1)"))
+    module = importlib.import_module("dial_own")
+    monkeypatch.setenv("DIAL", "2")
+    assert file_module("dial_own.py") is module
+
+
+def test_a_patched_variable_of_an_imported_module_is_noticed(monkeypatch):
+    save("dials.py", MODEL.replace("LIMIT = 2", "from dial_limit import LIMIT"))
+    save("dial_limit.py", "LIMIT = 1")
+    assert outcome() == "holds"
+    monkeypatch.setattr("dial_limit.LIMIT", 2)
+    assert outcome() == "violated"
+
+
+def test_the_promises_follow_a_reloaded_model():
+    module = importlib.import_module("dials")
+    assert outcome() == "violated"
+    save("dials.py", REPAIRED + "# edited")
+    importlib.reload(module)
+    assert [outcome(), outcome(module.Panel())] == ["holds", "holds"]
+
+
+def test_the_promises_may_have_the_name_of_their_model():
+    save("dial_models/dials.py", MODEL)
+    save("invariants/dials.py", RULES.replace("from dials", "from dial_models.dials"))
+    assert outcome("dial_models/dials.py", "invariants/dials.py") == "violated"
+
+
+def test_namesakes_may_be_loaded_long_before_their_promises():
+    panels = {}
+    for folder, text in {"a": REPAIRED, "b": MODEL, "c": REPAIRED}.items():
+        save(f"{folder}/dials.py", text)
+        save(f"{folder}/dial_rules.py", RULES)
+        panels[folder] = file_module(f"{folder}/dials.py").Panel()
+    outcomes = [outcome(panel, f"{folder}/dial_rules.py") for folder, panel in panels.items()]
+    assert outcomes == ["holds", "violated", "holds"]
+
+
+def importing(module, preamble=""):
+    return preamble + MODEL.replace("LIMIT = 2", f"from {module} import LIMIT")
+
+
+LATE_IMPORT = MODEL.replace("def turn(self):", "def turn(self):\n        from dial_limit import LIMIT")
+OWN_PATH = "import os, sys\nsys.path.append(os.path.join(os.path.dirname(__file__), 'src'))"
+
+
+def save_version(folder, model, files):
+    save(f"{folder}/dials.py", model)
+    save(f"{folder}/dial_rules.py", RULES)
+    for file in files:
+        save(f"{folder}/{file}", f"LIMIT = {1 if folder == 'old' else 2}")
+    return f"{folder}/dials.py", f"{folder}/dial_rules.py"
+
+
+@pytest.mark.parametrize(
+    ("model", "files"),
+    [
+        (importing("dial_parts.limit"), ["dial_parts/__init__.py", "dial_parts/limit.py"]),
+        (importing("dial_parts.limit"), ["dial_parts/limit.py"]),
+        (importing("dial_limit", OWN_PATH), ["src/dial_limit.py"]),
+        (importing("dial_common"), ["dial_limit.py"]),
+        (LATE_IMPORT, ["dial_limit.py"]),
+    ],
+    ids=["package", "namespace package", "own path", "common module", "import in a handler"],
+)
+def test_a_namesake_that_cannot_be_kept_apart_is_refused(model, files):
+    save("dial_common.py", "from dial_limit import LIMIT")
+    old, new = save_version("old", model, files), save_version("new", model, files)
+    file_module(old[0])
+    for _ in range(2):
+        with pytest.raises(UsageError, match=r"cannot import .*new.* already uses the name 'dial_"):
+            outcome(*new)
+        assert outcome(*old) == "holds"
+
+
+def test_private_namesakes_stay_apart():
+    versions = [
+        save_version(folder, importing("_dial_limit"), ["_dial_limit.py"]) for folder in ("old", "new")
+    ]
+    assert [outcome(*version) for version in versions] == ["holds", "violated"]
+
+
+@pytest.mark.parametrize("order", [("old", "new"), ("new", "old")])
+def test_an_import_in_a_handler_gets_the_file_of_its_own_folder(order):
+    save_version("old", MODEL if order[0] == "old" else importing("dial_limit"), ["dial_limit.py"])
+    save_version("new", LATE_IMPORT, ["dial_limit.py"])
+    panels = {folder: file_module(f"{folder}/dials.py").Panel() for folder in order}
+    assert check(panels["new"], deadlock=False).statistics.states == 3
+
+
+def test_the_current_folder_hides_no_standard_module(monkeypatch):
+    save("project/colorsys.py", "raise SystemExit")
+    save("project/specs/dials.py", "from colorsys import ONE_THIRD")
+    monkeypatch.chdir("project")
+    monkeypatch.delitem(sys.modules, "colorsys", raising=False)
+    assert file_module("specs/dials.py").ONE_THIRD == 1 / 3
+
+
+VALUE = "from attrs import frozen\n@frozen\nclass Mark:\n    value: int\n"
+SHARED = """
+from everyway import Shared, action
+
+class Panel(Shared):
+    def variables(self):
+        return {"mark": Mark(0)}
+
+    @action
+    def turn(self, now):
+        now.mark = Mark(1)
+
+    def promises(self):
+        from dial_rules import unmarked
+        return [unmarked]
+"""
+MARKED = MODEL.replace("volatile(0)", "volatile(0)\n    mark: object = None")
+
+
+@pytest.mark.parametrize(
+    "model",
+    [
+        MARKED.replace("= None", "= volatile(None)").replace("become(", "become(mark=Mark(1), "),
+        MARKED.replace("Dial()", "Dial(mark=Mark(1))"),
+        SHARED,
+    ],
+    ids=["handler", "initial value", "shared"],
+)
+def test_a_twin_of_a_value_class_is_refused(model):
+    save("dials.py", VALUE + model)
+    save("dial_copy.py", VALUE + model)
+    mark = "world.mark" if model is SHARED else "world['D'].mark"
+    imports = "from everyway import always\nfrom dials import Mark\n"
+    save("dial_rules.py", f"{imports}unmarked = always(lambda world: {mark} != Mark(1), name='unmarked')")
+    assert outcome() == "violated"
+    with pytest.raises(EverywayError, match="uses another class Mark"):
+        outcome("dial_copy.py")
