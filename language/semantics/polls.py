@@ -100,6 +100,8 @@ class Polls:
         for source, repeated in self._sources():
             for route in _reachable(next_routes, map(self._route, repeated)):
                 polls[route].sources.add(source)
+        if not polls:
+            return polls
 
         copies = self._copies_without_retries()
         for received, sent in self._relayed.items():

@@ -4,6 +4,7 @@ import pytest
 from attrs import frozen
 
 from everyway import Map, Node, Protocol, check, choice, possible
+from everyway.language.purity.determinism import rebuild, set_order_was_used
 
 
 def test_equal_maps_are_equal_however_they_came_about():
@@ -79,3 +80,17 @@ def test_a_large_map_answers_like_a_small_one():
     ones, truths = (Map({frozenset([key]): value for key in range(50)}, default=0) for value in (1, True))
     assert [repr(one[frozenset([7])]) for one in (ones, truths)] == ["1", "True"]
     assert (ones[{7}], ones["absent"], ones.get("absent"), [] in ones) == (1, 0, None, False)
+
+
+@pytest.mark.parametrize(
+    ("keys", "read", "depends_on_order"),
+    [
+        ("ab", lambda one: (one["a"], "b" in one, one.put("c", 3), one.without("a")), False),
+        ("ab", lambda one: next(iter(one.entries)), True),
+        ("aa", lambda one: one["a"], True),
+    ],
+)
+def test_the_purity_test_tries_other_orders_only_where_they_can_matter(keys, read, depends_on_order):
+    set_order_was_used()
+    read(rebuild(Map(frozenset(zip(keys, (1, 2), strict=True)))))
+    assert set_order_was_used() is depends_on_order

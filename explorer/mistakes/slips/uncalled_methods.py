@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import inspect
 from collections.abc import Iterator, Mapping
+from functools import lru_cache
 from pathlib import Path
 from types import FunctionType
 from typing import Any
@@ -51,16 +52,22 @@ def _tested_values(owner: Any, method: FunctionType) -> Iterator[tuple[ast.expr,
     messages: list[type | None] = [
         kind for handler in handlers if handler.name == method.__name__ for kind in handler.trigger.messages
     ]
-    nodes = own_nodes(definition)
-    assigned = {node.id for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)}
+    tests, assigned = _tests_and_assigned_names(definition)
     for message in messages or [None]:
         arguments = {
             name: value for name, value in zip(names, [owner, message], strict=False) if name not in assigned
         }
-        for node in nodes:
-            for test in tested_by(node):
-                if isinstance(test, ast.Attribute):
-                    yield test, _function_at(test, arguments)
+        for test in tests:
+            yield test, _function_at(test, arguments)
+
+
+@lru_cache(maxsize=256)
+def _tests_and_assigned_names(definition: ast.FunctionDef) -> tuple[list[ast.Attribute], set[str]]:
+    """Return the attributes whose truth a method tests, and the names that it assigns. Many nodes share a method."""
+    nodes = own_nodes(definition)
+    tests = [test for node in nodes for test in tested_by(node) if isinstance(test, ast.Attribute)]
+    assigned = {node.id for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)}
+    return tests, assigned
 
 
 def _function_at(attribute: ast.Attribute, arguments: Mapping[str, Any]) -> FunctionType | None:
