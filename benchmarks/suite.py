@@ -1,10 +1,10 @@
-"""Compares the CPU time and peak memory of whole commands with those of another checkout.
+"""Compares the CPU time, wall time and peak memory of whole commands with those of another checkout.
 
     python benchmarks/suite.py CHECKOUT [ROW ...]
 
 The other checkout needs its own ``.venv``, which ``python3 launch.py install`` creates. The two sides of a row run in
 alternation. A ratio below 1 is in favour of this checkout. The ``reduce`` rows instead compare ``--reduce`` with no
-option, and ``spin`` prints the table of ``run.py`` for Paxos.
+option, and ``dfs`` compares depth-first with breadth-first search. ``spin`` prints the table of ``run.py`` for Paxos.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ import shlex
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Sequence
 from pathlib import Path
 from statistics import median
@@ -27,6 +28,12 @@ CHECK = "-m everyway check"
 COMMANDS = {
     "plain-2pc": f"{CHECK} 2pc --on 1",
     "plain-3pc": f"{CHECK} 3pc --on 1",
+    "two-cores-3pc": f"{CHECK} 3pc --on 2",
+    "two-cores-outbox": f"{CHECK} outbox --on 2",
+    "two-cores-raft": f"{CHECK} raft --on 2",
+    "two-cores-cap": f"{CHECK} cap --on 2",
+    "curator": f"{CHECK} {FOLDER}/designs/curator.py --fixed --crashes 1",
+    "etcd": f"{CHECK} {FOLDER}/designs/etcd.py --fixed --crashes 1",
     "start-up": f"{CHECK} 2pc --crashes 1",
     "raft": f"{CHECK} raft --crashes 1 --restarts 1",
     "assertions": f"{FOLDER}/assertions.py",
@@ -41,18 +48,20 @@ REDUCIBLE = {
     "reduce-workers": f"{CHECK} leader-workers --tasks 3 --workers 3 --crashes 1:worker",
     "reduce-raft": f"{CHECK} raft --terms 3 --crashes 0",
 }
-ROWS = (*COMMANDS, *REDUCIBLE, "spin", "library")
+CYCLIC = f"{CHECK} {FOLDER}/designs/padlock.py"
+ROWS = (*COMMANDS, *REDUCIBLE, "dfs", "spin", "library")
 VERDICT_EXIT_CODES = (0, 1, 3)
 MAXRSS_PER_MEBIBYTE = 1 << 20 if sys.platform == "darwin" else 1 << 10
 HEADER = """\
-| this side / other side | CPU seconds | ratio | peak MiB | ratio | states | undecided |
-|---|--:|--:|--:|--:|--:|--:|"""
+| this side / other side | CPU seconds | ratio | wall seconds | ratio | peak MiB | ratio | states | undecided |
+|---|--:|--:|--:|--:|--:|--:|--:|--:|"""
 
 
 class Run(NamedTuple):
     """The measurements of a process and its children."""
 
     cpu_seconds: float
+    wall_seconds: float
     peak_mebibytes: float
     output: str
 
@@ -73,20 +82,22 @@ def run(python: Path, arguments: str) -> Run:
     command = [str(python), *shlex.split(arguments)]
     environment = os.environ | {"COLUMNS": "200", "PYTHONDONTWRITEBYTECODE": ""}
     with tempfile.TemporaryDirectory() as folder, tempfile.TemporaryFile("w+", encoding="utf-8") as log:
+        began = time.monotonic()
         process = subprocess.Popen(command, stdout=log, stderr=log, env=environment, cwd=folder)
         _, status, usage = os.wait4(process.pid, 0)
+        wall_seconds = time.monotonic() - began
         process.returncode = os.waitstatus_to_exitcode(status)
         log.seek(0)
         output = log.read()
     if process.returncode not in (VERDICT_EXIT_CODES if arguments.startswith(CHECK) else (0,)):
         sys.exit(f"{shlex.join(command)} ended with {process.returncode}:\n{output}")
-    return Run(usage.ru_utime + usage.ru_stime, usage.ru_maxrss / MAXRSS_PER_MEBIBYTE, output)
+    return Run(usage.ru_utime + usage.ru_stime, wall_seconds, usage.ru_maxrss / MAXRSS_PER_MEBIBYTE, output)
 
 
 def print_row(name: str, rounds: Sequence[tuple[Run, Run]]) -> None:
     """Print the medians of both sides, and the median of their ratios."""
     cells = [name]
-    for quantity, digits in (("cpu_seconds", 2), ("peak_mebibytes", 0)):
+    for quantity, digits in (("cpu_seconds", 2), ("wall_seconds", 2), ("peak_mebibytes", 0)):
         pairs = [(getattr(ours, quantity), getattr(other, quantity)) for ours, other in rounds]
         cells.append(" / ".join(f"{median(side):.{digits}f}" for side in zip(*pairs, strict=True)))
         cells.append(f"{median(ours / other for ours, other in pairs):.2f}")
@@ -110,8 +121,8 @@ def compare_library(ours: Path, other: Path) -> None:
 
 def total(runs: Sequence[Run]) -> Run:
     """Return the measurements of several runs in sequence."""
-    seconds, peaks, outputs = zip(*runs, strict=True)
-    return Run(sum(seconds), max(peaks), "\n".join(outputs))
+    cpu_seconds, wall_seconds, peaks, outputs = zip(*runs, strict=True)
+    return Run(sum(cpu_seconds), sum(wall_seconds), max(peaks), "\n".join(outputs))
 
 
 def main() -> None:
@@ -141,6 +152,9 @@ def main() -> None:
             print_row(row, [(run(ours, command), run(other, command)) for _ in rounds])
         elif command := REDUCIBLE.get(row):
             print_row(row, [(run(ours, f"{command} --reduce"), run(ours, command)) for _ in rounds])
+        elif row == "dfs":
+            depth_first, breadth_first = (f"{CYCLIC} --search {order}" for order in ("dfs", "bfs"))
+            print_row(row, [(run(ours, depth_first), run(ours, breadth_first)) for _ in rounds])
         elif row == "library":
             compare_library(ours, other)
     if "spin" in options.rows:
