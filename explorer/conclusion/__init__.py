@@ -1,6 +1,7 @@
 """Turns searches into verdicts. Every command and assertion ends in ``conclude``.
 
-- ``rules.py``: ``conclude``, and the rules for a promise that was seen broken and for a strict check.
+- ``rules.py``: ``conclude``, and the rule for a strict check.
+- ``doubts.py``: the violations that are not confirmed, and which passes outweigh them.
 - ``single_check.py``: the way there for one check or simulation, with the further searches of ``more_copies.py``.
 - ``admission.py``: the way there for the verdict of a solver.
 

@@ -18,7 +18,7 @@ def why_undecided(climb: Climb, config: Configuration) -> str:
         return "not tried, see the notice"
     if config in climb.refusals:
         return str(climb.refusals[config]).removeprefix("partitions: ")
-    for reason in filter(None, climb.needs_copies.get(config, {}).values()):
+    for reason in climb.doubts.reasons(config).values():
         return reason
     if climb.ended_by is Ending.BUG:
         return "the search ended soon after the bug"

@@ -8,208 +8,36 @@ enabled, serves all budgets: each check just starts from a state with another bu
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Mapping
-from fractions import Fraction
 from typing import Any
 
-from attrs import asdict, evolve, field, fields_dict, frozen
+from attrs import asdict, evolve
 
 from everyway.automatic.frontier.space.inference import parts_read
 from everyway.automatic.frontier.space.novelty_schedule import Attempt
-from everyway.automatic.novelty.search import NoveltySearch, Sample
-from everyway.automatic.novelty.strategy import Strategy
+from everyway.automatic.novelty.search import NoveltySearch
 from everyway.explorer.check import Check
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.memory import reduced_gc
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.copies import needs_copies
 from everyway.explorer.decide import AuditLevel, Decision, decide
-from everyway.explorer.engine import Allowance, Explored
-from everyway.explorer.growth import Growth
+from everyway.explorer.engine import Allowance
 from everyway.explorer.sample import MAX_FIRST_STATES, MAX_WALK_STATES
 from everyway.explorer.tables.properties import PropertyTables
 from everyway.explorer.time_limit import ProgressCallback
-from everyway.explorer.verdict import Outcome, Path, Verdict, Visit
+from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import Faults, System
 from everyway.language.faults import FAULTS, NO_FAULTS
-from everyway.language.finding import COPY_WITHHELD
 from everyway.language.semantics.configuration import MAX_PARTITIONED_NODES
 from everyway.language.transition_system import TransitionSystem
 
-from .coverage import Coverage, measure_coverage, with_budgets
+from .coverage import with_budgets
+from .result import AttemptResult, CheckResult
 from .shared_tables import SharedTableEngine, SharedTableSearch, initial_states
 from .work import Effort
 
 UNLIMITED_WIDTH = 1 << 40
 """A beam width that no level reaches."""
-
-
-@frozen
-class Violation:
-    """A run that breaks a promise."""
-
-    path: Path | None
-    """None for a ``possible`` promise that is never satisfied."""
-    loop: int | None = None
-    """For a liveness property: the position in the path at which the loop starts."""
-    is_shortest: bool = True
-    is_shrunk: bool = False
-    times: tuple[Fraction, ...] | None = None
-    """Under time bounds: the time of each state of the path, in seconds."""
-
-    @property
-    def length(self) -> int:
-        """The number of steps."""
-        return 0 if self.path is None else len(self.path) - 1
-
-
-def _count_faults(path: Path) -> dict[str, int]:
-    actions = [visit.action for visit in path[1:]]
-    counts = {name: sum(map(kind.is_spent_by, actions)) for name, kind in FAULTS.items()}
-    return {name: count for name, count in counts.items() if count}
-
-
-def _load_coverage(stored: Coverage | Mapping[str, Any] | None) -> Coverage | None:
-    return Coverage(**stored) if isinstance(stored, Mapping) else stored
-
-
-def _load_growth(stored: Growth | Mapping[str, Any] | None) -> Growth | None:
-    return Growth(**stored) if isinstance(stored, Mapping) else stored
-
-
-def _load_sets(stored: Mapping[str, Iterable[str]]) -> dict[str, frozenset[str]]:
-    return {name: frozenset(kinds) for name, kinds in stored.items()}
-
-
-def _load_effort(stored: Effort | Mapping[str, Any]) -> Effort:
-    if isinstance(stored, Effort):
-        return stored
-    # Older journals have a count for each engine. A stored result costs nothing, so these are not needed.
-    return Effort(**{name: count for name, count in stored.items() if name in fields_dict(Effort)})
-
-
-def _names(names: Iterable[str]) -> frozenset[str]:
-    return frozenset(names)
-
-
-@frozen
-class CheckResult:
-    """The result of one check."""
-
-    states: int
-    is_complete: bool
-    """Whether every state was visited."""
-    is_cut: bool
-    """Whether the beam width or a limit left states unexplored; false if the search ended as all was decided."""
-    stopped_by: str
-    """What stopped the search, as in ``Report.stopped_by``."""
-    broken: dict[str, Violation]
-    """The promises that are broken, by name."""
-    held: frozenset[str]
-    """The names of the promises that hold in all states."""
-    coverage: Coverage | None = field(default=None, converter=_load_coverage, eq=False)
-    """The coverage of the check; None if it comes from a journal that does not record it."""
-    inputs: Mapping[str, str] = field(factory=dict, eq=False)
-    """Digests of the files and environment variables that the model read."""
-    stuck_call: str = field(default="", eq=False)
-    """Says which function of the model did not return before the time limit; empty if all did."""
-    effort: Effort = field(factory=Effort, converter=_load_effort, eq=False)
-    """The counts from which its work is computed; all 0 if it comes from a journal that does not record them."""
-    cpu_seconds: float = field(default=0.0, eq=False)
-    is_reduced: bool = field(default=False, eq=False)
-    """Whether the search was a ``DeadMessageSearch``, which counts fewer states."""
-    difference: str = ""
-    """How the search differs from the reference semantics, if the audit found that it does."""
-    max_work: float = field(default=0.0, eq=False)
-    """The work limit, if the search has hit it."""
-    waiting: int = field(default=0, eq=False)
-    """How many states were found but not expanded by then."""
-    growth: Growth | None = field(default=None, converter=_load_growth, eq=False, kw_only=True)
-    """The part of the state that grew steadily until the search gave up."""
-    lacks_dead_messages: bool = field(default=False, eq=False)
-    """Whether a complete search that removes dead messages has found none."""
-    lacks_symmetry: bool = field(default=False, eq=False)
-    """Whether the declared symmetry has turned out not to hold."""
-    parts_read: Mapping[str, frozenset[str]] = field(factory=dict, converter=_load_sets, eq=False)
-    """For each promise, the parts of a world that it has read, such as "node" and "left"."""
-    is_from_reduced_search: bool = False
-    """Whether a reduced search ran it. Its states are then no measure of size, and it knows of no spent budget."""
-    irreducible: frozenset[str] = field(default=frozenset(), converter=_names)
-    """The names of the promises that the reduced search cannot decide, however long it runs."""
-    witness_faults: Mapping[str, Mapping[str, int]] = field(factory=dict, eq=False)
-    """For each ``possible`` promise that was reached, how many faults of each kind the run to it has."""
-    needs_copies: Mapping[str, str] = field(factory=dict, eq=False)
-    """The promises that are undecided because their violation may need a withheld copy, each with that reason."""
-    unconfirmed: Mapping[str, Violation] = field(factory=dict, eq=False, kw_only=True)
-    """Those violations."""
-
-    @property
-    def has_withheld_copy(self) -> bool:
-        """Whether the search has reached the bound on the copies of a message."""
-        return self.coverage is not None and any(
-            rule.code == COPY_WITHHELD.code for rule in self.coverage.findings
-        )
-
-    boundary_notes: Mapping[str, str] = field(factory=dict, eq=False)
-    """For each promise whose verdict rests on runs that leave the boundary, its ``Verdict.why``."""
-
-    @classmethod
-    def of(cls, check: Check, decision: Decision[Explored], actions: Iterable[Any] = ()) -> CheckResult:
-        """Return what every engine knows about a check. ``actions`` are the distinct ones that it has taken.
-
-        No promise counts as held unless the audit has finished without a difference.
-        """
-        search, audited = decision.search, decision.audit
-        stopped_by = search.stopped_by
-        if not audited.is_finished:
-            stopped_by = stopped_by or search.time_limit.reason or StopReason.MAX_MEMORY
-        is_trusted = audited.is_finished and not audited.difference
-        held = [verdict.property.name for verdict in decision.verdicts if verdict.outcome is Outcome.HOLDS]
-        findings = audited.findings if audited.is_finished else ()
-        return cls(
-            states=search.statistics.states,
-            is_complete=search.is_complete and is_trusted,
-            is_cut=bool(search.statistics.cut) or stopped_by.startswith("max_"),
-            stopped_by=stopped_by,
-            broken=violations_in(decision.verdicts),
-            held=frozenset(held if is_trusted else ()),
-            coverage=measure_coverage(check.system, check.properties, search.statistics, actions, findings),
-            stuck_call=search.time_limit.stuck_call,
-            difference=audited.difference,
-            irreducible=frozenset(prop.name for prop in check.properties if search.obstacle_to(prop)),
-            boundary_notes={
-                verdict.property.name: verdict.why
-                for verdict in decision.verdicts
-                if verdict.rests_on_boundary
-            },
-            needs_copies={
-                verdict.property.name: verdict.why for verdict in decision.verdicts if needs_copies(verdict)
-            },
-            unconfirmed=violations_in(
-                verdict.unconfirmed.verdict for verdict in decision.verdicts if verdict.unconfirmed
-            ),
-            witness_faults={
-                verdict.property.name: _count_faults(verdict.path)
-                for verdict in decision.verdicts
-                if verdict.outcome is Outcome.HOLDS and verdict.path and isinstance(check.system, System)
-            },
-        )
-
-    @classmethod
-    def aborted(cls, stopped_by: str) -> CheckResult:
-        """Return the result of a check that a limit ended before it had any results."""
-        return cls(0, False, True, stopped_by, {}, frozenset())
-
-
-@frozen
-class AttemptResult(CheckResult):
-    """The result of a novelty search that has found a violation or run out of states. No journal stores it."""
-
-    sample: Sample | None = None
-    """The violation that it found, which has not been replayed yet."""
-    exhausted: Strategy | None = None
-    """If it ran out of states, the restrictions that had an effect."""
 
 
 class CachedChecker:
@@ -299,7 +127,7 @@ class CachedChecker:
         actions = [search.model.actions[move] for move in search.tally.moves.nonzero()[0].tolist()]
         result = CheckResult.of(check, decision, actions)
         needed = {prop.name for prop in check.properties if prop.kind is not PropertyKind.POSSIBLE}
-        answered = {*result.held, *result.broken, *result.boundary_notes, *result.needs_copies}
+        answered = {verdict.property.name for verdict in result.verdicts}
         if result.is_complete and not needed <= answered:
             reason = search.time_limit.reason or StopReason.MAX_MEMORY
             result = evolve(
@@ -361,15 +189,6 @@ class CachedChecker:
             getattr(faults, kind) and not getattr(system.faults, kind) for kind in _optional_faults(system)
         ):
             self._system, self._worker = _with_every_fault(system, faults), None
-
-
-def violations_in(verdicts: Iterable[Verdict]) -> dict[str, Violation]:
-    """Return the violations among some verdicts, by the name of the promise."""
-    return {
-        one.property.name: Violation(one.path, one.loop, one.is_shortest, times=one.times)
-        for one in verdicts
-        if one.outcome is Outcome.VIOLATED
-    }
 
 
 def _with_every_fault(system: System, requested: Faults = NO_FAULTS) -> System:

@@ -17,7 +17,7 @@ from everyway.explorer.sample import MAX_FIRST_STATES
 from everyway.invariants.machinery.property import Property
 from everyway.language.reads import Read
 
-from .cached_checker import CheckResult
+from .result import CheckResult
 from .work import Effort
 
 
@@ -50,15 +50,7 @@ def check_by_method(
     if is_symbolic and result.stopped_by:
         # Its counts are estimates, and an explicit search may still fit into the memory.
         reason = search.time_limit.reason or StopReason.MAX_STATES
-        result = evolve(
-            result,
-            states=0,
-            is_complete=False,
-            is_cut=True,
-            stopped_by=reason,
-            held=frozenset(),
-            coverage=None,
-        )
+        result = evolve(result.without_passes(), states=0, is_cut=True, stopped_by=reason, coverage=None)
     if not search.is_complete:
         result = evolve(result, growth=search.steady_growth())
     purity_cases = (

@@ -27,9 +27,10 @@ from everyway.inspection.places import forbid_exit
 from everyway.language import EverywayError, Faults
 from everyway.support.errors import UndeclaredFieldError
 
-from .cached_checker import CachedChecker, CheckResult
+from .cached_checker import CachedChecker
 from .engine_checks import check_by_method
 from .handler_errors import with_handler_promise
+from .result import CheckResult
 
 MAX_CACHED_CHECKERS = 12
 """How many combinations of parameters keep their transition tables in each process."""

@@ -7,9 +7,9 @@ from typing import NamedTuple
 
 from attrs import evolve
 
-from everyway.automatic.frontier.checks.cached_checker import CheckResult, Violation
 from everyway.automatic.frontier.checks.coverage import MESSAGE_FAULTS, Coverage, TotalCoverage
 from everyway.automatic.frontier.checks.handler_errors import NO_HANDLER_FAILS
+from everyway.automatic.frontier.checks.result import CheckResult
 from everyway.automatic.frontier.checks.tasks import CheckTemplate, TaskFailure
 from everyway.automatic.frontier.space.axes import ANY, Axis, axes_of, with_copies_axis
 from everyway.automatic.frontier.space.configurations import (
@@ -21,11 +21,11 @@ from everyway.automatic.frontier.space.configurations import (
 )
 from everyway.automatic.frontier.space.inference import REPAIRABLE, names_used, restarts_repair
 from everyway.explorer.check import Check
-from everyway.explorer.conclusion.rules import removes_doubt
+from everyway.explorer.conclusion.doubts import Doubts
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.implicit import is_implicit
-from everyway.explorer.mistakes.vacuity import SEARCH_PRUNED
 from everyway.explorer.timed.search import DECIDED as DECIDED_BY_ZONES
+from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import EverywayError, Faults, Model, System
 from everyway.language.arguments import with_parameters
@@ -38,16 +38,8 @@ class LoweredViolation(NamedTuple):
     """A violation under the fault budgets that its run needs, which may be below those at which the search starts."""
 
     config: Configuration
-    violation: Violation
-    original: Violation
-
-
-class Doubt(NamedTuple):
-    """A violation that may exist only because a copy of a message was withheld."""
-
-    why: str
-    violation: Violation | None
-    """None if it comes from a journal."""
+    violation: Verdict
+    original: Verdict
 
 
 class Evidence:
@@ -91,12 +83,14 @@ class Evidence:
         """The errors that the model raised with a lowered parameter or unlimited faults."""
         self.refusals: dict[Configuration, EverywayError] = {}
         """Why no system could be built for a configuration, such as too many nodes for partitions."""
-        self.violations: dict[str, dict[Configuration, Violation]] = {}
+        self.violations: dict[str, dict[Configuration, Verdict]] = {}
         """For each promise, the configurations in which it is violated."""
         self.lowered: dict[tuple[str, Configuration], LoweredViolation] = {}
         """For a promise and a configuration in which it is violated: the run without the faults it does not need."""
         self.boundary_notes: dict[str, dict[Configuration, str]] = {}
         """For each promise, the checks in which its verdict rests on the boundary, with ``Verdict.why``."""
+        self.shrunk: list[Verdict] = []
+        """The violations that need not be shrunk again."""
         self.remarks: dict[tuple[str, Configuration], str] = {}
         """For a promise and a configuration with a shrunk violation: the sizes below the defaults that allow it too."""
         self.held: dict[str, set[Configuration]] = {}
@@ -112,11 +106,8 @@ class Evidence:
         """The configurations of which only a sample was searched."""
         self.withheld: set[Configuration] = set()
         """The ``parameters_of`` each configuration in which a search has reached the bound on copies."""
-        self.needs_copies: dict[Configuration, dict[str, str]] = {}
-        """For a configuration with the default bound on copies: the promises that a bound left undecided, and why."""
-        self._doubts: dict[str, dict[Configuration, Doubt]] = {}
-        self._pruned: set[Configuration] = set()
-        """The configurations in which some run leaves the boundary."""
+        self.doubts = Doubts(self._covers)
+        """The unconfirmed results. A setting is a configuration with the default copies, and a bound is a level."""
         self.difference = ""
         """How a check differed from the reference semantics, if an audit found that. Nothing holds after that."""
         self.unreached: dict[str, set[Configuration]] = {}
@@ -154,21 +145,10 @@ class Evidence:
             self._add_occurrences(config, result.coverage)
         if result.has_withheld_copy:
             self.withheld.add(parameters)
-        if result.coverage and any(finding.code == SEARCH_PRUNED for finding in result.coverage.findings):
-            self._pruned.add(config)
-        if not {*result.broken, *result.held, *result.needs_copies} <= self.properties.keys():
+        if any(verdict.property.name not in self.properties for verdict in result.verdicts):
             self._add_properties(self.check_at(config).properties)
-        for name, why in result.needs_copies.items():
-            self.add_doubt(name, config, Doubt(why, result.unconfirmed.get(name)))
         self._add_reads(result.parts_read)
-        added = [self.add_violation(name, config, violation) for name, violation in result.broken.items()]
-        for name in result.held:
-            if self.properties[name].kind is PropertyKind.POSSIBLE:
-                added.append(self._may_need_less(name, config))
-                self.violations[name].clear()
-            self.held[name].add(config)
-        for name, note in result.boundary_notes.items():
-            self.boundary_notes.setdefault(name, {})[config] = note
+        added = [self._add_verdict(config, verdict, result) for verdict in result.verdicts]
         for name, counts in result.witness_faults.items():
             self._witness_faults[name, config] = counts
         if not result.is_from_reduced_search:
@@ -177,6 +157,26 @@ class Evidence:
             self.reduced.add(config)
         self.add_difference(result.difference)
         return any(added)
+
+    def _add_verdict(self, config: Configuration, verdict: Verdict, result: CheckResult) -> bool:
+        name = verdict.property.name
+        verdict = evolve(verdict, property=self.properties[name])
+        is_news = False
+        if verdict.outcome is Outcome.VIOLATED:
+            is_news = self.add_violation(name, config, verdict)
+        elif verdict.outcome is Outcome.HOLDS:
+            if verdict.property.kind is PropertyKind.POSSIBLE:
+                is_news = self._may_need_less(name, config)
+                self.violations[name].clear()
+            self.held[name].add(config)
+            setting, level = self.space.split_copies(config)
+            # A result has passes only if its audit has succeeded.
+            self.doubts.add_pass(verdict, setting, level, is_pruned=result.is_pruned, is_audited=True)
+        else:
+            self.doubts.add(verdict, *self.space.split_copies(config))
+        if verdict.rests_on_boundary:
+            self.boundary_notes.setdefault(name, {})[config] = verdict.why
+        return is_news
 
     def _add_size(self, config: Configuration, result: CheckResult) -> None:
         self.sizes[config] = max(self.sizes.get(config, 1), result.states * (2 if result.is_cut else 1))
@@ -218,13 +218,14 @@ class Evidence:
         if self.difference:
             self.complete.clear()
             self.reduced.clear()
+            self.doubts.withdraw_passes()
             for name, prop in self.properties.items():
                 if prop.kind is PropertyKind.POSSIBLE:
                     self.violations[name].clear()
                 else:
                     self.held[name].clear()
 
-    def add_violation(self, name: str, config: Configuration, violation: Violation) -> bool:
+    def add_violation(self, name: str, config: Configuration, violation: Verdict) -> bool:
         """Record a violation unless earlier results imply it; return whether it was recorded."""
         if self.is_implied(name, config):
             return False
@@ -238,7 +239,7 @@ class Evidence:
             return False
         known = self.violations[name].get(config, violation)
         self.violations[name][config] = min(
-            violation, known, key=lambda one: (one.length, not one.is_shortest)
+            violation, known, key=lambda one: (one.length or 0, not one.is_shortest)
         )
         return True
 
@@ -278,27 +279,11 @@ class Evidence:
 
     # Unconfirmed violations.
 
-    def add_doubt(self, name: str, config: Configuration, doubt: Doubt) -> None:
-        """Record that the bound on copies has left a promise undecided."""
-        self.needs_copies.setdefault(self.space.with_default_copies(config), {})[name] = doubt.why
-        if self.properties[name].kind is not PropertyKind.POSSIBLE:  # any witness decides a goal
-            self._doubts.setdefault(name, {}).setdefault(config, doubt)
-
-    def open_doubts(self, name: str) -> dict[Configuration, Doubt]:
+    def open_doubts(self, name: str) -> dict[Configuration, Verdict]:
         """Return the unconfirmed violations of a promise that no pass with more copies outweighs."""
-        return {
-            config: doubt
-            for config, doubt in self._doubts.get(name, {}).items()
-            if not any(self._outweighs(name, held, config) for held in self.held[name])
-        }
-
-    def _outweighs(self, name: str, held: Configuration, doubted: Configuration) -> bool:
-        if self.space.copies(held) == self.space.copies(doubted) or not self._covers(name, held, doubted):
-            return False
-        rests_on_boundary = held in self.boundary_notes.get(name, ())
-        return removes_doubt(
-            self.properties[name], is_pruned=held in self._pruned, rests_on_boundary=rests_on_boundary
-        )
+        if self.properties[name].kind is PropertyKind.POSSIBLE:
+            return {}  # a witness in any configuration decides a goal
+        return {self.space.with_copies(*place): doubt for place, doubt in self.doubts.open(name).items()}
 
     def undoubted_passes(self, name: str) -> set[Configuration]:
         """Return the configurations in which a promise holds, except those that allow the faults of an open doubt."""
@@ -320,7 +305,7 @@ class Evidence:
 
     # Bugs.
 
-    def needed(self, name: str, config: Configuration) -> tuple[Configuration, Violation]:
+    def needed(self, name: str, config: Configuration) -> tuple[Configuration, Verdict]:
         """For a violation in a configuration, return the configuration that its run needs, and the run there."""
         lowered = self.lowered.get((name, config))
         return (config, self.violations[name][config]) if lowered is None else lowered[:2]

@@ -6,7 +6,6 @@ fault budgets, so it shares no cache with the checks.
 
 from __future__ import annotations
 
-from everyway.automatic.frontier.checks.cached_checker import violations_in
 from everyway.automatic.frontier.space.configurations import Configuration, is_below, is_unlimited
 from everyway.explorer.audit import compare
 from everyway.explorer.control.deadline import try_until
@@ -40,7 +39,10 @@ def audit_final_claims(evidence: Evidence, search_work: float, deadline: float) 
             sample = Sample(check.system, properties).draw(total / len(largest))
             audited = compare(sample, [Verdict(prop, Outcome.HOLDS) for prop in properties])
             evidence.add_difference(audited.difference)
-            for name, violation in violations_in(audited.verdicts).items():
+            for violation in audited.verdicts:
+                name = violation.property.name
+                if violation.outcome is not Outcome.VIOLATED:
+                    continue
                 if is_unlimited(config):
                     add_with_numbers(evidence, config, name, violation, deadline)
                 else:

@@ -9,7 +9,7 @@ from typing import Any
 
 from attrs import evolve
 
-from everyway.automatic.frontier.checks.cached_checker import Violation, normalize_path
+from everyway.automatic.frontier.checks.cached_checker import normalize_path
 from everyway.automatic.frontier.space.axes import ANY, Axis
 from everyway.automatic.frontier.space.configurations import Configuration, is_below
 from everyway.automatic.novelty.search import Sample
@@ -38,7 +38,7 @@ from everyway.language.semantics.runs import (
 )
 from everyway.language.time.timed_system import TimedSystem
 
-from .evidence import Doubt, Evidence, LoweredViolation
+from .evidence import Evidence, LoweredViolation
 from .withheld_copies import is_real
 
 OVERTIME_SECONDS = 0.3
@@ -63,14 +63,13 @@ def add_sample(
         return None
     if is_real(evidence, found):
         return _add_shrunk(evidence, found, deadline)
-    why = as_unconfirmed(check.system, Verdict(prop, Outcome.VIOLATED, found.path)).why
-    doubt = Doubt(why, Violation(found.path, is_shortest=False))
-    evidence.add_doubt(prop.name, _configuration_of(evidence, found), doubt)
+    doubt = as_unconfirmed(check.system, Verdict(prop, Outcome.VIOLATED, found.path, is_shortest=False))
+    evidence.doubts.add(doubt, *evidence.space.split_copies(_configuration_of(evidence, found)))
     return None
 
 
 def add_with_numbers(
-    evidence: Evidence, config: Configuration, name: str, violation: Violation, deadline: float
+    evidence: Evidence, config: Configuration, name: str, violation: Verdict, deadline: float
 ) -> Configuration | None:
     """Shrink and record a violation under unlimited faults, with the budgets that its run uses.
 
@@ -119,7 +118,7 @@ def _replay_under_numbers(system: System, path: Path) -> Path:
 
 
 def add_with_default_parameters(
-    evidence: Evidence, config: Configuration, name: str, violation: Violation
+    evidence: Evidence, config: Configuration, name: str, violation: Verdict
 ) -> None:
     """Record a violation under time bounds and lowered parameters for the default ones, if they allow the same run."""
     restored = evidence.space.restored(config)
@@ -129,17 +128,18 @@ def add_with_default_parameters(
             evidence.add_violation(name, restored, same)
 
 
-def _without_needless_faults(check: Check, name: str, violation: Violation) -> Violation:
+def _without_needless_faults(check: Check, name: str, violation: Verdict) -> Verdict:
     """Remove the faults that a run under time bounds can do without. Covering prefers to duplicate every message."""
     for number in reversed(range(1, len(violation.path or ()))):
         assert violation.path is not None
         if is_fault(violation.path[number].action):
             others = [other for other in range(1, len(violation.path)) if other != number]
-            violation = _timed_replay(check, name, violation, others) or violation
+            if (shorter := _timed_replay(check, name, violation, others)) is not None:
+                violation = shorter
     return violation
 
 
-def _timed_replay(check: Check, name: str, violation: Violation, kept: Sequence[int]) -> Violation | None:
+def _timed_replay(check: Check, name: str, violation: Verdict, kept: Sequence[int]) -> Verdict | None:
     """Take the steps with some numbers at their old times; return the violation, if that is one in a check."""
     prop = next((prop for prop in check.properties if prop.name == name and prop.kind in SAFETY), None)
     if prop is None or check.timing is None or violation.path is None or violation.times is None:
@@ -155,7 +155,7 @@ def _timed_replay(check: Check, name: str, violation: Violation, kept: Sequence[
         path = as_path(run)
         is_violation = len(run) > len(actions) and explain_violation(prop, path) is not None
         if is_violation and not timed.rejects(run, list(map(int, ticks))):
-            return Violation(path, is_shortest=False, is_shrunk=True, times=times)
+            return Verdict(prop, Outcome.VIOLATED, path, is_shortest=False, times=times)
     return None
 
 
@@ -169,7 +169,7 @@ def shrink_violations(evidence: Evidence, deadline: float) -> None:
                 other != config and is_below(other, config) and not evidence.space.is_lowered(other)
                 for other in violations
             )
-            if is_minimal and violation.path and not (violation.is_shortest or violation.is_shrunk):
+            if is_minimal and violation.path and not (violation.is_shortest or violation in evidence.shrunk):
                 found = _counterexample(evidence, name, config, violation.path)
                 _add_shrunk(evidence, found, deadline, violation.loop)
 
@@ -199,7 +199,7 @@ def lower_given_faults(evidence: Evidence, deadline: float) -> None:
 
 def _lower_faults(
     evidence: Evidence, name: str, config: Configuration
-) -> tuple[Configuration, Violation] | None:
+) -> tuple[Configuration, Verdict] | None:
     def check_of(model: Any, faults: Faults | None) -> Check:
         assert faults is not None
         restarts = evolve(faults.restarts, count=min(faults.restarts.count, faults.crashes.count))
@@ -220,7 +220,8 @@ def _lower_faults(
     if not is_real(evidence, lower, loop):
         return None
     is_shortest = violation.is_shortest and len(lower.path) == len(found.path)
-    return _configuration_of(evidence, lower), Violation(lower.path, loop, is_shortest, is_shrunk=True)
+    lowered = evolve(violation, path=lower.path, loop=loop, is_shortest=is_shortest)
+    return _configuration_of(evidence, lower), lowered
 
 
 def _counterexample(evidence: Evidence, name: str, config: Configuration, path: Path) -> Counterexample:
@@ -238,10 +239,9 @@ def _add_shrunk(
     shrink = partial(_shrink, evidence, found, loop, should_stop)
     smaller = try_until(deadline + 2 * OVERTIME_SECONDS, shrink)
     shrunk, loop = smaller or (found, loop)
-    config, violation = (
-        _configuration_of(evidence, shrunk),
-        Violation(shrunk.path, loop, False, is_shrunk=True),
-    )
+    config = _configuration_of(evidence, shrunk)
+    violation = Verdict(shrunk.property, Outcome.VIOLATED, shrunk.path, is_shortest=False, loop=loop)
+    evidence.shrunk.append(violation)
     if evidence.space.is_within_assumptions(shrunk.property.name, config):
         # The result stays relative to the default parameters, so smaller ones are only named.
         lowest = {axis.name: axis.value(axis.least) for axis in evidence.axes}
@@ -251,7 +251,7 @@ def _add_shrunk(
         )
         evidence.remarks[shrunk.property.name, config] = remark or ""
     violations = evidence.violations[shrunk.property.name]
-    if config in violations and violation.length <= violations[config].length:
+    if config in violations and len(shrunk.path) <= len(violations[config].path or ()):
         violations[config] = violations[config] if violations[config].is_shortest else violation
         return config
     return config if evidence.add_violation(shrunk.property.name, config, violation) else None

@@ -6,11 +6,11 @@ from functools import partial
 
 from attrs import evolve
 
-from everyway.automatic.frontier.checks.cached_checker import CheckResult
+from everyway.automatic.frontier.checks.result import CheckResult
 from everyway.automatic.frontier.space.configurations import Configuration
 from everyway.explorer.check import find_property
 from everyway.explorer.control.deadline import try_until
-from everyway.explorer.copies import confirm
+from everyway.explorer.copies import as_unconfirmed, confirm
 from everyway.explorer.shrinking.bounds import Counterexample
 from everyway.explorer.shrinking.violations import SAFETY
 from everyway.explorer.verdict import Outcome, Verdict
@@ -34,11 +34,10 @@ def with_confirmed_goals(
     is_default = evidence.space.with_default_copies(config) == evidence.space.default
     if not (unreached and is_default and result.has_withheld_copy):
         return result
-    check, broken, reasons = evidence.check_at(config), dict(result.broken), dict(result.needs_copies)
+    check = evidence.check_at(config)
+    verdicts = {verdict.property.name: verdict for verdict in result.verdicts}
     for name in unreached:
-        violated = Verdict(find_property(name, check.properties), Outcome.VIOLATED)
+        violated = evolve(verdicts[name], property=find_property(name, check.properties))
         verdict = try_until(deadline, partial(confirm, check.system, violated))
-        if verdict is not violated:
-            del broken[name]
-            reasons[name] = "" if verdict is None else verdict.why
-    return evolve(result, broken=broken, needs_copies=reasons)
+        verdicts[name] = as_unconfirmed(check.system, violated) if verdict is None else verdict
+    return evolve(result, verdicts=verdicts.values())

@@ -7,7 +7,8 @@ from collections.abc import Iterator
 
 from attrs import frozen
 
-from everyway.automatic.frontier.checks.cached_checker import UNLIMITED_WIDTH, CheckResult
+from everyway.automatic.frontier.checks.cached_checker import UNLIMITED_WIDTH
+from everyway.automatic.frontier.checks.result import CheckResult
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.configurations import Configuration, is_below

@@ -65,7 +65,15 @@ class ConfigurationSpace:
 
     def with_default_copies(self, config: Configuration) -> Configuration:
         """Return a configuration with the bound on copies at which the search starts."""
-        return tuple(axis.usual if axis.name == COPIES else level for axis, level in self._levels(config))
+        return self.with_copies(config, 0)
+
+    def with_copies(self, config: Configuration, copies_level: int) -> Configuration:
+        """Return a configuration with another level of the bound on copies."""
+        return tuple(copies_level if axis.name == COPIES else level for axis, level in self._levels(config))
+
+    def split_copies(self, config: Configuration) -> tuple[Configuration, int]:
+        """Return a configuration with the default bound on copies, and the level of its own bound."""
+        return self.with_default_copies(config), self.level(COPIES, config)
 
     def extended(self, levels: Configuration) -> Configuration:
         """Return the configuration with these levels on the first axes, and the default on the others."""

@@ -17,7 +17,8 @@ from typing import Any
 from attrs import asdict, define, evolve, field
 from filelock import FileLock
 
-from everyway.automatic.frontier.checks.cached_checker import AttemptResult, CachedChecker, CheckResult
+from everyway.automatic.frontier.checks.cached_checker import CachedChecker
+from everyway.automatic.frontier.checks.result import CheckResult
 from everyway.automatic.frontier.planning.requests import Request
 from everyway.automatic.frontier.space.axes import COPIES, Axis, axes_of, with_copies_axis
 from everyway.automatic.frontier.space.configurations import Configuration, ConfigurationSpace, is_unlimited
@@ -45,6 +46,7 @@ from everyway.support.input_files import MAX_STORED_BYTES, parse_json, read_line
 from everyway.support.output_files import write_file
 
 from .journal_migration import migrate_levels
+from .stored_results import from_stored, is_storable, to_stored
 
 FORMAT = "everyway-climb/8"
 READABLE = (
@@ -178,7 +180,7 @@ class Journal:
             raise FolderInUseError(self.folder, "is not empty")
         head["provenance"] = asdict(self._provenance)
         # Rewrite the file, which removes a truncated last line.
-        results = ([key, _stored(result)] for key, result in self._results.items())
+        results = ([key, to_stored(result)] for key, result in self._results.items())
         write_file(self.folder / NAME, "".join(map(_line, [head, *results])))
 
     def _load(self, written: Mapping[str, Any], lines: Sequence[Any], head: Mapping[str, Any]) -> None:
@@ -191,7 +193,7 @@ class Journal:
                 if isinstance(line, dict):
                     merge_inputs(then.inputs, line["inputs"])
                 else:
-                    self._results[line[0]] = _restored(line[1])
+                    self._results[line[0]] = from_stored(line[1])
             levels = {key: _parse(key)[0] for key in self._results}
         except (LookupError, TypeError, ValueError, SyntaxError):
             raise _damaged(self.folder) from None
@@ -372,15 +374,10 @@ class Journal:
         if new := self._provenance.add_inputs(result.inputs):
             self._append({"inputs": new})
         self._taken.add(key)
-        if (
-            self._results.get(key) is not result
-            and not (
-                result.broken or result.unconfirmed or result.difference or isinstance(result, AttemptResult)
-            )
-            and result.stopped_by not in NOT_REPRODUCIBLE
-        ):
+        is_new = self._results.get(key) is not result
+        if is_new and is_storable(result) and result.stopped_by not in NOT_REPRODUCIBLE:
             self._results[key] = result
-            self._append([key, _stored(result)])
+            self._append([key, to_stored(result)])
 
     def _append(self, line: Any) -> None:
         try:
@@ -411,17 +408,6 @@ def _parse(key: str) -> tuple[tuple[int, ...], int, frozenset[str]]:
 
 def _facts(result: CheckResult) -> tuple[int, bool, frozenset[str]]:
     return result.states, result.is_complete, result.held
-
-
-def _stored(result: CheckResult) -> dict[str, Any]:
-    transient = ("inputs", "stuck_call", "cpu_seconds", "difference")
-    return {name: value for name, value in asdict(result).items() if name not in transient}
-
-
-def _restored(stored: Mapping[str, Any]) -> CheckResult:
-    """Return a stored result. The ``harmless`` faults of format 4 are decided by the reduced search instead."""
-    values = {name: stored[name] for name in stored if name != "harmless"}
-    return CheckResult(**{**values, "held": frozenset(values["held"])})
 
 
 def _line(values: Any) -> str:

@@ -1,0 +1,65 @@
+"""Converts the result of a check to and from its line in a journal, which has no runs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from attrs import asdict, fields_dict, filters
+
+from everyway.automatic.frontier.checks.coverage import Coverage
+from everyway.automatic.frontier.checks.result import AttemptResult, CheckResult, named
+from everyway.automatic.frontier.checks.work import Effort
+from everyway.explorer.growth import Growth
+from everyway.explorer.verdict import Outcome, Unconfirmed, Verdict
+
+_OMITTED_FIELDS = ("verdicts", "inputs", "stuck_call", "cpu_seconds", "difference")
+
+
+def is_storable(result: CheckResult) -> bool:
+    """Return whether a line can hold all that a result says. A check with a violation must run again."""
+    found = (verdict.unconfirmed.verdict if verdict.unconfirmed else verdict for verdict in result.verdicts)
+    has_violation = any(verdict.outcome is Outcome.VIOLATED for verdict in found)
+    return not (has_violation or result.difference or isinstance(result, AttemptResult))
+
+
+def to_stored(result: CheckResult) -> dict[str, Any]:
+    """Return a result as JSON values."""
+    verdicts = {verdict.property.name: verdict for verdict in result.verdicts}
+    return asdict(result, filter=filters.exclude(*_OMITTED_FIELDS)) | {
+        "held": sorted(result.held),
+        "broken": {},
+        "needs_copies": {name: verdict.why for name, verdict in verdicts.items() if verdict.unconfirmed},
+        "boundary_notes": {
+            name: verdict.why for name, verdict in verdicts.items() if verdict.rests_on_boundary
+        },
+    }
+
+
+def from_stored(stored: Mapping[str, Any]) -> CheckResult:
+    """Return the result in a line of any format."""
+    values = _present_fields(CheckResult, stored)
+    values["verdicts"] = _verdicts(stored)
+    values["effort"] = Effort(**_present_fields(Effort, values.get("effort", {})))
+    values["irreducible"] = frozenset(values.get("irreducible", ()))
+    values["parts_read"] = {
+        name: frozenset(parts) for name, parts in dict(values.get("parts_read", {})).items()
+    }
+    for name, kind in (("coverage", Coverage), ("growth", Growth)):
+        if values.get(name) is not None:
+            values[name] = kind(**values[name])
+    return CheckResult(**values)
+
+
+def _present_fields(kind: type, stored: Mapping[str, Any]) -> dict[str, Any]:
+    """Older formats also have counts of work for each engine, and ``harmless`` faults, which are decided again."""
+    return {name: stored[name] for name in fields_dict(kind) if name in stored}
+
+
+def _verdicts(stored: Mapping[str, Any]) -> Iterator[Verdict]:
+    held, notes, doubts = stored["held"], stored.get("boundary_notes", {}), stored.get("needs_copies", {})
+    for name, why in {**dict.fromkeys(held, ""), **notes, **doubts}.items():
+        # A line has neither the run of a doubt nor its bound. The search knows the bound from the configuration.
+        doubt = Unconfirmed(Verdict(named(name), Outcome.UNKNOWN), copies=0) if name in doubts else None
+        outcome = Outcome.HOLDS if name in held else Outcome.UNKNOWN
+        yield Verdict(named(name), outcome, why=why, unconfirmed=doubt, rests_on_boundary=name in notes)

@@ -1,0 +1,77 @@
+"""Unconfirmed violations: results that may exist only because a copy of a message was withheld."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Hashable
+from typing import Generic, TypeVar
+
+from attrs import evolve
+
+from everyway.explorer.verdict import Outcome, Verdict
+from everyway.invariants.machinery.property import PropertyKind
+
+Setting = TypeVar("Setting", bound=Hashable)
+"""The faults and the parameters of a search. A single check has only one setting."""
+
+
+def removes_doubt(verdict: Verdict, *, is_pruned: bool, is_audited: bool) -> bool:
+    """Return whether a verdict of a search with more copies is a pass that outweighs an unconfirmed violation.
+
+    A pass must not depend on the boundary, as the further copies may merely have moved the violation beyond it. For a
+    progress promise the search says whether it does. For any other, each pruned state may hide the violation.
+    """
+    if verdict.outcome is not Outcome.HOLDS:
+        return False
+    if verdict.property.kind is PropertyKind.POSSIBLE:
+        return True  # its witness is confirmed, whatever the rest of the search has missed
+    if not is_audited:
+        return False
+    if verdict.property.kind in (PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL):
+        return not verdict.rests_on_boundary
+    return not is_pruned
+
+
+class Doubts(Generic[Setting]):
+    """The unconfirmed results of all searches of one command, and the passes that may outweigh them.
+
+    Args:
+        covers: returns whether the named promise, if it holds in the first setting, must hold in the second.
+    """
+
+    def __init__(self, covers: Callable[[str, Setting, Setting], bool]) -> None:
+        self._covers = covers
+        self._doubts: dict[str, dict[tuple[Setting, int], Verdict]] = defaultdict(dict)
+        self._passes: dict[str, set[tuple[Setting, int]]] = defaultdict(set)
+        self._reasons: dict[Setting, dict[str, str]] = defaultdict(dict)
+
+    def add(self, verdict: Verdict, setting: Setting, copies: int) -> None:
+        """Record a verdict, if it is undecided because of this bound on copies."""
+        if verdict.unconfirmed is not None:
+            self._doubts[verdict.property.name].setdefault((setting, copies), verdict)
+            self._reasons[setting][verdict.property.name] = verdict.why
+
+    def add_pass(
+        self, verdict: Verdict, setting: Setting, copies: int, *, is_pruned: bool, is_audited: bool
+    ) -> None:
+        """Record a verdict, if it ``removes_doubt``. The order of doubts and passes does not matter."""
+        if removes_doubt(verdict, is_pruned=is_pruned, is_audited=is_audited):
+            self._passes[verdict.property.name].add((setting, copies))
+
+    def withdraw_passes(self) -> None:
+        """Open all doubts again, because an audit has found that the engine is wrong."""
+        self._passes.clear()
+
+    def open(self, name: str) -> dict[tuple[Setting, int], Verdict]:
+        """Return the doubts about a promise that no pass outweighs, by setting and bound; the oldest comes first."""
+        return {
+            (setting, copies): evolve(verdict, why=self._reasons[setting][name])
+            for (setting, copies), verdict in self._doubts[name].items()
+            if not any(
+                bound > copies and self._covers(name, passed, setting) for passed, bound in self._passes[name]
+            )
+        }
+
+    def reasons(self, setting: Setting) -> dict[str, str]:
+        """Return why promises were in doubt in a setting, by name. A reason names the last bound that was tried."""
+        return self._reasons[setting]
