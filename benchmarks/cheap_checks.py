@@ -22,8 +22,8 @@ from everyway import check
 from everyway.automatic.frontier.checks.tasks import CheckTemplate, clear_cache
 from everyway.automatic.frontier.checks.work import DEFAULT_WORK
 from everyway.automatic.frontier.climb import Climb
-from everyway.automatic.frontier.frontier import combination
 from everyway.automatic.frontier.knowledge.extent import Extent
+from everyway.automatic.frontier.results.merging import combination
 from everyway.automatic.frontier.space.configurations import Configuration, is_below
 from everyway.language import EverywayError
 from everyway.models.catalogue import PLACES, model
@@ -33,10 +33,13 @@ CHEAP_SECONDS = 4.0
 
 def undecided(search: Climb) -> list[Configuration]:
     """Return the configurations of this benchmark in which a promise is still undecided."""
-    extent = Extent(search, ())
-    axes = [axis for axis in search.axes if axis.is_fault]
-    configs = [search.space.default, *(search.space.alone(axis, axis.usual + 1) for axis in axes)]
-    return [one for one in configs if not extent.is_decided(one) and search.open_promises(one)]
+    extent = Extent(search.evidence, ())
+    axes = [axis for axis in search.evidence.axes if axis.is_fault]
+    configs = [
+        search.evidence.space.default,
+        *(search.evidence.space.alone(axis, axis.usual + 1) for axis in axes),
+    ]
+    return [one for one in configs if not extent.is_decided(one) and search.evidence.open_promises(one)]
 
 
 def search_until_covered(name: str) -> Climb:
@@ -44,8 +47,8 @@ def search_until_covered(name: str) -> Climb:
     seen = {0}
 
     def stop(search: Climb) -> None:
-        if search.checks not in seen:
-            seen.add(search.checks)
+        if search.evidence.checks not in seen:
+            seen.add(search.evidence.checks)
             if not undecided(search):
                 raise KeyboardInterrupt
 
@@ -87,8 +90,8 @@ def main() -> int:
         expensive: list[Configuration] = []
         for config in undecided(search):
             is_above = any(is_below(one, config) for one in expensive)
-            seconds = math.inf if is_above else explicit_seconds(search.check_at(config).system)
-            words = combination(search, config).describe()
+            seconds = math.inf if is_above else explicit_seconds(search.evidence.check_at(config).system)
+            words = combination(search.evidence, config).describe()
             if seconds <= CHEAP_SECONDS:
                 exceptions += 1
                 left.append(f"EXCEPTION {words} in {seconds:.1f} s")

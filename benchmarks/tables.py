@@ -19,7 +19,6 @@ from suite import run
 
 from everyway import climb
 from everyway.automatic.frontier.checks.work import DEFAULT_WORK
-from everyway.automatic.frontier.climb import Climb
 
 SCRIPT = Path(__file__).resolve()
 DESIGNS = ("etcd", "curator", "morphium", "jraft")
@@ -27,8 +26,10 @@ TIMED = ("jraft",)
 """These have time bounds in place of a rule for timeouts."""
 
 
-def count_open_cells(search: Climb) -> int:
+def count_open_cells(search: Any) -> int:
     """Return under how many kinds of single faults some promise is undecided."""
+    if hasattr(search, "_climb"):  # up to release 0.8, a callback gets the evidence itself
+        search = search._climb.evidence
     singles = [search.space.alone(axis, 1) for axis in search.axes if axis.is_fault]
     return sum(bool(search.open_promises(config)) for config in singles)
 
@@ -37,7 +38,7 @@ def measure(design: str, timeouts: str | None) -> None:
     """Search until no cell is open, and print the work and the number of open cells."""
     open_cells = 0
 
-    def stop_at_table(search: Climb) -> None:
+    def stop_at_table(search: Any) -> None:
         nonlocal open_cells
         open_cells = count_open_cells(search)
         if not open_cells:

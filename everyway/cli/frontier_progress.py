@@ -21,8 +21,8 @@ if TYPE_CHECKING:
     from rich.live import Live
     from rich.text import Text
 
-    from everyway.automatic.frontier.climb import Climb
     from everyway.automatic.frontier.frontier import Frontier
+    from everyway.automatic.frontier.results.progress import Progress
 
 TABLE_SECONDS = 0.25
 """The minimum interval between updates of the table, after its first results."""
@@ -54,20 +54,18 @@ class SearchProgress:
         """Show only the status line from now on, because the table has been printed."""
         self._shows_table, self._table = False, []
 
-    def show_search(self, climb: Climb) -> None:
+    def show_search(self, search: Progress) -> None:
         """The progress callback of a search."""
-        from everyway.automatic.frontier.frontier import preview_of
-
         if self._live is None:
             return
-        is_due = climb.checks <= FIRST_RESULTS or climb.seconds >= self._updated + TABLE_SECONDS
-        if is_due and self._shows_table and climb.checks != self._checks:
-            self._checks, self._updated = climb.checks, climb.seconds
-            self._set_table(preview_of(climb))
-        elif climb.seconds < self._shown + STATUS_SECONDS:
+        is_due = search.checks <= FIRST_RESULTS or search.seconds >= self._updated + TABLE_SECONDS
+        if is_due and self._shows_table and search.checks != self._checks:
+            self._checks, self._updated = search.checks, search.seconds
+            self._set_table(search.preview())
+        elif search.seconds < self._shown + STATUS_SECONDS:
             return
-        self._shown = climb.seconds
-        self._show(describe_progress(climb))
+        self._shown = search.seconds
+        self._show(describe_progress(search))
 
     def show_stage(self, stage: str, frontier: Frontier) -> None:
         """Show what is being done after the search."""
@@ -116,18 +114,20 @@ class SearchProgress:
         self._live.update(Group(*table, Text(), self._spinner), refresh=True)
 
 
-def describe_progress(climb: Climb) -> str:
+def describe_progress(search: Progress) -> str:
     """Return the time and the stage of a search."""
-    has_deadline = climb.within < math.inf
-    clock = f"{max(0, climb.within - climb.seconds):.0f} s left" if has_deadline else f"{climb.seconds:.0f} s"
-    if climb.plan.looks_for:
-        return f"{clock} · table done, Ctrl-C keeps it · looking for {climb.plan.looks_for}"
-    return " · ".join([clock, climb.plan.stage, counted(climb.checks, "check"), "Ctrl-C reports now"])
+    has_deadline = search.within < math.inf
+    clock = (
+        f"{max(0, search.within - search.seconds):.0f} s left" if has_deadline else f"{search.seconds:.0f} s"
+    )
+    if search.looks_for:
+        return f"{clock} · table done, Ctrl-C keeps it · looking for {search.looks_for}"
+    return " · ".join([clock, search.stage, counted(search.checks, "check"), "Ctrl-C reports now"])
 
 
-def describe_next_step(climb: Climb) -> str:
+def describe_next_step(search: Progress) -> str:
     """Return what a search looks for after its table, for output that has no status line."""
-    raisable = [axis for axis in climb.axes if axis.is_parameter and axis.usual < axis.highest]
+    raisable = [axis for axis in search.axes if axis.is_parameter and axis.usual < axis.highest]
     has_sizes = any(type(axis.value(axis.usual)) is int for axis in raisable)
     return f"Now looking for bugs under mixed faults{' and in larger sizes' if has_sizes else ''} ..."
 
@@ -148,7 +148,7 @@ def search_progress(*, is_wanted: bool, ascii_only: bool) -> Iterator[SearchProg
 
 
 @contextmanager
-def climb_status(*, is_wanted: bool) -> Iterator[Callable[[Climb], None] | None]:
+def climb_status(*, is_wanted: bool) -> Iterator[Callable[[Progress], None] | None]:
     """Yield a progress callback that shows only the status line of a search; None if there is no terminal."""
     with spinner("checking", is_wanted=is_wanted) as update:
-        yield None if update is None else lambda climb: update(describe_progress(climb))
+        yield None if update is None else lambda search: update(describe_progress(search))

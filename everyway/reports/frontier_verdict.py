@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from everyway.automatic.frontier.climb import Ending
-from everyway.automatic.frontier.frontier import Break, Combination, Frontier, Standing, plural
+from everyway.automatic.frontier.frontier import Break, Combination, Ending, Frontier, Standing, plural
 from everyway.explorer import Outcome
 from everyway.explorer.audit import AUDIT_FAILED
 from everyway.invariants.machinery.property import claim_of

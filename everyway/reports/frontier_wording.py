@@ -9,18 +9,17 @@ from typing import TYPE_CHECKING, Any
 
 from everyway.api.frontier import trace_of
 from everyway.automatic.frontier.checks.work import DEFAULT_WORK
-from everyway.automatic.frontier.climb import Ending
 from everyway.automatic.frontier.frontier import (
     Break,
     Combination,
+    Ending,
     Frontier,
     Size,
     Standing,
     counted_faults,
     plural,
 )
-from everyway.automatic.frontier.knowledge.extent import is_single
-from everyway.automatic.frontier.space.axes import ANY
+from everyway.automatic.frontier.space.axes import ANY, is_single
 from everyway.automatic.frontier.space.budgets import Counts, only
 from everyway.explorer import Check, Outcome
 from everyway.explorer.audit import AUDIT_FAILED

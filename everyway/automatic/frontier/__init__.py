@@ -7,6 +7,7 @@ Each part imports only those above it. ``docs/internals/planner.md`` says where 
 - ``knowledge/``: what the checks so far have shown.
 - ``planning/``: chooses the next checks. Read its list of stages first.
 - ``storage/``: the journal, from which a search is resumed.
-- ``climb.py``: the main loop, which connects these parts.
-- ``frontier.py``: the read-only result, with the reasons of ``undecided.py``.
+- ``frontier.py``: the read-only result.
+- ``climb.py``: the main loop, which connects the parts above.
+- ``results/``: builds that result, and the progress of a running search. Reports see only these two values.
 """

@@ -7,7 +7,7 @@ import math
 import time
 
 import pytest
-from attrs import asdict, frozen
+from attrs import frozen
 from testkit.transfer import Transfer
 
 from everyway import (
@@ -28,8 +28,9 @@ from everyway import (
     strength,
     timeout,
 )
-from everyway.automatic.frontier.checks.cached_checker import CachedChecker, CheckResult
+from everyway.automatic.frontier.checks.cached_checker import CachedChecker
 from everyway.automatic.frontier.climb import stop_after
+from everyway.automatic.frontier.storage.stored_results import from_stored, to_stored
 from everyway.automatic.mutation import strength as mutation
 from everyway.code import client, process, service
 from everyway.explorer import Check
@@ -80,7 +81,9 @@ class Silent(Protocol):
 
 def test_faults_without_anything_to_strike_are_reported_and_searched_once():
     seen = []
-    found = search(Silent(), on_progress=lambda climb: seen.append((climb, climb.current)))
+    found = search(
+        Silent(), on_progress=lambda so_far: seen.append((so_far._climb.evidence, so_far._climb.current))
+    )
     # In the reduced search, partitions cost nothing.
     configs = [climb.space.subject(config)[1] for climb, config in seen if config not in climb.reduced]
     assert found.impossible == dict.fromkeys(
@@ -222,8 +225,8 @@ def test_an_impure_promise_is_refused():
 
 def test_coverage_survives_the_journal():
     result = CachedChecker(Check.of(Sleeping())).run(Faults(crashes=1, losses=1))
-    stored = json.loads(json.dumps(asdict(result), default=sorted))
-    assert CheckResult(**stored).coverage == result.coverage
+    stored = json.loads(json.dumps(to_stored(result), default=sorted))
+    assert from_stored(stored).coverage == result.coverage
 
 
 # Production code.

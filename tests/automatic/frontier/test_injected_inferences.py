@@ -75,17 +75,17 @@ class Once(Ordered):
         return [always(lambda world: len(world["reader"].numbers) < 3, name="once")]
 
 
-@fault("automatic.frontier.evidence", "restarts_repair")
+@fault("automatic.frontier.knowledge.evidence", "restarts_repair")
 def restarts_repair_nothing(original, prop, names):
     return False
 
 
-@fault("automatic.frontier.evidence", "Evidence.cannot_strike")
+@fault("automatic.frontier.knowledge.evidence", "Evidence.cannot_strike")
 def no_message_fault_strikes(original, evidence, kind, config):
     return kind in ("losses", "duplicates")
 
 
-@fault("automatic.frontier.budgets", "CheckedBudget.covers")
+@fault("automatic.frontier.space.budgets", "CheckedBudget.covers")
 def a_budget_covers_one_more(original, budget, wanted, **options):
     return original(budget, {kind: max(count - 1, 0) for kind, count in wanted.items()}, **options)
 

@@ -40,7 +40,7 @@ def test_a_counterexample_is_ready_after_the_first_stage():
 
     def note(running):
         if running.has_counterexample:
-            stages.append(running.plan.stage)
+            stages.append(running.stage)
 
     assert search(Careful(), 100, on_progress=note).is_done
     assert list(dict.fromkeys(stages))[:2] == ["single faults", "all faults at once"]

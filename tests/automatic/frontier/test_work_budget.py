@@ -15,7 +15,6 @@ from everyway import Faults, Node, Outcome, Protocol, UsageError, always, choice
 from everyway.automatic.frontier.checks import tasks, work
 from everyway.automatic.frontier.checks.cached_checker import CachedChecker
 from everyway.automatic.frontier.climb import Ending
-from everyway.automatic.frontier.frontier import preview_of
 from everyway.explorer import Check
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.reports.frontier_json import as_json
@@ -177,7 +176,7 @@ def test_the_preview_fills_in_as_results_arrive():
     previews = []
 
     def record(running):
-        preview = preview_of(running)
+        preview = running.preview()
         previews.append(tuple(line for line, _ in describe_standing(preview, preview.standings[0])))
 
     search(Careful(), 1000, on_progress=record)

@@ -7,8 +7,8 @@ import pytest
 from everyway import Shared, System, action, eventually, simulate
 from everyway.automatic.frontier.checks.tasks import CheckTemplate
 from everyway.automatic.frontier.climb import Climb
-from everyway.automatic.frontier.frontier import frontier_of
 from everyway.automatic.frontier.knowledge.shrunk_violations import add_sample
+from everyway.automatic.frontier.results.merging import frontier_of
 from everyway.automatic.frontier.space.novelty_schedule import STRATEGIES
 from everyway.automatic.novelty.search import NoveltySearch
 from everyway.explorer import Check
@@ -63,8 +63,11 @@ def test_sizes_are_lowered_to_their_floor_or_to_what_the_violation_needs():
 
 def test_the_automatic_search_names_the_sizes_below_the_defaults_that_suffice():
     climb = Climb(IgnoreHighest(acceptors=3, proposers=3, learners=1), CheckTemplate(("agreement",), ()))
-    sample = NoveltySearch(climb.check.system, [agreement], STRATEGIES[0]).advance(5).sample
-    assert add_sample(climb, climb.space.default, sample, math.inf) == climb.space.default
+    sample = NoveltySearch(climb.evidence.check.system, [agreement], STRATEGIES[0]).advance(5).sample
+    assert (
+        add_sample(climb.evidence, climb.evidence.space.default, sample, math.inf)
+        == climb.evidence.space.default
+    )
     found = frontier_of(climb)
     assert [line for line, _ in describe_standing(found, found["agreement"])] == [
         "broken with no faults but those of the set network, 14 steps",

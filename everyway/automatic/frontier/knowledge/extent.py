@@ -9,7 +9,7 @@ from typing import Any
 from attrs import evolve
 
 from everyway.automatic.frontier.checks.coverage import with_budgets
-from everyway.automatic.frontier.space.axes import ANY, Axis
+from everyway.automatic.frontier.space.axes import ANY, Axis, is_single
 from everyway.automatic.frontier.space.budgets import MAX_ANY, CheckedBudget, Counts, Survival, only
 from everyway.automatic.frontier.space.configurations import Configuration, is_below, is_unlimited, moved
 from everyway.explorer.check import as_system
@@ -287,8 +287,3 @@ class Extent:
     def _order(self, config: Configuration) -> tuple[list[int], Configuration]:
         """Sort by the axes that are raised, in their order."""
         return [d for d, axis in enumerate(self._evidence.axes) if config[d] > axis.usual], config
-
-
-def is_single(axes: Collection[str]) -> bool:
-    """Return whether these are one parameter or one kind of fault; a crash with restart is one kind."""
-    return len(set(axes) - {"restarts"}) <= 1

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 import math
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
 from attrs import evolve, frozen
@@ -204,3 +204,8 @@ def highest_configurations(axes: Sequence[Axis]) -> list[tuple[int, ...]]:
     """Return the highest configuration, once for each number of restarts: fewer restarts can break a promise too."""
     levels = [range(len(axis.values)) if axis.name == "restarts" else [len(axis.values) - 1] for axis in axes]
     return list(itertools.product(*levels))
+
+
+def is_single(axes: Collection[str]) -> bool:
+    """Return whether these are one parameter or one kind of fault; a crash with restart is one kind."""
+    return len(set(axes) - {"restarts"}) <= 1

@@ -2,34 +2,36 @@
 
 from __future__ import annotations
 
+from everyway.automatic.frontier.climb import Climb
+from everyway.automatic.frontier.frontier import Ending
+from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.space.axes import ANY
+from everyway.automatic.frontier.space.configurations import Configuration, is_below, is_unlimited, moved
 from everyway.explorer.growth import Growth
 from everyway.explorer.liveness.boundary import GOAL_UNMET
 from everyway.explorer.mistakes.growth_probe import probe_growth
 from everyway.invariants.machinery.property import PropertyKind
 
-from .climb import Climb, Ending
-from .space.axes import ANY
-from .space.configurations import Configuration, is_below, is_unlimited, moved
-
 
 def why_undecided(climb: Climb, config: Configuration) -> str:
     """Return why a finished search has left a promise undecided in a configuration."""
-    if climb.undeclared is not None and climb.space.level("crashes", config):
+    evidence = climb.evidence
+    if evidence.undeclared is not None and evidence.space.level("crashes", config):
         return "not tried, see the notice"
-    if config in climb.refusals:
-        return str(climb.refusals[config]).removeprefix("partitions: ")
-    for reason in climb.doubts.reasons(config).values():
+    if config in evidence.refusals:
+        return str(evidence.refusals[config]).removeprefix("partitions: ")
+    for reason in evidence.doubts.reasons(config).values():
         return reason
     if climb.ended_by is Ending.BUG:
         return "the search ended soon after the bug"
-    return _limit_reached(climb, config) + _smaller_instance(climb, config)
+    return _limit_reached(climb, config) + _smaller_instance(evidence, config)
 
 
 def _limit_reached(climb: Climb, config: Configuration) -> str:
     if (growth := find_growth(climb, config)) is not None:
         return f"{growth.name} keeps growing"
-    for name, notes in climb.boundary_notes.items():
-        if config in notes and config not in climb.held[name]:
+    for name, notes in climb.evidence.boundary_notes.items():
+        if config in notes and config not in climb.evidence.held[name]:
             return f"for '{name}', {notes[config]}"
     results = climb.history.explicit.items()
     if any(result.is_cut and is_below(other, config) for other, result in results):
@@ -37,20 +39,20 @@ def _limit_reached(climb: Climb, config: Configuration) -> str:
     return "the search ended before a complete check"
 
 
-def _smaller_instance(climb: Climb, config: Configuration) -> str:
+def _smaller_instance(evidence: Evidence, config: Configuration) -> str:
     """Name the largest instance with one parameter lowered in which the open promises hold; empty if there is none."""
     names = [
         name
-        for name in climb.open_promises(config)
-        if climb.properties[name].kind is not PropertyKind.POSSIBLE
+        for name in evidence.open_promises(config)
+        if evidence.properties[name].kind is not PropertyKind.POSSIBLE
     ]
-    for position, axis in enumerate(climb.axes):
+    for position, axis in enumerate(evidence.axes):
         if not (names and axis.is_parameter):
             continue
         for level in reversed(range(axis.least, axis.usual)):
             smaller = moved(config, position, level - axis.usual)
-            has_struck = smaller in climb.complete and not climb.unused_faults(smaller)
-            if has_struck and axis.value(level) and all(climb.is_held(name, smaller) for name in names):
+            has_struck = smaller in evidence.complete and not evidence.unused_faults(smaller)
+            if has_struck and axis.value(level) and all(evidence.is_held(name, smaller) for name in names):
                 return f"; holds with {axis.name.lstrip('_').replace('_', ' ')} = {axis.value(level)}"
     return ""
 
@@ -58,31 +60,35 @@ def _smaller_instance(climb: Climb, config: Configuration) -> str:
 def growth_by_duplicates(climb: Climb) -> Growth | None:
     """Return the field that each duplicate changes, if that has ended a search with any number of them."""
     for config, growth in climb.history.growth.items():
-        if climb.space.level("duplicates", config) == ANY and climb.space.has_default_parameters(config):
+        if climb.evidence.space.level(
+            "duplicates", config
+        ) == ANY and climb.evidence.space.has_default_parameters(config):
             return growth
     return None
 
 
 def smallest_unfinished(climb: Climb) -> Configuration | None:
     """Return the configuration of a running search in which a counter without a bound is most likely."""
-    if climb.is_timed:
+    evidence = climb.evidence
+    if evidence.is_timed:
         return None  # a random run ignores the time bounds
     finished = {config for config, result in climb.history.explicit.items() if not result.is_cut}
-    if climb.space.default not in finished:
-        return climb.space.default
-    unfinished = [config for config in climb.cut if config not in finished and not is_unlimited(config)]
-    unfinished = list(filter(climb.open_promises, unfinished))
+    if evidence.space.default not in finished:
+        return evidence.space.default
+    unfinished = [config for config in evidence.cut if config not in finished and not is_unlimited(config)]
+    unfinished = list(filter(evidence.open_promises, unfinished))
     return min(unfinished, key=lambda config: (sum(config), config), default=None)
 
 
-def boundary_note(climb: Climb, name: str) -> str:
+def boundary_note(evidence: Evidence, name: str) -> str:
     """Return how the result for a promise rests on runs that leave the boundary; empty if it does not."""
-    notes = climb.boundary_notes.get(name)
-    return notes.get(climb.space.default, GOAL_UNMET) if notes else ""
+    notes = evidence.boundary_notes.get(name)
+    return notes.get(evidence.space.default, GOAL_UNMET) if notes else ""
 
 
 def find_growth(climb: Climb, config: Configuration) -> Growth | None:
     """Look for a counter or a link without a bound, if no search of a configuration has finished."""
+    evidence = climb.evidence
     is_exhausted = climb.ended_by in (
         Ending.DONE,
         Ending.MAX_WORK,
@@ -90,17 +96,17 @@ def find_growth(climb: Climb, config: Configuration) -> Growth | None:
         Ending.SLOW_MODEL,
         Ending.INTERRUPT,
     )
-    is_unfinished = config in climb.cut or (climb.ended_by is Ending.INTERRUPT and not climb.checks)
+    is_unfinished = config in evidence.cut or (climb.ended_by is Ending.INTERRUPT and not evidence.checks)
     if not (is_exhausted and is_unfinished) or climb.stuck_call:
         return None
     in_search = climb.history.growth.get(config)
-    is_hurried = climb.ended_by in (Ending.MAX_SECONDS, Ending.INTERRUPT) and config != climb.space.default
-    if climb.is_timed or is_hurried:  # a random run ignores time bounds, and takes too long for each fault
+    is_hurried = climb.ended_by in (Ending.MAX_SECONDS, Ending.INTERRUPT) and config != evidence.space.default
+    if evidence.is_timed or is_hurried:  # a random run ignores time bounds, and takes too long for each fault
         return in_search
     if in_search is not None and not in_search.is_message_count:
         return in_search
     # Messages pile up behind most counters, and a long run may show the counter. The search is more exact on links.
-    in_one_run = probe_growth(climb.check_at(config).system)
+    in_one_run = probe_growth(evidence.check_at(config).system)
     if in_one_run is not None and not in_one_run.is_message_count:
         return in_one_run
     return in_search or in_one_run

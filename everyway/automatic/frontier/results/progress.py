@@ -1,0 +1,55 @@
+"""The read-only view of a running search that a progress callback gets."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from everyway.automatic.frontier.climb import Climb
+from everyway.automatic.frontier.frontier import Frontier
+from everyway.explorer.check import Check
+from everyway.support.deprecation import warn
+
+from .merging import frontier_of, preview_of
+from .undecided import smallest_unfinished
+
+
+class Progress:
+    """How far a search has come. The attributes are copies of those of the search, its evidence and its plan."""
+
+    def __init__(self, climb: Climb) -> None:
+        self._climb = climb
+        self.check, self.axes = climb.evidence.check, climb.evidence.axes
+        self.checks, self.states = climb.evidence.checks, climb.evidence.states
+        self.seconds, self.within = climb.seconds, climb.within
+        self.stage, self.looks_for = climb.plan.stage, climb.plan.looks_for
+        self.has_counterexample, self.has_final_table = climb.has_counterexample, climb.has_final_table
+        self.work = climb.budget.used
+        self.stuck_call = climb.stuck_call
+
+    @property
+    def has_found_bug(self) -> bool:
+        """Whether a promise is violated within the model's assumptions."""
+        return self._climb.evidence.has_found_bug
+
+    def preview(self) -> Frontier:
+        """Return the standings so far. Their runs cannot be replayed."""
+        return preview_of(self._climb)
+
+    def results(self) -> Frontier:
+        """Return all results so far. This calls the model; see ``Climb.has_counterexample`` for when that is safe."""
+        return frontier_of(self._climb)
+
+    def unfinished_check(self) -> Check | None:
+        """Return the smallest check that no search has finished, if there is one."""
+        config, evidence = smallest_unfinished(self._climb), self._climb.evidence
+        return None if config is None else evidence.check_at(config)
+
+    if not TYPE_CHECKING:
+
+        def __getattr__(self, name):
+            """Keep the callbacks of release 0.8 working, which got the search itself."""
+            if name.startswith("_"):
+                raise AttributeError(name)
+            value = getattr(self._climb if hasattr(self._climb, name) else self._climb.evidence, name)
+            warn(f"'{name}' is internal to the search, and reading it is deprecated: use preview().")
+            return value
