@@ -58,6 +58,7 @@ def _show_deprecations() -> None:
 
 
 def _run() -> None:
+    from everyway.inspection.settings import ignoring_settings
     from everyway.support.glyphs import register_error_handler
 
     from .program import app
@@ -78,7 +79,8 @@ def _run() -> None:
         sys.stdout = open(os.devnull, "w", encoding="utf-8")  # noqa: SIM115
     try:
         try:
-            app()
+            with ignoring_settings():
+                app()
         finally:
             sys.stdout.flush()
     except SystemExit as ending:

@@ -34,10 +34,15 @@ _queries: list[list[Query]] = []
 _is_enabled = True
 
 
-def ignore_settings() -> None:
-    """Record nothing in this process, which loads its models once. The audit hook slows down each call of ``id``."""
+@contextmanager
+def ignoring_settings() -> Iterator[None]:
+    """Record nothing in a command, which loads its models once. The audit hook slows down each call of ``id``."""
     global _is_enabled
     _is_enabled = False
+    try:
+        yield
+    finally:
+        _is_enabled = True
 
 
 @contextmanager
