@@ -6,12 +6,14 @@ over k + 1 frames. If it is unsatisfiable together with a violation, no such run
 
 from __future__ import annotations
 
-import time
+import math
 from collections.abc import Callable
+from functools import partial
 
 from attrs import frozen
 
 from everyway.explorer import Visit
+from everyway.explorer.control.deadline import AbortedError, run_until
 from everyway.explorer.verdict import as_path
 from everyway.language import EverywayError, World
 from everyway.language.semantics.runs import (
@@ -48,10 +50,10 @@ class BoundedChecker:
         self.automata = automata
         self.claim = claim
         self._cap = INITIAL_COUNTER_CAP
-        self._restart()
+        self._restart(None)
 
-    def _restart(self) -> None:
-        self.solver = Solver()
+    def _restart(self, deadline: float | None) -> None:
+        self.solver = Solver(deadline)
         self.frames = Frames(self.automata, self.solver, self._cap)
         self._frames: list[Frame] = []
         self._taken: list[StepVariables] = []
@@ -84,7 +86,7 @@ class BoundedChecker:
                     return None
                 # Any violation needs more copies of a message than the counters can hold, so double the cap.
                 self._cap *= 2
-                self._restart()
+                self._restart(self.solver.deadline)
                 return self.at(depth)
             values = self.frames.values_in(frame, solution)
             copies = self.frames.copies_in(frame, solution)
@@ -148,19 +150,16 @@ def search(
     Args:
         bounded: the checker, which may have been used before.
         depth: the maximum run length.
-        deadline: when to stop, as a value of ``time.monotonic``.
+        deadline: when to stop, as a value of ``time.monotonic``. A checker that was stopped cannot be used again.
         first: the first length to try. Shorter runs must be known to satisfy the property.
         on_progress: called with each completed length.
     """
     done = first - 1
+    bounded.solver.deadline = deadline
     for length in range(first, depth + 1):
-        left = None if deadline is None else deadline - time.monotonic()
-        if left is not None and left <= 0:
-            return _answer(bounded, done, why="the time limit was reached")
-        bounded.solver.limit(left)
         try:
-            path = bounded.at(length)
-        except SolverGaveUpError:
+            path = run_until(deadline or math.inf, partial(bounded.at, length))
+        except (SolverGaveUpError, AbortedError):
             return _answer(bounded, done, why="the time limit was reached")
         if path is not None:
             return BoundedAnswer(done, path, "", bounded.solver.clauses, bounded.solver.questions)

@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import builtins
+import math
 import time
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Any
 
 from attrs import frozen
 
 from everyway.explorer import Outcome, Visit
 from everyway.explorer.conclusion.admission import admit
+from everyway.explorer.control.deadline import AbortedError, run_until
 from everyway.invariants.machinery.property import Broken, Property
 from everyway.language import System
 from everyway.language.finding import Finding
@@ -93,6 +96,8 @@ def decide(
     depth = parse_count(depth, "depth")
     started = time.monotonic()
     deadline = None if max_seconds is None else started + max_seconds
+    # The solver keeps the deadline itself, but computing local states and clauses must be aborted.
+    abort_at = deadline or math.inf
     report = on_progress or (lambda words: None)
     automata = Automata(system)
     claim = Claim(prop, automata)
@@ -136,24 +141,24 @@ def decide(
         why = ""
         try:
             report("computing each node's states")
-            automata.close()
-            reject_repeated_sends(automata)
+            run_until(abort_at, automata.close)
+            run_until(abort_at, partial(reject_repeated_sends, automata))
             induction = Induction(automata)
             for size in (2, 3):
                 if size == 3 and (ended := search_to(depth)) is not None:
                     return ended
                 report(f"looking for lemmas, {size} facts at a time")
-                induction.find_lemmas(size, deadline)
+                run_until(abort_at, partial(induction.find_lemmas, size, deadline))
                 for k in range(min(depth, max_k) + 1):
                     report(f"{len(induction.lemmas)} lemmas; induction over {k} steps")
-                    proof = induction.prove(claim, k, deadline)
-                    if proof.is_proved and induction.check_lemmas():
+                    proof = run_until(abort_at, partial(induction.prove, claim, k, deadline))
+                    if proof.is_proved and run_until(abort_at, partial(induction.check_lemmas, deadline)):
                         lemmas = tuple(describe_lemma(lemma) for lemma in induction.lemmas)
                         return verdict(Outcome.HOLDS, k=k, lemmas=lemmas)
                     why = proof.why
         except TooManyClausesError as error:
             why = str(error)
-        except SolverGaveUpError:
+        except (SolverGaveUpError, AbortedError):
             why = "the time limit was reached before a proof was found"
         ended = search_to(depth)
         if ended is not None:

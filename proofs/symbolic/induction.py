@@ -15,7 +15,6 @@ from __future__ import annotations
 
 import itertools
 import random
-import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -29,7 +28,7 @@ from .automata import Automata
 from .bounded import INITIAL_COUNTER_CAP
 from .claims import Claim, FrameClaim
 from .frames import Frame, Frames
-from .sat import Solver, SolverGaveUpError
+from .sat import Solver
 
 MAX_FACTS = 700
 MAX_CANDIDATES = 250_000
@@ -137,7 +136,7 @@ class Induction:
 
     def _inductive(self, candidates: list[Lemma], deadline: float | None) -> list[Lemma]:
         """Return the largest inductive subset of the candidates."""
-        solver = Solver()
+        solver = Solver(deadline)
         frames = Frames(self.automata, solver, INITIAL_COUNTER_CAP)
         before, after = frames.frame(None), frames.frame(None)
         frames.step(before, after)
@@ -153,7 +152,6 @@ class Induction:
         rng = random.Random(1)
         while len(sieve.kept):
             self.rounds += 1
-            _limit(solver, deadline)
             some = solver.variable()
             solver.add(-some, *(broken[number] for number in sieve.kept))
             solution = solver.solve([some, *(assumed[number] for number in sieve.kept)])
@@ -170,15 +168,15 @@ class Induction:
                 sieve.drop(values, copies)
         return [candidates[number] for number in sieve.kept]
 
-    def check_lemmas(self) -> bool:
+    def check_lemmas(self, deadline: float | None = None) -> bool:
         """Check with fresh solvers that the lemmas hold initially and that every step preserves them."""
-        solver = Solver()
+        solver = Solver(deadline)
         frames = Frames(self.automata, solver, INITIAL_COUNTER_CAP)
         start = frames.frame(None)
         frames.begin(start)
         if solver.solve([self._some_broken(solver, start)]) is not None:
             return False
-        solver = Solver()
+        solver = Solver(deadline)
         frames = Frames(self.automata, solver, INITIAL_COUNTER_CAP)
         before, after = frames.frame(None), frames.frame(None)
         self._claim(solver, before)
@@ -202,7 +200,7 @@ class Induction:
 
         Raises ``SolverGaveUpError`` at the deadline, and ``TooManyClausesError`` if the property cannot be encoded.
         """
-        solver = Solver()
+        solver = Solver(deadline)
         frames = Frames(self.automata, solver, INITIAL_COUNTER_CAP)
         path_frames = [frames.frame(None)]
         for _ in range(k):
@@ -214,7 +212,6 @@ class Induction:
         for watch in watches[:-1]:
             solver.add(-watch.broken)
         while True:
-            _limit(solver, deadline)
             solution = solver.solve([watches[-1].broken])
             if solution is None:
                 # A result learned at a saturated counter may be wrong for more copies. The proof is unsound if it
@@ -289,15 +286,6 @@ def _learn_missed_violation(
         return False
     learned_clauses = [watch.claim.ask(part, values, copies, world) for part in range(watch.claim.parts)]
     return any(learned.is_broken for learned in learned_clauses)
-
-
-def _limit(solver: Solver, deadline: float | None) -> None:
-    if deadline is None:
-        return
-    left = deadline - time.monotonic()
-    if left <= 0:
-        raise SolverGaveUpError("the time limit was reached")
-    solver.limit(left)
 
 
 class _Facts:

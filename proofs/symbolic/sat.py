@@ -7,6 +7,7 @@ clauses a second, which is ten times faster than building terms in Python.
 from __future__ import annotations
 
 import math
+import time
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
@@ -40,25 +41,22 @@ class Solver:
     """An incremental SAT solver. Clauses can be added but not removed.
 
     Args:
-        seconds: the time limit for each query, or None for no limit.
+        deadline: when all queries give up, as a value of ``time.monotonic``; None for no limit.
     """
 
-    def __init__(self, seconds: float | None = None) -> None:
+    def __init__(self, deadline: float | None = None) -> None:
         import z3  # imported lazily because it is slow to load
 
         self._z3: Any = z3
         self._context: Any = new_context()
         self._solver: Any = new_solver(self._context, engine=Engine.FINITE)
-        self.limit(seconds)
+        set_timeout(self._solver, math.inf)
+        self.deadline = deadline
         self.variables = 0
         self.clauses = 0
         self.questions = 0
         self._waiting: list[str] = []
         self._terms: dict[int, Any] = {}
-
-    def limit(self, seconds: float | None) -> None:
-        """Set the time limit for each subsequent query."""
-        set_timeout(self._solver, math.inf if seconds is None else seconds)
 
     def variable(self) -> int:
         """Return a fresh variable."""
@@ -118,7 +116,13 @@ class Solver:
             self._solver.from_string(head + "".join(self._waiting))
             self._waiting.clear()
         self.questions += 1
-        answer = answer_of(self._solver, [self._literal(one) for one in assumptions])
+        literals = [self._literal(one) for one in assumptions]
+        if self.deadline is not None:
+            left = self.deadline - time.monotonic()
+            if left <= 0:
+                raise SolverGaveUpError("the time limit was reached")
+            set_timeout(self._solver, left)
+        answer = answer_of(self._solver, literals)
         if answer is Answer.UNSAT:
             return None
         if answer is Answer.UNKNOWN:
