@@ -7,6 +7,7 @@ same effects as in the search. A replay that cannot be done is reported as an as
 
 from __future__ import annotations
 
+import atexit
 import io
 import os
 import pickle
@@ -71,6 +72,9 @@ class CleanReplay:
             self._serve(theirs)
         theirs.close()
         self._close = weakref.finalize(self, _stop, os.getpid(), child, self._connection)
+        # The fork keeps each running server alive. Exit handlers run in reverse order, so this one ends the fork before
+        # that of a server waits for it.
+        atexit.register(self._close)
 
     def verify(self) -> None:
         """Replay a sample of the histories. Raises ``ModelError`` if the effects differ from those in the search."""
@@ -87,6 +91,7 @@ class CleanReplay:
                             raise ModelError(_LEAK.format(text), code="impure")
         finally:
             self._close()
+            atexit.unregister(self._close)
 
     def _request_replay(self, request: Any) -> str:
         """Send a history to the fork, and return its reply."""

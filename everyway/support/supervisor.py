@@ -7,10 +7,12 @@ import select
 import subprocess
 import time
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 START_SECONDS, POLL_SECONDS = 120, 0.005
+RELEASE_SECONDS = 10
 MAX_LOG_CHARACTERS = 2000
 
 # Standard input ends when its last writer does, even by SIGKILL. Only the server keeps standard output, as descriptor
@@ -90,4 +92,6 @@ class Supervisor:
         assert self._shell.stdout is not None
         self._shell.stdin.close()
         self._shell.stdout.close()
-        self._shell.wait()
+        # A fork may in turn wait for this process to exit. The shell then cleans up after both.
+        with suppress(subprocess.TimeoutExpired):
+            self._shell.wait(RELEASE_SECONDS)

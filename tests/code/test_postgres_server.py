@@ -35,6 +35,24 @@ def test_the_server_ends_even_when_its_program_is_killed():
     pytest.fail(f"{folder} is still there")
 
 
+@pytest.mark.slow
+def test_an_unused_fork_for_replays_does_not_keep_the_server_alive():
+    program = """
+import weakref
+from everyway.code.clean_replay import CleanReplay
+from everyway.code.databases.postgres.server import own_server
+from everyway.support import supervisor
+
+supervisor.RELEASE_SECONDS = 1000
+weakref.finalize(weakref, int)  # finalizers now run after the server's exit handler
+print(own_server(), flush=True)
+replay = CleanReplay([])
+"""
+    url = subprocess.check_output([sys.executable, "-c", program], text=True, timeout=120)
+    (folder,) = parse_qs(urlsplit(url).query)["host"]
+    assert not Path(folder).exists()
+
+
 def test_without_postgresql_it_says_how_to_install_it(monkeypatch):
     monkeypatch.setattr("shutil.which", lambda *_, **__: None)
     with pytest.raises(UsageError, match=r"PostgreSQL is not installed.* 'apt install postgresql'.*url="):
