@@ -94,16 +94,25 @@ def processes(number: int, shared: Any) -> Iterator[Executor | None]:
         shared: the data in every task, the model first. If it cannot be pickled, like a class defined in a function,
             there is no pool.
     """
-    if number < 2 or "fork" not in get_all_start_methods() or not is_picklable(shared):
+    pool = None
+    if number >= 2 and "fork" in get_all_start_methods() and is_picklable(shared):
+        with suppress(OSError, NotImplementedError):  # a sandbox may have no shared memory or semaphores
+            pool = ForkPool(number)
+    if pool is None:
         yield None
         return
     context = get_context("fork")
-    pool = ForkPool(number)
     workers: list[Any] = []
     try:
         others = set(context.active_children())
-        started = pool.submit(int)  # starts all of them, before this process has threads of its own
+        started = None
+        with suppress(OSError):  # the number of processes may be limited
+            started = pool.submit(int)  # starts all of them, before this process has threads of its own
         workers += set(context.active_children()) - others
+        if started is None:
+            _kill(workers)
+            yield None
+            return
         started.result()
         yield pool
     finally:

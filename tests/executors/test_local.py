@@ -106,3 +106,16 @@ def test_workers_end_when_their_parent_is_killed():
         finally:
             for process in (parent, *children):
                 process.kill()
+
+
+@needs_fork
+@pytest.mark.parametrize(
+    "name", ["multiprocessing.sharedctypes.RawValue", "multiprocessing.synchronize.Lock", "os.fork"]
+)
+def test_tasks_run_in_this_process_if_workers_cannot_start(name, monkeypatch):
+    def refuse(*_, **__):
+        raise PermissionError
+
+    monkeypatch.setattr(name, refuse)
+    with processes(2, (Transfer(),)) as pool:
+        assert pool is None
