@@ -16,6 +16,9 @@ from everyway.invariants import (
 )
 from everyway.invariants.atomic_commit import Decision, Vote
 from everyway.invariants.machinery.connection import connect
+from everyway.invariants.machinery.each_node import expand_over_nodes
+from everyway.invariants.machinery.fair_runs import lasso_satisfies
+from everyway.invariants.machinery.needs import Attribute, Probe, needs_of
 from everyway.language import Action, System
 
 COMMIT, ABORT, YES, NO = Decision.COMMIT, Decision.ABORT, Vote.YES, Vote.NO
@@ -39,11 +42,11 @@ class Scene:
         self.promise, self.system = promise, connect(System(Given()), [promise])
         self.world = evolve(next(self.system.initial()), up=tuple(name not in down for name in nodes))
 
-    def then(self, name, kind=Kind.CHOICE, crashed=False, **changes):
+    def then(self, name, kind=Kind.CHOICE, crashed=False, is_late=False, **changes):
         states = tuple(evolve(node, **changes) if node.id == name else node for node in self.world)
         survives = kind is not Kind.CRASH and not crashed
         up = tuple(survives if node.id == name else self.world.is_up(node) for node in states)
-        before, action = self.world, Action(kind, node=name, crashed=crashed)
+        before, action = self.world, Action(kind, node=name, crashed=crashed, is_late=is_late)
         _, self.world = self.system.with_observation(
             before, action, evolve(before, states=states, up=up), name
         )
@@ -306,6 +309,9 @@ def test_a_volatile_decision_and_vote_count_after_a_crash():
         ({"decision": ABORT}, True),
         ({"kind": Kind.CRASH}, True),
         ({"kind": Kind.TIMEOUT}, True),
+        ({"kind": Kind.TIMEOUT, "is_late": True}, "A aborted although nobody voted no and nothing failed"),
+        ({"vote": None}, "A aborted although nobody voted no and nothing failed"),
+        ({"vote": YES, "decision": ABORT}, "A and B aborted although nobody voted no and nothing failed"),
     ],
 )
 def test_an_abort_needs_a_reason(excuse, expected):
@@ -324,3 +330,162 @@ def test_a_trap_blames_every_node_that_is_behind():
         Scene(replicated_log.replicas_can_catch_up, committed_log=[(), (7,), ()]),
     ):
         assert scene.promise.judge(scene.world).nodes == ("A", "C")
+
+
+@pytest.mark.parametrize(
+    ("promise", "kind", "attributes"),
+    [
+        (atomic_commit.agreement, "ALWAYS", "decision"),
+        (atomic_commit.commit_validity, "ALWAYS", "decision vote"),
+        (atomic_commit.abort_validity, "ALWAYS", "decision vote"),
+        (atomic_commit.decision_stability, "EVERY_STEP", "decision vote"),
+        (atomic_commit.decision_is_durable, "EVERY_STEP", "decision vote"),
+        (atomic_commit.non_blocking, "RECOVERABLE", "decision vote"),
+        (atomic_commit.yes_voters_can_decide, "RECOVERABLE", "decision vote"),
+        (atomic_commit.recovery, "RECOVERABLE", "decision vote"),
+        (atomic_commit.commit_is_possible, "POSSIBLE", "decision vote"),
+        (atomic_commit.abort_is_possible, "POSSIBLE", "decision vote"),
+        (consensus.agreement, "ALWAYS", "decided_value"),
+        (consensus.validity, "ALWAYS", "decided_value proposed_value"),
+        (consensus.integrity, "EVERY_STEP", "decided_value"),
+        (consensus.termination, "RECOVERABLE", "decided_value"),
+        (consensus.all_can_decide, "POSSIBLE", "decided_value"),
+        (delivery.nothing_invented, "ALWAYS", "sent_items delivered_items"),
+        (delivery.in_order, "ALWAYS", "sent_items delivered_items"),
+        (delivery.at_least_once, "TEMPORAL", "sent_items delivered_items"),
+        (delivery.delivered_after_recovery, "TEMPORAL", "sent_items delivered_items"),
+        (delivery.at_most_once, "ALWAYS", "delivered_items"),
+        (delivery.all_can_deliver, "POSSIBLE", "delivered_items"),
+        (leader_election.election_safety, "ALWAYS", "is_leader term"),
+        (leader_election.one_leader, "ALWAYS", "is_leader"),
+        (leader_election.can_elect, "RECOVERABLE", "is_leader"),
+        (leader_election.a_leader_is_elected, "POSSIBLE", "is_leader"),
+        (mutual_exclusion.mutual_exclusion, "ALWAYS", "holds_lock"),
+        (mutual_exclusion.lock_is_granted, "TEMPORAL", "holds_lock wants_lock"),
+        (mutual_exclusion.lock_is_released, "TEMPORAL", "holds_lock wants_lock"),
+        (mutual_exclusion.lock_can_be_taken, "POSSIBLE", "holds_lock"),
+        (replicated_log.state_machine_safety, "ALWAYS", "committed_log"),
+        (replicated_log.logs_agree, "ALWAYS", "committed_log"),
+        (replicated_log.replicas_can_catch_up, "RECOVERABLE", "committed_log"),
+        (replicated_log.all_can_commit, "POSSIBLE", "committed_log"),
+    ],
+)
+def test_a_clause_requires_the_attributes_that_it_reads(promise, kind, attributes):
+    required = [need for need in needs_of(promise) if isinstance(need, Attribute)]
+    assert (promise.kind.name, {need.name for need in required}) == (kind, set(attributes.split()))
+    for attribute in required:  # an output that never changes gets a notice
+        assert attribute.is_output is (attribute.name not in ("proposed_value", "sent_items", "term"))
+
+
+def test_a_yes_voter_must_be_able_to_decide_without_a_repair():
+    assert not atomic_commit.yes_voters_can_decide.repairs
+
+
+def test_a_node_that_contradicts_only_itself_breaks_no_agreement():
+    scene = Scene(atomic_commit.agreement, declare=volatile, decision=[None, COMMIT])
+    assert scene.then("B", Kind.CRASH, decision=None).then("B", Kind.RESTART, decision=ABORT).answer is True
+    assert scene.then("A", decision=ABORT).answer == "B committed although A aborted"
+
+
+def test_a_new_vote_replaces_a_lost_one():
+    scene = Scene(atomic_commit.commit_validity, declare=volatile, decision=[COMMIT, None], vote=[..., YES])
+    scene.then("B", Kind.CRASH, vote=None).then("B", Kind.RESTART, vote=NO)
+    assert scene.answer == "A committed although B did not vote yes"
+
+
+@pytest.mark.parametrize(("declare", "kind"), [(volatile, Kind.CHOICE), (durable, Kind.WIPE)])
+def test_a_participant_may_lose_only_a_volatile_decision_and_only_in_a_crash(declare, kind):
+    scene = Scene(atomic_commit.decision_stability, declare=declare, decision=[COMMIT], vote=[YES])
+    assert scene.then("A", kind, decision=None).answer == "A had committed and now forgot it"
+
+
+@pytest.mark.parametrize(
+    ("old", "expected"), [(None, True), (COMMIT, True), (ABORT, "A had aborted and now has committed")]
+)
+def test_a_durable_decision_is_made_once(old, expected):
+    scene = Scene(atomic_commit.decision_is_durable, decision=[old], vote=[YES])
+    assert scene.then("A", decision=COMMIT).answer == expected
+
+
+@pytest.mark.parametrize(("number", "is_equal"), [(0, False), (1, True), (2, False)])
+def test_values_are_compared_by_equality(number, is_equal):
+    first, second = (1,), (number,)  # never the same object
+    scenes = [
+        Scene(consensus.agreement, decided_value=[first, second]),
+        Scene(consensus.validity, proposed_value=[first], decided_value=[second]),
+        Scene(consensus.integrity, decided_value=[None, first]).then("B", decided_value=second),
+        Scene(replicated_log.logs_agree, committed_log=[(first,), (second,)]),
+        Scene(replicated_log.state_machine_safety, committed_log=[first]).then("A", committed_log=second),
+    ]
+    assert [scene.answer is True for scene in scenes] == [is_equal] * len(scenes)
+
+
+def premises_of(promise):
+    probes = [need for need in needs_of(promise) if isinstance(need, Probe)]
+    return [probe.property for probe in probes if not probe.is_vacuous_if_holds]
+
+
+@pytest.mark.parametrize(
+    ("old", "kind", "crashed", "new", "is_input"),
+    [
+        (1, Kind.DELIVERY, False, 0, False),
+        (1, Kind.DELIVERY, False, 1, True),
+        (1, Kind.DELIVERY, False, None, True),
+        (None, Kind.DELIVERY, False, 1, True),
+        (1, Kind.DELIVERY, True, 0, True),
+        (1, Kind.CHOICE, False, 0, True),
+    ],
+)
+def test_validity_relies_on_proposals_that_no_message_replaces(old, kind, crashed, new, is_input):
+    [premise] = premises_of(consensus.validity)
+    scene = Scene(premise, proposed_value=[old]).then("A", kind, crashed, proposed_value=new)
+    assert (scene.answer is True) is is_input
+
+
+@pytest.mark.parametrize("record", ["sent_items", "delivered_items"])
+@pytest.mark.parametrize(("items", "grows"), [((1, 2, 3), True), ((1,), False), ((2, 1), False)])
+def test_delivery_relies_on_records_that_only_grow(record, items, grows):
+    scene = Scene(premises_of(delivery.at_most_once)[0], **{record: [(1, 2)]})
+    assert (scene.then("A", **{record: items}).answer is True) is grows
+
+
+@pytest.mark.parametrize("outage", [{"cut_off": frozenset("B")}, {"cut_links": frozenset({("A", "B")})}])
+def test_no_item_is_owed_while_a_link_is_down(outage):
+    scene = Scene(delivery.at_least_once, sent_items=[(1,), ...], delivered_items=[..., ()])
+    scene.world = evolve(scene.world, **outage)
+    assert scene.answer is True
+
+
+@pytest.mark.parametrize("step", [{"kind": Kind.CRASH}, {"crashed": True}, {"term": 2}])
+def test_a_follower_does_not_use_up_its_term(step):
+    scene = Scene(leader_election.election_safety, is_leader=[False, True, ...], term=[1, 1, ...])
+    assert scene.then("A", **step).then("C").answer is True
+
+
+@pytest.mark.parametrize(
+    ("log", "expected"), [((7, 8, 9), True), ((7, 8), "B is left without the committed entry 3")]
+)
+def test_a_replica_has_caught_up_only_with_the_whole_log(log, expected):
+    assert answer(replicated_log.replicas_can_catch_up, committed_log=[(7, 8, 9), log]) == expected
+
+
+@pytest.mark.parametrize(
+    ("holders", "wants", "down", "holds"),
+    [
+        (["A", None], True, "", False),
+        (["A", None], True, "B", True),
+        (["A", None], False, "", True),
+        (["A", None, "B", None], True, "", True),
+        (["A"], True, "", True),
+        ([None], True, "", True),
+    ],
+)
+def test_only_a_live_waiter_is_passed_over_and_only_while_the_lock_changes_hands(holders, wants, down, holds):
+    promise = mutual_exclusion.nobody_is_passed_over
+    scene = Scene(promise, down, holds_lock=[False, False], wants_lock=[False, wants])
+    loop = []
+    for holder in [*holders, holders[0]]:
+        states = tuple(evolve(node, holds_lock=node.id == holder) for node in scene.world)
+        loop.append((None, evolve(scene.world, states=states)))
+    [expanded] = expand_over_nodes([promise], scene.system)
+    assert lasso_satisfies(expanded.formula, loop, 0) is holds

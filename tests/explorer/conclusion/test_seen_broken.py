@@ -226,6 +226,15 @@ def test_a_complete_search_with_more_copies_removes_the_doubt(model, assertion):
     assert assertion(model, premature=1).outcome is Outcome.HOLDS
 
 
+def test_a_pruned_search_removes_no_doubt_about_a_safety_promise():
+    class Bounded(Batches):
+        def within_boundary(self, world):
+            return len(world.in_flight()) <= 2
+
+    assert check(Bounded, premature=1, copies=1)["flat"].unconfirmed is not None
+    assert check(Bounded, premature=1).outcome is Outcome.UNKNOWN
+
+
 def test_an_error_under_a_given_bound_says_that_it_is_unconfirmed():
     with pytest.raises(ModelError, match=r"(?s)nested transaction.*a further one is withheld"):
         check(AssertingBatches, premature=1, copies=1)
