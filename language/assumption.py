@@ -7,6 +7,7 @@ from typing import Any
 
 from attrs import frozen
 
+from everyway.inspection.places import about_member
 from everyway.support.errors import ModelError, UsageError, did_you_mean
 from everyway.support.spelling import normalize_name
 
@@ -73,6 +74,7 @@ def assume(*promises: Any, **at_most: int) -> Assumption:
     return Assumption(names, tuple(at_most.items()))
 
 
+@about_member("assumes")
 def check_assumptions(protocol: Any) -> None:
     """Raise ``ModelError`` unless a protocol's ``assumes`` holds nothing but results of ``assume``."""
     declared = protocol.assumes

@@ -7,7 +7,7 @@ from typing import Any
 
 from attrs import frozen
 
-from everyway.inspection.places import origin
+from everyway.inspection.places import definition_place, error_place, member_place, origin
 from everyway.support.errors import EverywayError, ModelError
 from everyway.support.truth_value import is_numpy_bool
 
@@ -24,13 +24,18 @@ class Boundary:
         try:
             answer = self._method(state)
         except EverywayError as error:
-            raise ModelError(f"{self._place}: {error}", code=error.code) from error
+            raise ModelError(f"{self._place}: {error}", code=error.code, place=error_place(error)) from error
         except Exception as error:
             raise ModelError(
-                f"{self._place} raised {type(error).__name__}: {error} ({origin(error)}).", code="raised"
+                f"{self._place} raised {type(error).__name__}: {error} ({origin(error)}).",
+                code="raised",
+                place=origin(error),
             ) from error
         if not (isinstance(answer, bool) or is_numpy_bool(answer)):
-            raise ModelError(f"{self._place} returned {answer!r}, but it must return True or False.")
+            raise ModelError(
+                f"{self._place} returned {answer!r}, but it must return True or False.",
+                place=definition_place(self._method),
+            )
         return bool(answer)
 
 
@@ -42,5 +47,8 @@ def boundary_of(system: Any) -> Boundary | None:
         return None
     place = f"{type(model).__name__}.within_boundary"
     if not callable(method):
-        raise ModelError(f"{place} is {method!r}, but it must be a method: def within_boundary(self, state).")
+        raise ModelError(
+            f"{place} is {method!r}, but it must be a method: def within_boundary(self, state).",
+            place=member_place(model, "within_boundary"),
+        )
     return Boundary(method, place)

@@ -10,7 +10,7 @@ from typing import Any, Generic
 
 import attrs
 
-from everyway.inspection.places import place_in_model
+from everyway.inspection.places import error_place, member_place, place_in_model
 from everyway.support.errors import EverywayError, ModelError, UsageError, describe_exception
 
 _declared: set[type] = set()
@@ -116,6 +116,7 @@ def check_declared(value: Any) -> None:
                     raise ModelError(
                         f"{base.__name__}.{bare} needs a type annotation, as in '{bare}: int = ...'.",
                         code="not-frozen",
+                        place=member_place(base, bare),
                     )
                 raise ModelError(
                     f"{base.__name__} declares the field '{name}', but the class is not decorated with @frozen. "
@@ -126,7 +127,10 @@ def check_declared(value: Any) -> None:
     with suppress(Exception):  # an exception is reported later, when the text is needed
         text = kind.__str__(value)
     if not isinstance(text, str):
-        raise ModelError(f"{kind.__name__}.__str__ returned {text!r}, but it must return a string.")
+        raise ModelError(
+            f"{kind.__name__}.__str__ returned {text!r}, but it must return a string.",
+            place=member_place(kind, "__str__"),
+        )
     _declared.add(kind)
 
 
@@ -142,6 +146,7 @@ def check_parameters(model: Any) -> None:
                     f"the parameter {type(model).__name__}.{declared.name} is {value!r}, which can be changed in "
                     f"place.\nUse a tuple instead of a list, a frozenset instead of a set, or a Map instead of a dict.",
                     code="mutable-value",
+                    place=member_place(model, declared.name),
                 ) from None
 
 
@@ -154,7 +159,8 @@ def check_arguments(model: Any, method: str, *arguments: str) -> None:
         except TypeError:
             raise ModelError(
                 f"{type(model).__name__}.{method} has the wrong arguments, or is no method. Write "
-                f"def {method}({', '.join(['self', *arguments])})."
+                f"def {method}({', '.join(['self', *arguments])}).",
+                place=member_place(model, method),
             ) from None
 
 
@@ -163,7 +169,8 @@ def check_not_hidden(kind: type, *methods: str) -> None:
     for name in methods:
         if not callable(getattr(kind, name, callable)):
             raise ModelError(
-                f"{kind.__name__}.{name} hides a method of that name, which everyway calls. Rename it."
+                f"{kind.__name__}.{name} hides a method of that name, which everyway calls. Rename it.",
+                place=member_place(kind, name),
             )
 
 
@@ -174,16 +181,21 @@ def call_declaration(model: Any, name: str) -> Any:
     """
     place, method = f"{type(model).__name__}.{name}", getattr(model, name)
     if not callable(method):
-        raise ModelError(f"{place} is a {type(method).__name__}, but it must be a method: def {name}(self).")
+        raise ModelError(
+            f"{place} is a {type(method).__name__}, but it must be a method: def {name}(self).",
+            place=member_place(model, name),
+        )
     try:
         answer = method()
         return list(answer) if isinstance(answer, Iterator) else answer
     except UsageError:
         raise  # the user gave a bad parameter; the model is not at fault
     except EverywayError as error:
-        raise ModelError(f"{place}: {error}", code=error.code) from error
+        raise ModelError(
+            f"{place}: {error}", code=error.code, place=error_place(error) or member_place(model, name)
+        ) from error
     except NotImplementedError as error:
-        raise ModelError(f"{error}.") from error
+        raise ModelError(f"{error}.", place=error_place(error) or member_place(model, name)) from error
     except Exception as error:
         where = place_in_model(error)
         hint = ""
@@ -192,4 +204,5 @@ def call_declaration(model: Any, name: str) -> Any:
         raise ModelError(
             f"{place} raised {describe_exception(error)}{where and f' ({where})'}.{hint}",
             code="raised",
+            place=error_place(error) or member_place(model, name),
         ) from error

@@ -15,6 +15,7 @@ from typing import Any, TypeVar, overload
 
 from attrs import frozen
 
+from everyway.inspection.places import member_place
 from everyway.support.errors import ModelError
 from everyway.support.naming import counted, spaced
 
@@ -210,7 +211,8 @@ class Handler:
             return (since(node),)
         except Exception as error:
             raise ModelError(
-                f"{self.full_name}: its 'since' raised {type(error).__name__}: {error}."
+                f"{self.full_name}: its 'since' raised {type(error).__name__}: {error}.",
+                place=member_place(node, self.name),
             ) from error
 
 
@@ -314,13 +316,15 @@ def _argument_count(kind: type[Node], name: str, trigger: Trigger) -> int:
         }
         raise ModelError(
             f"{kind.__name__}.{name} takes {counted(len(needed), 'argument')} besides self, but a handler for a "
-            f"{trigger.occasion.value} is called with {takes[maximum]}."
+            f"{trigger.occasion.value} is called with {takes[maximum]}.",
+            place=member_place(kind, name),
         )
     first = positional[0].name if positional and trigger.occasion is Occasion.DELIVERY else ""
     if first == "sender" and _is_used_without_attributes(getattr(kind, name), first):
         raise ModelError(
             f"{kind.__name__}.{name} calls its first argument 'sender', but that argument is the message.\n"
-            f"The sender comes second: def {name}(self, message, sender)."
+            f"The sender comes second: def {name}(self, message, sender).",
+            place=member_place(kind, name),
         )
     return min(len(positional), maximum)
 

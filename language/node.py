@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, TypeVar, cast
 import attrs
 from attrs import field, frozen
 
+from everyway.inspection.places import member_place
 from everyway.support.errors import ModelError, UndeclaredFieldError, did_you_mean
 from everyway.support.naming import shown, spaced
 
@@ -275,7 +276,8 @@ def after_crash(node: Node, initial: Node) -> Node:
             raise UndeclaredFieldError(
                 f"{type(node).__name__}.{declared.name} changed at node {node.id} before it crashed "
                 f"(from {shown(before)} to {shown(now)}), but the field does not declare whether it survives.\n"
-                f"Declare it with durable(...) or volatile(...)."
+                f"Declare it with durable(...) or volatile(...).",
+                place=member_place(node, declared.name),
             )
         if is_durable is False and now != before:
             fresh[declared.name] = before

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any, Protocol
 
+from everyway.inspection.places import member_place
 from everyway.support.errors import ModelError
 
 from .action import is_fault, is_repair
@@ -139,7 +140,10 @@ class SearchedSystem:
     def _as_iterable(self, answer: Any, method: str, *arguments: Any) -> Iterable[Any]:
         if not isinstance(answer, Iterable):
             call = f"{type(self._system).__name__}.{method}({', '.join(map(str, arguments))})"
-            raise ModelError(f"{call} returned {answer!r}, but must return a list, which may be empty.")
+            raise ModelError(
+                f"{call} returned {answer!r}, but must return a list, which may be empty.",
+                place=member_place(self._system, method),
+            )
         return answer
 
 

@@ -16,6 +16,7 @@ from typing import Any
 from attrs import field, frozen, has
 
 from everyway.inspection.attributes import attributes_of, is_frozen, is_immutable
+from everyway.inspection.places import error_place
 from everyway.language import Message, ModelError, NodeId, did_you_mean
 from everyway.support.errors import PlacedError
 from everyway.support.naming import enumerated, order_key, shown
@@ -260,5 +261,7 @@ def at_node(id: NodeId, code: Any) -> Iterator[None]:
         raise
     except ModelError as error:
         raise PlacedError(
-            f"{getattr(code, '__name__', code)} (at node {id}): {error}", code=error.code
+            f"{getattr(code, '__name__', code)} (at node {id}): {error}",
+            code=error.code,
+            place=error_place(error),
         ) from None

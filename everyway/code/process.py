@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import inspect
-import os
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, Self
 
 from attrs import evolve, field, frozen
 
+from everyway.inspection.places import definition_place
 from everyway.language import (
     Map,
     Message,
@@ -76,8 +76,9 @@ class Code(ReportsErrors, Server):
             method = getattr(program.make, message.method, None) if program.make else None
             if inspect.isfunction(method) and not message.method.startswith("_"):
                 raise ModelError(
-                    f"{sender} calls {self.id}.{message.method}, which is a plain def ({_place(method)}).\n"
-                    f"Make it async def, or check the class as a service(...)."
+                    f"{sender} calls {self.id}.{message.method}, which is a plain def ({definition_place(method)}).\n"
+                    f"Make it async def, or check the class as a service(...).",
+                    place=definition_place(method),
                 )
             raise ModelError(
                 f"{sender} calls {self.id}.{message.method}, but there is no such function."
@@ -352,7 +353,3 @@ def _name(function: Any) -> str:
     while isinstance(function, partial):
         function = function.func
     return str(function.__name__)
-
-
-def _place(function: Any) -> str:
-    return f"{os.path.basename(function.__code__.co_filename)}, line {function.__code__.co_firstlineno}"

@@ -35,7 +35,7 @@ def _frames(error: BaseException) -> list[tuple[FrameType, int]]:
 
 def origin_of(error: BaseException) -> str:
     """Return the innermost file and line of the code under test in an exception's traceback."""
-    return next((place_of(frame, line) for frame, line in reversed(_frames(error))), "")
+    return next((str(place_of(frame, line)) for frame, line in reversed(_frames(error))), "")
 
 
 def describe_error(error: BaseException) -> str:

@@ -19,6 +19,7 @@ from attrs import evolve, frozen
 from everyway.explorer.check import Check, SystemOptions
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.portfolio import explore
+from everyway.inspection.places import member_place
 from everyway.language import (
     Action,
     Kind,
@@ -212,7 +213,8 @@ def _nodes_of(system: System, role: str) -> list[NodeId]:
             if handler.uses_variables:
                 raise UsageError(
                     f"{handler.full_name} uses shared variables, so messages alone do not determine what {name} does. "
-                    f"Move the variables into a node that answers calls (`everyway learn calls`)."
+                    f"Move the variables into a node that answers calls (`everyway learn calls`).",
+                    place=member_place(system.start[name], handler.name),
                 )
     alike = {name: group[0] for group in system.interchangeable for name in group}
     return [name for name in names if alike.get(name, name) == name or alike[name] not in names]

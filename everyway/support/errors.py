@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import difflib
 from collections.abc import Iterable
+from typing import NamedTuple, Self
 
 from .printable import printable_lines
 
@@ -12,25 +13,54 @@ _MIN_SIMILARITY = 0.75
 """The share of their letters that a word and the name suggested for it have in common."""
 
 
+class Place(NamedTuple):
+    """A line of a file."""
+
+    file: str
+    line: int
+
+    def __str__(self) -> str:
+        return f"{self.file}, line {self.line}"
+
+
 class EverywayError(Exception):
     """Base of all errors shown to users; the message says what is wrong, where, and what to do."""
 
     code = "error"
     """A stable identifier of the kind of error, for scripts."""
+    file: str | None = None
+    """The name of the file that the error is about, if that is known."""
+    line: int | None = None
+    """The line in that file."""
+    run: tuple[str, ...] = ()
+    """The steps that lead to the error."""
 
-    def __init__(self, message: str = "", *, code: str = "") -> None:
+    def __init__(self, message: str = "", *, code: str = "", place: Place | None = None) -> None:
         super().__init__(message)
         if code:
             self.code = code
+        if place:
+            self.file, self.line = place
 
     def __str__(self) -> str:
-        return printable_lines(super().__str__())
+        lines = [super().__str__()]
+        if self.run:
+            lines.append("It occurs in the step after this schedule:")
+            lines += [f"{number:>3}. {step}" for number, step in enumerate(self.run, 1)]
+        return printable_lines("\n".join(lines))
 
 
 class ModelError(EverywayError):
     """A model breaks a rule of the language: an impure handler, a wrong return value, an unknown node."""
 
     code = "model"
+
+    @classmethod
+    def with_remark(cls, error: ModelError, remark: str) -> Self:
+        """Return an error with the fields of another, and one more line in its message."""
+        extended = cls(f"{error.args[0]}\n{remark}", code=error.code)
+        extended.file, extended.line, extended.run = error.file, error.line, error.run
+        return extended
 
 
 class PlacedError(ModelError):
@@ -53,9 +83,7 @@ class InputLineError(UsageError):
     """A line of an input file is malformed or not understood."""
 
     def __init__(self, file: str, line: int, problem: str) -> None:
-        super().__init__(f"{file}, line {line}: {problem}")
-        self.file = file
-        self.line = line
+        super().__init__(f"{file}, line {line}: {problem}", place=Place(file, line))
 
 
 def describe_exception(error: BaseException) -> str:

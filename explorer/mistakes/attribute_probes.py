@@ -31,7 +31,8 @@ def probes_for(need: Need, system: TransitionSystem) -> list[Probe]:
 
 
 def _places(attribute: Attribute, nodes: list[Node]) -> str:
-    return "; ".join(dict.fromkeys(map(definition_place, attribute.getters(nodes))))
+    places = dict.fromkeys(map(definition_place, attribute.getters(nodes)))
+    return "; ".join(str(place) for place in places if place)
 
 
 def _is_meant_to_stay(attribute: Attribute, nodes: list[Node]) -> bool:

@@ -19,6 +19,7 @@ from everyway.explorer.disagreement import impure_property
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.search import Step
 from everyway.explorer.tables.action_cache import ActionCache
+from everyway.inspection.places import member_place
 from everyway.invariants.machinery.fair_runs import properties_to_evaluate
 from everyway.invariants.machinery.needs import getters_of
 from everyway.invariants.machinery.property import Property, PropertyKind
@@ -260,6 +261,7 @@ class Purity:
                 f"{self._steps_source()} returned something else when called again, in the state: {state}\n"
                 f"{PURITY_RULE}",
                 code="impure",
+                place=None if isinstance(self._system, System) else member_place(self._system, "steps"),
             )
         return set_order_was_used() or was_used
 

@@ -8,6 +8,7 @@ from contextlib import suppress
 from typing import Any
 
 from everyway.inspection.classes import with_subclasses
+from everyway.inspection.places import member_place
 from everyway.language.handler import handlers_of, message_types
 from everyway.language.message import Message
 from everyway.language.node import Node
@@ -34,7 +35,8 @@ def declared_unused(system: TransitionSystem) -> list[type | str]:
             kinds = "message class or handler" if isinstance(system, System) else "action"
             advice = did_you_mean(name, known) if isinstance(name, str) else " Give its name as a string."
             raise ModelError(
-                f"{type(model).__name__}.may_be_unused lists {name!r}, but no {kinds} has that name.{advice}"
+                f"{type(model).__name__}.may_be_unused lists {name!r}, but no {kinds} has that name.{advice}",
+                place=member_place(model, "may_be_unused"),
             )
     return entries
 

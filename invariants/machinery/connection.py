@@ -99,7 +99,8 @@ def _require_readable(attribute: Attribute, node: Node, promise: str) -> None:
     place = f"'{promise}' cannot read {type(node).__name__}.{attribute.name}"
     if inspect.isfunction(member) and attribute.library_property(node) is None:
         raise ModelError(
-            f"{place}, which is a method ({definition_place(member)}). Decorate it with @property."
+            f"{place}, which is a method ({definition_place(member)}). Decorate it with @property.",
+            place=definition_place(member),
         )
     try:
         if isinstance(member, property):
@@ -107,10 +108,12 @@ def _require_readable(attribute: Attribute, node: Node, promise: str) -> None:
         attribute.of(node)
     except ModelError as error:
         line = f" ({definition_place(member.fget)})" if isinstance(member, property) else ""
-        raise ModelError(f"property '{promise}'{line}: {error}") from None
+        raise ModelError(
+            f"property '{promise}'{line}: {error}", place=definition_place(getattr(member, "fget", None))
+        ) from None
     except Exception as error:
         raise ModelError(
-            f"{place}: {type(error).__name__}: {error} ({origin(error)}).", code="raised"
+            f"{place}: {type(error).__name__}: {error} ({origin(error)}).", code="raised", place=origin(error)
         ) from error
 
 

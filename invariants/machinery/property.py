@@ -16,7 +16,7 @@ from typing import Any, NoReturn, overload
 
 from attrs import field, frozen
 
-from everyway.inspection.places import definition_place, origin, place_in_model
+from everyway.inspection.places import definition_place, error_place, origin, place_in_model
 from everyway.inspection.source import function_name
 from everyway.language.node import Node
 from everyway.language.purity.asserts import DiscardTest, consists_of_asserts, may_assert
@@ -137,7 +137,8 @@ class Property:
         if self.role is Role.NEGATED_GOAL and may_be_a_name(answer):
             raise ModelError(
                 f"property '{self.name}' returned {answer!r}{_where(self.predicate)}, in the state: {arguments[0]}\n"
-                f"{AMBIGUOUS_STRING}"
+                f"{AMBIGUOUS_STRING}",
+                place=definition_place(self.predicate),
             )
         return _as_broken(answer)
 
@@ -166,7 +167,11 @@ class Property:
             answer = predicate(*arguments)
         except EverywayError as error:
             place = f" ({origin(error)})" if place_in_model(error) else _where(predicate)
-            raise ModelError(f"property '{self.name}'{place}: {error}", code=error.code) from error
+            raise ModelError(
+                f"property '{self.name}'{place}: {error}",
+                code=error.code,
+                place=error_place(error) or definition_place(predicate),
+            ) from error
         except Exception as error:
             if isinstance(error, AssertionError) and self.kind in _ASSERTING_KINDS and not is_premise:
                 message = str(error).partition("\n")[0]
@@ -175,6 +180,7 @@ class Property:
                 f"property '{self.name}' raised {type(error).__name__}: {error} "
                 f"({origin(error)}), in the state: {arguments[0]}",
                 code="raised",
+                place=origin(error),
             ) from error
         if isinstance(answer, (bool, Broken)) or (or_none and answer is None):
             return answer
@@ -191,7 +197,8 @@ class Property:
             advice += f" {_ASSERTS_ALONE}"
         raise ModelError(
             f"property '{self.name}' returned {_describe(answer)}{_where(predicate)}, in the state: {arguments[0]}\n"
-            f"{advice}"
+            f"{advice}",
+            place=definition_place(predicate),
         )
 
     def __bool__(self) -> NoReturn:

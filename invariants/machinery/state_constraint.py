@@ -18,6 +18,7 @@ from typing import Any
 
 from attrs import evolve
 
+from everyway.inspection.places import member_place
 from everyway.language.boundary import boundary_of
 from everyway.language.shared import Shared
 from everyway.language.system import System
@@ -69,7 +70,10 @@ def _constraint_of(system: TransitionSystem) -> Predicate | None:
     def checked(world: Any) -> bool:
         answer = constraint(world)
         if not (isinstance(answer, bool) or is_numpy_bool(answer)):
-            raise ModelError(f"{place} returned {answer!r}, but it must return True or False.")
+            raise ModelError(
+                f"{place} returned {answer!r}, but it must return True or False.",
+                place=member_place(model, "state_constraint"),
+            )
         return bool(answer)
 
     return checked

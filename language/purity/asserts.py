@@ -19,7 +19,7 @@ from typing import Any
 
 from everyway.inspection.references import closure_of, names_in
 from everyway.inspection.source import SourceFile, definition_of, recompile
-from everyway.support.errors import ModelError
+from everyway.support.errors import ModelError, Place
 
 from .dropped_steps import discarded_in, is_called_for_effect, own_nodes
 
@@ -32,14 +32,17 @@ def refuse_skipped_asserts(function: FunctionType) -> None:
     code = function.__code__
     if __debug__ or "@pytest_ar" in names_in(code):  # pytest turns asserts into other statements
         return
-    definition = definition_of(code)
+    definition, place = definition_of(code), None
     if definition is None:
         problem = f"{function.__qualname__} has no source file and may have an assert"
     elif lines := [node.lineno for node in ast.walk(definition) if isinstance(node, ast.Assert)]:
-        problem = f"{Path(code.co_filename).name}, line {min(lines)}, has an assert"
+        place = Place(Path(code.co_filename).name, min(lines))
+        problem = f"{place}, has an assert"
     else:
         return
-    raise ModelError(f"{problem}, which Python skips under -O or PYTHONOPTIMIZE.\nRun without that option.")
+    raise ModelError(
+        f"{problem}, which Python skips under -O or PYTHONOPTIMIZE.\nRun without that option.", place=place
+    )
 
 
 def consists_of_asserts(predicate: Any) -> bool:

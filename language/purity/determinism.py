@@ -22,13 +22,13 @@ from collections.abc import Callable, Hashable, Iterable, Iterator
 from contextlib import contextmanager
 from enum import Enum
 from functools import lru_cache, partial
-from pathlib import Path
 from types import BuiltinFunctionType, CodeType, FunctionType, MethodType
 from typing import Any, NoReturn
 
 import attrs
 
 from everyway.inspection.factories import default_factories, omitted_factories
+from everyway.inspection.places import place_of
 from everyway.inspection.source import SourceFile, recompile
 from everyway.language.copying import constructor_fields, with_fields
 from everyway.support.errors import ModelError
@@ -321,12 +321,13 @@ def _refuse(function: Any, purpose: str) -> NoReturn:
     frame = sys._getframe(2)
     owner = getattr(function, "__self__", None)
     place = owner.__name__ if isinstance(owner, type) else getattr(function, "__module__", None) or "random"
-    line = f"{Path(frame.f_code.co_filename).name}, line {frame.f_lineno}"
+    line = place_of(frame)
     raise ModelError(
         f"{line}, calls {place}.{function.__name__}(){purpose}, which returns something else each time.\n"
         f"Model time and randomness as a choice: return several steps, or use @timeout. For production code, pass them "
         f"in, such as process(pay, now=...).",
         code="impure",
+        place=line,
     )
 
 

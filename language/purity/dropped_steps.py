@@ -22,7 +22,7 @@ from typing import Any, NoReturn
 from everyway.inspection.source import source_of
 from everyway.language.node import Node, Process
 from everyway.language.step import LATER, Step
-from everyway.support.errors import ModelError
+from everyway.support.errors import ModelError, Place
 
 _NODE_METHODS = frozenset({"become", "send", "stay", "call", "answer"})
 """The methods of a node that return a step."""
@@ -188,4 +188,5 @@ def _refuse(file: str, line: int) -> NoReturn:
         f"A step has no effect unless the handler returns or yields it. To do several things in one step, chain them: "
         f"return self.become(...).send(...).",
         code="no-step",
+        place=Place(Path(file).name, line),
     )

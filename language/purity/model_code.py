@@ -37,6 +37,7 @@ from everyway.inspection.ownership import (
     namespace_of,
     owner_of_file,
 )
+from everyway.inspection.places import definition_place
 from everyway.inspection.references import (
     Reference,
     all_references,
@@ -137,11 +138,13 @@ class ModelCode:
                 now = _describe(value)
                 change = f" from {variable.text} to {now}" if now != variable.text else ""
                 users = list(variable.used_by)
+                user = next((one for one in self.functions if _short_name(one) in users), None)
                 raise ModelError(
                     f"{variable.where} changed{change} during the check; "
                     f"{enumerated(users)} {'use' if len(users) > 1 else 'uses'} it.\n"
                     f"{_KEEP_IN_STATE} To cache slow computations, use functools.cache.",
                     code="impure",
+                    place=definition_place(user),
                 )
 
     def classes(self) -> list[type]:
@@ -335,7 +338,7 @@ class ModelCode:
     def _add_function(self, function: FunctionType) -> None:
         refuse_skipped_asserts(function)
         self.functions[function] = None
-        name = function.__qualname__.rpartition("<locals>.")[2]
+        name = _short_name(function)
         for reference in references_of(function, self._is_model_file):
             self._add_reference(reference, name)
         for key, cell in cells_of(function).items():
@@ -388,6 +391,10 @@ class ModelCode:
         if may_be_rebound or not is_code(value):
             self.variables.setdefault(key, Variable(where, get)).used_by[by] = None
         self._values.append(value)
+
+
+def _short_name(function: FunctionType) -> str:
+    return function.__qualname__.rpartition("<locals>.")[2]
 
 
 def _is_constant(value: Any) -> bool:

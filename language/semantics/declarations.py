@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from enum import Enum
 from typing import Any, TypeVar
 
+from everyway.inspection.places import about_member, member_place
 from everyway.language.copying import with_fields
 from everyway.language.declaration import call_declaration, check_declared, own_annotations
 from everyway.language.message import Envelope, NodeId
@@ -26,6 +27,7 @@ MAX_NODES = 1_000
 """The engines keep data for each pair of nodes, so a larger system would exhaust the memory before its first step."""
 
 
+@about_member("nodes")
 def read_starts(protocol: Protocol) -> list[dict[NodeId, Node]]:
     """Return the nodes of each initial state, with their ids set."""
     starts = [_name_nodes(protocol, start) for start in _starts(protocol)]
@@ -92,6 +94,7 @@ def _name_nodes(protocol: Protocol, start: Mapping[NodeId, Node]) -> dict[NodeId
     return named
 
 
+@about_member("in_flight")
 def read_messages(protocol: Protocol, names: Sequence[NodeId]) -> tuple[Envelope, ...]:
     """Return the messages that are in flight at the start."""
     found, place = call_declaration(protocol, "in_flight"), f"{type(protocol).__name__}.in_flight"
@@ -110,6 +113,7 @@ def read_messages(protocol: Protocol, names: Sequence[NodeId]) -> tuple[Envelope
     return tuple(found)
 
 
+@about_member("observers")
 def read_observers(protocol: Protocol) -> Mapping[str, Observer]:
     """Return the initial state of each observer by name."""
     observers, place = call_declaration(protocol, "observers"), f"{type(protocol).__name__}.observers"
@@ -127,6 +131,7 @@ def read_observers(protocol: Protocol) -> Mapping[str, Observer]:
     return {name: with_interned_functions(observer) for name, observer in observers.items()}
 
 
+@about_member("interchangeable")
 def read_interchangeable(protocol: Protocol, names: Sequence[NodeId]) -> tuple[tuple[NodeId, ...], ...]:
     """Return the groups of interchangeable nodes."""
     groups, place = (
@@ -148,6 +153,7 @@ def read_interchangeable(protocol: Protocol, names: Sequence[NodeId]) -> tuple[t
     return found
 
 
+@about_member("links")
 def read_links(protocol: Protocol, nodes: Mapping[NodeId, Node]) -> dict[tuple[NodeId, NodeId], Network]:
     """Return the networks that the protocol declares for individual links; the first matching entry applies."""
     place, declared = f"{type(protocol).__name__}.links", protocol.links
@@ -193,9 +199,12 @@ def read_setting(protocol: Protocol, name: str, given: Any, parse: Callable[[Any
     try:
         return parse(getattr(protocol, name))
     except UsageError as error:
-        raise ModelError(f"{type(protocol).__name__}.{name}: {error}") from None
+        raise ModelError(
+            f"{type(protocol).__name__}.{name}: {error}", place=member_place(protocol, name)
+        ) from None
 
 
+@about_member("tones")
 def check_tones(protocol: Protocol) -> None:
     """Raise ``ModelError`` unless the protocol maps states to known tones."""
     tones, place = protocol.tones, f"{type(protocol).__name__}.tones"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from everyway.inspection.classes import with_subclasses
+from everyway.inspection.places import member_place
 from everyway.language.faults import FAULTS, Timeouts
 from everyway.language.handler import Occasion, handlers_for, handlers_of, message_types
 from everyway.language.node import Node, Server
@@ -21,7 +22,8 @@ def check_handlers(system: Configuration) -> None:
                 raise ModelError(
                     f"{handler.full_name} takes 'now', the variables that nodes share, but "
                     f"{type(system.protocol).__name__} has none. Define them in a method variables(self), or "
-                    f"rename the parameter."
+                    f"rename the parameter.",
+                    place=member_place(kind, handler.name),
                 )
 
 
@@ -30,7 +32,8 @@ def check_budgets(system: Configuration) -> None:
     if system.faults.premature and system.declared_timing is not None:
         raise UsageError(
             f"no timeout is premature under the time bounds that {type(system.protocol).__name__}.timing declares. "
-            f"Change the bounds, or check without them: timeouts='late'."
+            f"Change the bounds, or check without them: timeouts='late'.",
+            place=member_place(system.protocol, "timing"),
         )
     if system.faults.premature and not system.timeouts.is_late:
         raise UsageError(

@@ -193,7 +193,8 @@ class ControlledLoop:
         """Record the assumption that not all iteration orders of a set of tasks were explored."""
         self._sandbox.assume(
             "task-order-assumed",
-            f"{calling_place(sys._getframe())}, iterates over a set of tasks; not every order was explored",
+            f"{calling_place(sys._getframe()) or 'the code'}, iterates over a set of tasks; "
+            f"not every order was explored",
         )
 
     def refuse_time(self) -> NoReturn:

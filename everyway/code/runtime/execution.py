@@ -40,6 +40,7 @@ from everyway.code.program import (
 from everyway.code.programming_errors import describe_error, origin_of
 from everyway.code.state.snapshot import ValueSnapshot
 from everyway.inspection.ownership import Owner, owner_of
+from everyway.inspection.places import error_place
 from everyway.language import ModelError, NodeId
 from everyway.language.message import Call
 from everyway.language.semantics.call_changes import CallEnd, Change, RequestNumbering
@@ -478,11 +479,13 @@ def _refuse_misuse(error: BaseException) -> None:
         raise ModelError(
             f"opens something at another node that lasts over several calls, such as a transaction "
             f"({origin_of(error)}).\n"
-            f"Each call is atomic and has one answer: put the transaction into one method of an adapter."
+            f"Each call is atomic and has one answer: put the transaction into one method of an adapter.",
+            place=error_place(error),
         )
     if isinstance(error, RuntimeError) and "cannot be called from a running event loop" in str(error):
         raise ModelError(
-            f"{origin_of(error)}, starts an event loop of its own.\nGive the process the async def function itself."
+            f"{origin_of(error)}, starts an event loop of its own.\nGive the process the async def function itself.",
+            place=error_place(error),
         )
 
 

@@ -34,6 +34,7 @@ from everyway.inspection.places import calling_place
 from everyway.language import ModelError
 from everyway.language.finding import Finding
 from everyway.language.purity.determinism import _is_nondeterministic
+from everyway.support.errors import Place
 
 T = TypeVar("T")
 
@@ -84,7 +85,7 @@ class Sandbox:
     def __init__(self, memory: Memory) -> None:
         self._memory = memory
         self._error: BaseException | None = None
-        self._unawaited = ""
+        self._unawaited: ModelError | None = None
         self._from_user: list[BaseException] = []
         self.mistakes: list[BaseException] = []
         """The programming errors that were raised and not handled by name."""
@@ -101,7 +102,8 @@ class Sandbox:
 
         The message is the location, then ``text``.
         """
-        error = ModelError(f"{calling_place(sys._getframe())}, {text}", code=code)
+        place = calling_place(sys._getframe())
+        error = ModelError(f"{place or 'the code'}, {text}", code=code, place=place)
         self._error = self._error or error
         raise error
 
@@ -128,12 +130,9 @@ class Sandbox:
 
     def check_awaited(self) -> None:
         """Raise ``ModelError`` if a coroutine was dropped, unless a programming error explains that."""
-        unawaited, self._unawaited = self._unawaited, ""
+        unawaited, self._unawaited = self._unawaited, None
         if unawaited and not self.mistakes:
-            raise ModelError(
-                f"{unawaited} but never awaits it, so the call does not happen.\n"
-                f"Write await before it, in an async def function. Synchronous code cannot call other nodes."
-            )
+            raise unawaited
 
     @contextmanager
     def entered(self) -> Iterator[None]:
@@ -245,12 +244,17 @@ class Sandbox:
         if not self.is_closing and not self._unawaited:
             origins = coroutine.cr_origin or ()
             places = [
-                f"{Path(file).name}, line {line}"
+                Place(Path(file).name, line)
                 for file, line, _ in origins
                 if owner_of_file(file) is not Owner.RUNTIME
             ]
             place = places[0] if places else calling_place(sys._getframe())
-            self._unawaited = f"{place}, calls {coroutine.__qualname__.rpartition('<locals>.')[2]}()"
+            name = coroutine.__qualname__.rpartition("<locals>.")[2]
+            self._unawaited = ModelError(
+                f"{place or 'the code'}, calls {name}() but never awaits it, so the call does not happen.\n"
+                f"Write await before it, in an async def function. Synchronous code cannot call other nodes.",
+                place=place,
+            )
 
     def _refuse_impure(self, function: str) -> NoReturn:
         self.refuse(
