@@ -1,1 +1,4 @@
-"""Resolves what a command or a function is given: the model (``targets.py``) and its ``promises.py``."""
+"""Resolves what a command or a function is given: the model (``targets.py``) and its ``promises.py``.
+
+``misnamed_promises.py`` and ``twin_classes.py`` refuse promises that would silently check nothing.
+"""

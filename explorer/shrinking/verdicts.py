@@ -11,7 +11,7 @@ from everyway.explorer.check import Check, promised
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.time_limit import TimeLimit
 from everyway.explorer.verdict import Outcome, Verdict
-from everyway.invariants.machinery.property import PropertyKind
+from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.fairness import fairness_classes
 from everyway.language.faults import Faults
 from everyway.language.system import System
@@ -69,16 +69,17 @@ def _check_factory(check: Check, verdict: Verdict) -> Callable[[Any, Faults | No
     if isinstance(system, System):
         settings = {name: getattr(system, name) for name in ("timeouts", "network", "fairness", "copies")}
     # A promise may depend on the model's parameters, so it is looked up again.
-    is_own = is_implicit(prop) or prop.kind is PropertyKind.NO_DEADLOCK
-    is_own = is_own or any(
-        one.name == prop.name and _same_code(one.predicate, prop.predicate) for one in promised(system)
-    )
+    request: list[Property] | None = [prop]
+    if is_implicit(prop) or prop.kind is PropertyKind.NO_DEADLOCK:
+        request = None if promised(system) else []
+    elif any(one.name == prop.name and _same_code(one.predicate, prop.predicate) for one in promised(system)):
+        request = None
 
     def make_check(model: Any, faults: Faults | None) -> Check:
         deadlock = prop.kind is PropertyKind.NO_DEADLOCK
         if faults is not None and model is system.protocol:
             return Check(system.replace(faults=faults), [prop])
-        asked = Check.of(model, None if is_own else prop, faults=faults, deadlock=deadlock, **settings)
+        asked = Check.of(model, request, faults=faults, deadlock=deadlock, **settings)
         return asked.with_implicit_promises()
 
     return make_check

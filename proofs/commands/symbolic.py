@@ -13,10 +13,12 @@ from everyway.cli.summary import MARKS, STYLES, print_run
 from everyway.cli.terminal import console, print_json, say
 from everyway.counterexamples.replay import replayed
 from everyway.explorer.check import as_system, promised, refuse_declared_timing
+from everyway.explorer.resolvers.misnamed_promises import refuse_misnamed_promises
 from everyway.explorer.resolvers.promises import resolve_promises
 from everyway.invariants.machinery.connection import connect, describe_connection
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import UsageError
+from everyway.language.transition_system import model_of
 from everyway.proofs.cli.findings import print_findings
 from everyway.proofs.reports.symbolic_json import verdict_as_json
 from everyway.proofs.symbolic import decide
@@ -74,6 +76,7 @@ def symbolic(
     wanted = wanted or [prop for prop in promises if prop.kind in (PropertyKind.ALWAYS, PropertyKind.NEVER)]
     system = connect(system, wanted)
     if not wanted:
+        refuse_misnamed_promises(model_of(system))
         raise UsageError(
             f"{system} has no invariant (always, never), the only kind that symbolic checking supports."
         )
