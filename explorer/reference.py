@@ -287,6 +287,15 @@ class Exploration(ReferenceGraph, Visitor):
         assert self._graph is not None  # the verdict that is being qualified has built it
         return find_lasso(prop, self._graph, self.marked, self.system, lambda more: None) is not None
 
+    def _is_violated_so_far(self, prop: Property) -> bool:
+        try:
+            with self.time_limit:
+                if prop.kind is PropertyKind.TEMPORAL:
+                    self._graph = self._fair_graph()
+                return self._is_violated(prop)
+        finally:  # the search may go on, and add edges
+            self._known_edges, self._graph = [], None
+
     def _trapped(self, prop: Property) -> set[int]:
         goals = {number for number, state in enumerate(self.states) if prop.judge(state) is None}
         # States that were not expanded may lead to a goal, so they are never reported as trapped.

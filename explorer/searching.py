@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, Self
-from weakref import WeakKeyDictionary
+from weakref import WeakKeyDictionary, proxy
 
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.transition_system import TransitionSystem
@@ -16,7 +16,7 @@ from everyway.support.naming import counted
 from .control.limits import Limits
 from .control.memory import MemoryBudget
 from .control.stop_reason import StopReason
-from .engine import Explored
+from .engine import Allowance, Explored
 from .implicit import is_implicit
 from .statistics import Statistics, describe_limit
 from .time_limit import ProgressCallback, SearchAborted, TimeLimit
@@ -85,9 +85,11 @@ class BoundedSearch(Explored):
         self.time_limit = TimeLimit(self.limits.max_seconds, on_progress, self.statistics)
         self._stop_when_decided = stop_when_decided
         self._max_states_with_violation = math.inf
+        self._is_long: Callable[[], bool] = lambda: False
         numbered = list(enumerate(self.properties))
         self._awaited = [(at, prop) for at, prop in numbered if not is_implicit(prop)] or numbered
         """The properties, with their positions, that must be decided before the search may stop early."""
+        self._has_analysed_graph = False
         self.started = self._memory_checked = time.monotonic()
         self.memory = MemoryBudget(self.limits.max_memory)
 
@@ -109,6 +111,12 @@ class BoundedSearch(Explored):
         self.statistics.seconds = time.monotonic() - self.started
         return self
 
+    def end_when_all_violated(self, allowance: Allowance, work_of: Callable[[Self], float]) -> None:
+        """Make the search obey ``Allowance.max_work_with_all_violated``, given an estimate of its work so far."""
+        if allowance.max_work_with_all_violated < math.inf:
+            search = proxy(self)  # a reference cycle would keep the states alive
+            self._is_long = lambda: work_of(search) >= allowance.max_work_with_all_violated
+
     def _search(self) -> None:
         raise NotImplementedError
 
@@ -125,8 +133,13 @@ class BoundedSearch(Explored):
             self.stopped_by = StopReason.DECIDED
         self.statistics.has_violation = bool(self.found) and self._has_counterexample()
         is_large = self.statistics.states >= self._max_states_with_violation
-        if not self.stopped_by and is_large and self.statistics.has_violation:
-            self.stopped_by = StopReason.DECIDED
+        if not self.stopped_by:
+            has_failed = (is_large and self.statistics.has_violation) or (
+                self._is_long() and self._are_all_violated()
+            )
+            self.statistics.is_cut_after_violation = has_failed
+            if has_failed:
+                self.stopped_by = StopReason.DECIDED
         if not self.stopped_by:
             self.time_limit.stop_for_reserve(self._has_counterexample)
         self.stopped_by = self.stopped_by or self.time_limit.reason_to_stop(frontier)
@@ -141,6 +154,22 @@ class BoundedSearch(Explored):
             prop.kind is not PropertyKind.POSSIBLE and (at in self.found or prop in self.found)
             for at, prop in enumerate(self.properties)
         )
+
+    def _are_all_violated(self) -> bool:
+        """Return whether each requested promise that is no goal has a counterexample, and there is one."""
+        claims = [(at, prop) for at, prop in self._awaited if prop.kind is not PropertyKind.POSSIBLE]
+        left = [prop for at, prop in claims if at not in self.found and prop not in self.found]
+        if not left:
+            return self._has_counterexample()
+        needs_graph = all(prop.kind in (PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL) for prop in left)
+        if not needs_graph or self._has_analysed_graph:
+            return False
+        self._has_analysed_graph = True  # only once, because it costs as much as the search so far
+        return all(self._is_violated_so_far(prop) for prop in left)
+
+    def _is_violated_so_far(self, prop: Property) -> bool:
+        """Return whether the partial graph is known to violate a ``recoverable`` or temporal property."""
+        return False
 
     def _is_decided(self) -> bool:
         """Return whether all requested properties are decided. ``found`` is keyed by property or by position."""
@@ -157,6 +186,10 @@ class BoundedSearch(Explored):
         """Why the search was incomplete, as text; empty if it was complete."""
         if self.stopped_by == StopReason.MAX_SECONDS and self.time_limit.is_shortened:
             return f"stopped at {counted(self.statistics.states, 'state')}, to leave time for drawing"
+        if self.statistics.is_cut_after_violation:
+            return (
+                f"stopped at {counted(self.statistics.states, 'state')}, because a violation had been found"
+            )
         text = describe_limit(self.stopped_by, self.limits, self.statistics)
         if self.stopped_by == StopReason.MAX_SECONDS and self.time_limit.stuck_call:
             return f"{text}: {self.time_limit.stuck_call}"

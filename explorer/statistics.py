@@ -120,6 +120,8 @@ class Statistics:
     """For progress reports: whether the running search has found a violation, which is not yet confirmed."""
     waiting_timers: frozenset[Timer] = field(default=frozenset(), eq=False, repr=False)
     """After a complete search: the timers that are kept waiting until a run leaves ``within_boundary``."""
+    is_cut_after_violation: bool = field(default=False, eq=False, repr=False, kw_only=True)
+    """Whether a long search was ended because of its violations, with states or promises left open."""
 
     def count(self, action: Any, times: int = 1) -> None:
         """Count a step taken ``times`` times."""

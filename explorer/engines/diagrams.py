@@ -38,6 +38,7 @@ class DiagramEngine(SearchEngine["DiagramSearch"]):
             stop_when_decided=check.stop_when_decided,
             max_work=allowance.max_work * OPERATIONS_PER_WORK,
         )
+        search.end_when_all_violated(allowance, lambda search: search.operations / OPERATIONS_PER_WORK)
         try:
             return search.run(allowance.spent_seconds)
         except UnsupportedError as error:

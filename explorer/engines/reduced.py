@@ -53,6 +53,7 @@ class ReducedEngine(SearchEngine["ReducedSearch"]):
             max_work=operations,
             max_repeats=self._max_repeats,
         )
+        search.end_when_all_violated(allowance, lambda search: WORK_PER_OPERATION * search.operations)
         search.run(allowance.spent_seconds)
         if not search.is_complete and all(
             verdict.outcome is Outcome.UNKNOWN for verdict in search.verdicts()

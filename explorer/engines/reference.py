@@ -5,6 +5,9 @@ from __future__ import annotations
 from everyway.explorer.check import Check
 from everyway.explorer.engine import Allowance, SearchEngine
 from everyway.explorer.reference import Exploration
+from everyway.language.system import System
+
+WORK_PER_TRANSITION, WORK_PER_PROTOCOL_TRANSITION, WORK_PER_LEVEL = 8e-6, 4e-5, 7e-4
 
 
 class ReferenceEngine(SearchEngine[Exploration]):
@@ -22,7 +25,15 @@ class ReferenceEngine(SearchEngine[Exploration]):
             on_progress=allowance.on_progress,
             stop_when_decided=check.stop_when_decided,
         )
+        search.end_when_all_violated(allowance, _work_of)
         return search.run(allowance.spent_seconds, allowance.max_states_with_violation)
+
+
+def _work_of(search: Exploration) -> float:
+    """Estimate the work so far. Each level of a deep protocol has new values, for which its handlers must run."""
+    if not isinstance(search.system, System):
+        return WORK_PER_TRANSITION * search.operations
+    return WORK_PER_PROTOCOL_TRANSITION * search.operations + WORK_PER_LEVEL * search.statistics.depth
 
 
 REFERENCE = ReferenceEngine()

@@ -21,6 +21,8 @@ if TYPE_CHECKING:
     from everyway.explorer.tables.checkpoints.checkpoint import Checkpoints
     from everyway.explorer.tables.search import TableSearch
 
+WORK_PER_TRANSITION, WORK_PER_LEVEL, WORK_PER_CALL = 2.5e-7, 7e-4, 6e-5
+
 
 @frozen
 class TableEngine(SearchEngine["TableSearch"]):
@@ -81,6 +83,7 @@ class TableEngine(SearchEngine["TableSearch"]):
                     keeper.save(search)  # so that even an immediate kill leaves a checkpoint
                 if search.symmetry is not None and is_partial:
                     search.symmetry.assume_for_properties()
+                search.end_when_all_violated(allowance, _work_of)
                 search.run(spent_seconds, allowance.max_states_with_violation)
                 search.verdicts()  # raises if a property is not symmetric
             except NotSymmetricError as error:
@@ -136,6 +139,15 @@ class TableEngine(SearchEngine["TableSearch"]):
 
             return partial(DeadMessageSearch, check.system, check.properties, **options)
         return partial(TableSearch, check.system, check.properties, **options)
+
+
+def _work_of(search: TableSearch) -> float:
+    """Estimate the work so far. Table entries and evaluations are calls of the model's code."""
+    return (
+        WORK_PER_TRANSITION * search.operations
+        + WORK_PER_LEVEL * search.statistics.depth
+        + WORK_PER_CALL * (len(search.model.journal) + search.worker.property_tables.evaluations)
+    )
 
 
 def _choose_symmetry(check: Check, *, reduces: bool) -> tuple[bool, str]:

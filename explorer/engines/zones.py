@@ -61,6 +61,7 @@ def _run(kind: type[TimedSearch], check: Check, allowance: Allowance, *, simulat
         simulates=simulates,
         max_transitions=allowance.max_work / WORK_PER_TRANSITION,
     )
+    search.end_when_all_violated(allowance, lambda search: WORK_PER_TRANSITION * search.operations)
     return search.run(allowance.spent_seconds, allowance.max_states_with_violation)
 
 

@@ -82,7 +82,7 @@ def _probes_of(system: TransitionSystem, promises: Iterable[Property]) -> dict[P
 
 
 def _unrefuted_by_walks(system: TransitionSystem, probes: list[Probe]) -> list[Probe]:
-    steps = _walk(system)
+    steps = random_steps(system)
     while any(probe.is_vacuous_if_holds for probe in probes) and (step := next(steps, None)):
         probes = [probe for probe in probes if not _is_refuted(probe, step)]
     return probes
@@ -93,7 +93,7 @@ def _is_refuted(probe: Probe, step: tuple[Any, Any, Any]) -> bool:
     return probe.is_vacuous_if_holds and probe.property.judge(*arguments) is not None
 
 
-def _walk(system: TransitionSystem) -> Iterator[tuple[Any, Any, Any]]:
+def random_steps(system: TransitionSystem) -> Iterator[tuple[Any, Any, Any]]:
     """Yield the steps of seeded random walks without faults, as (before, action, after)."""
     searched, rng = SearchedSystem(system), random.Random(0)
     for _ in range(WALKS):
