@@ -41,7 +41,7 @@ Search:
       --max-depth N     Longest run of one check; name its faults too
 
 Output:
-      --diagram FILE    Save the run as a sequence diagram (.svg, .png, .pdf)
+      --diagram FILE    Save the run as a diagram (.svg, .png, .pdf, .mmd)
       --graph FILE      Save the state graph
       --report FILE     Save an HTML page to step through
       --json            Print JSON

@@ -9,6 +9,8 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
+from attrs import evolve
+
 from everyway.api.report import Report, is_safety
 from everyway.explorer import Outcome, Verdict
 from everyway.explorer.control.stop_reason import StopReason
@@ -18,6 +20,7 @@ from everyway.invariants.machinery.needs import qualifier_of
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import System
 from everyway.reports.check_json import as_json
+from everyway.reports.empty_promises import describe_empty_promises
 from everyway.reports.notices import describe_notices
 from everyway.reports.unreached import describe_unreached
 from everyway.reports.wording import (
@@ -40,6 +43,8 @@ from .terminal import console, print_json
 if TYPE_CHECKING:
     from rich.console import Console
 
+    from .fault_sample import FaultSample
+
 MIN_STATES_FOR_NOTICES = 1_000
 """In a search that a limit stops earlier, it is no news that something has not happened yet."""
 
@@ -53,7 +58,7 @@ def printing_report(
     coverage: Sections | None = None,
     advice: Sections | None = None,
     caveat: str = "",
-    under_faults: Sequence[ResultLine] = (),
+    sample: FaultSample | None = None,
 ) -> Iterator[None]:
     """Print a report as JSON or as text, in which the output of the block comes before the verdict.
 
@@ -64,7 +69,7 @@ def printing_report(
         coverage: the sections that replace "visited" and "covered".
         advice: further sections.
         caveat: an addition to the verdict.
-        under_faults: lines on promises that further faults break. They replace the ticks of these promises.
+        sample: what further faults break. That replaces the ticks of these promises, and the verdict.
     """
     if options.brief or options.json:
         from everyway.reports.brief_json import report_in_brief
@@ -80,6 +85,7 @@ def printing_report(
     if coverage is None:
         coverage = _coverage(report, is_verbose=options.verbose)
     results = [_result(report, verdict, out, is_verbose=options.verbose) for verdict in others]
+    under_faults = () if sample is None else sample.results
     replaced = {result.name for result in under_faults}
     summary = Summary(
         scope=describe_scope(report.check, report.assumptions, describe_faults(report.system)),
@@ -96,6 +102,14 @@ def printing_report(
         outcome=report.outcome,
         is_verbose=options.verbose,
     )
+    if sample is not None and sample.breaks:
+        summary = evolve(
+            summary,
+            runs=[] if options.quiet else [*runs, *sample.runs()],
+            remarks={"checked": [summary.verdict], **summary.remarks, "more": []},
+            verdict=sample.describe_first_break(),
+            outcome=Outcome.VIOLATED if sample.breaks[0].is_mistake else Outcome.UNKNOWN,
+        )
     with printing(summary, out):
         yield
 
@@ -194,7 +208,9 @@ def _findings(report: Report, runs: Sequence[ShownRun]) -> Sections:
     provisional = [notice.text for notice in report.notices if notice not in certain]
     is_news = report.stopped_by == StopReason.WALKS or report.statistics.states >= MIN_STATES_FOR_NOTICES
     shown = {(condition.file, condition.line) for run in runs for condition in run.trace.deciding}
+    holding = [verdict.property for verdict in report.verdicts if verdict.outcome is Outcome.HOLDS]
     return {
+        "empty": describe_empty_promises(report.check, holding, report.patience),
         "never ran": describe_unreached(report),
         "assumes": other_assumptions(report.assumptions),
         "notice": describe_notices(report.check, certain, shown),

@@ -12,16 +12,17 @@ from typing import TYPE_CHECKING, Any
 from attrs import Factory, frozen
 
 from everyway.api.frontier import ClimbOptions, sample_single_faults, trace_of
+from everyway.api.report import Report, is_safety
 from everyway.explorer import Outcome
 from everyway.explorer.control.deadline import overtime
 from everyway.invariants.machinery.property import claim_of
 from everyway.language import EverywayError
 
-from .summary import KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE, ResultLine
+from .options import TimeOptions
+from .summary import KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE, ResultLine, ShownRun
 from .time_bounds import declared_timing
 
 if TYPE_CHECKING:
-    from everyway.api.report import Report
     from everyway.automatic.frontier.frontier import Break
 
 MAX_WORK = 2.0
@@ -37,6 +38,28 @@ class FaultSample:
     """One line for each promise that a fault breaks."""
     remarks: Mapping[str, list[str]] = Factory(dict)
     """What was searched, or the error that ended the sample, by label."""
+    breaks: Sequence[Break] = ()
+    """The confirmed violations: bugs before known limits, and then safety before progress."""
+
+    def runs(self) -> list[ShownRun]:
+        """Return the run of the first violation, if there is one."""
+        if not self.breaks or (trace := trace_of(first := self.breaks[0])) is None:
+            return []
+        from everyway.api.explanation import explain_variant
+        from everyway.reports.frontier_wording import needs
+
+        return [
+            ShownRun(first.verdict, trace, explain_variant(first.check), needs(first), not first.is_mistake)
+        ]
+
+    def describe_first_break(self) -> str:
+        """Return the verdict of the report: which fault breaks which promise."""
+        from everyway.reports.frontier_verdict import what_breaks
+        from everyway.reports.frontier_wording import quoted
+
+        first = self.breaks[0]
+        text = what_breaks([first], quoted(claim_of(first.verdict.property)))
+        return f"{text}." if first.is_mistake else f"{text}, as the model declares."
 
 
 def sample_faults(
@@ -67,7 +90,19 @@ def sample_faults(
     for standing in found.standings:
         if standing.boundary_note and not standing.breaks:
             lines.append(f"for {quoted(claim_of(standing.property))}, {standing.boundary_note}")
-    return FaultSample(results, {"also tried": lines})
+    breaks.sort(key=lambda run: (not run.is_mistake, not is_safety(run.verdict), run.order))
+    return FaultSample(results, {"also tried": lines}, breaks)
+
+
+def describe_reproduction(found: Break, words: Sequence[str], bounds: TimeOptions) -> str:
+    """Return the line with the command that checks and draws a violation."""
+    from everyway.reports.frontier_wording import break_command
+
+    options = [f"--delay={delay}" for delay in bounds.delay]
+    options += [f"--timeout-of={timeout}" for timeout in bounds.timeout_of]
+    if bounds.drift:
+        options.append(f"--drift={bounds.drift}")
+    return f"To check and draw it: {break_command(found, words, [*options, '--diagram', 'run.svg'])}"
 
 
 def describe_whole_search(subject: Any, report: Report, words: Sequence[str], promises: Sequence[str]) -> str:

@@ -16,7 +16,8 @@ from everyway.automatic.frontier.space.inference import REPAIRABLE
 from everyway.explorer import Outcome
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import System, World
-from everyway.reports.dead_nodes import advise_on_dead_nodes
+from everyway.reports.dead_nodes import advise_on_dead_nodes, advise_on_ignored_repairs
+from everyway.reports.empty_promises import describe_empty_promises
 from everyway.reports.frontier_brief_json import frontier_in_brief
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_table import cell, columns, footnotes, rows, title
@@ -160,6 +161,7 @@ def printing_frontier(
         if not named or _is_same(named[0], opening.drawn):
             to_draw = []
         drawn = [*to_draw, *(found for found in frontier.mistakes if _is_same(found, opening.drawn))]
+    unbroken = [standing.property for standing in frontier.standings if not standing.breaks]
     remarks = {
         "undecided": undecided_faults(frontier) if rows(frontier) or not frontier.mistakes else (),
         **_coverage(frontier, is_verbose=options.verbose),
@@ -168,9 +170,13 @@ def printing_frontier(
         "timing": timing_lines(timing),
         "faults": [*exempt_nodes(frontier), *impossible_faults(frontier)],
         "assumes": [*late_rules, *other_assumptions(frontier.findings), *unstated_exemptions(frontier)],
+        "empty": []
+        if frontier.is_interrupted or frontier.stuck_call
+        else describe_empty_promises(frontier.check, unbroken),
         "never ran": describe_unreached_in(frontier),
         "notice": _notices(frontier, drawn),
         "try": [
+            *advise_on_ignored_repairs(frontier.check.system, [bug.verdict for bug in frontier.mistakes]),
             *advise_on_dead_nodes(bug.verdict for bug in frontier.mistakes),
             *advise_on_switches(frontier),
             *deciding_commands(frontier, words),

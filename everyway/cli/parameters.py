@@ -25,7 +25,7 @@ _OTHER_NAMES = {
     "--max-seconds": "seconds time max_time time_limit",
     "--max-states": "states",
     "--memory": "max_memory",
-    "--diagram": "draw picture svg png",
+    "--diagram": "draw picture svg png mermaid",
     "--graph": "dot graphviz",
     "--report": "html",
 }

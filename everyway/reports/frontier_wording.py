@@ -389,15 +389,13 @@ def needs(found: Break) -> str:
     if found.combination.faults:
         return f"by {words}"
     repeats = isinstance(system, System) and Network.SET in system.networks
-    return words.replace(
-        "no faults", "with no faults but those of the set network" if repeats else "without faults", 1
-    )
+    return words.replace("no faults", "without added faults" if repeats else "without faults", 1)
 
 
 def _size(found: Break) -> str:
     if found.verdict.path is None:
         return f"{needs(found)}: it was not reached"
-    return needs(found) + (f", {counted(found.length, 'step')}" if found.length else " from the start")
+    return needs(found) + (f", {counted(found.length, 'step')}" if found.length else ", from the start")
 
 
 def survived(standing: Standing, kinds: Collection[str]) -> str:
@@ -571,6 +569,14 @@ def whole_search_command(check: Check, words: Sequence[str], promises: Sequence[
         options.append("--climb")
     selected = [word for promise in promises for word in ("-p", promise)]
     return command_line(["everyway", "check", *words, *selected, *options])
+
+
+def break_command(found: Break, words: Sequence[str], options: Sequence[str]) -> str:
+    """Return the single check that reproduces a break, with some further options."""
+    system = found.check.system
+    network, timeouts = _environment_arguments(system)
+    environment = [*network, *timeouts, *fairness_arguments(system)]
+    return command_line(["everyway", "check", *words, *environment, *_check_arguments(found), *options])
 
 
 def commands(frontier: Frontier, words: Sequence[str], output: Sequence[str] = ()) -> Iterator[str]:

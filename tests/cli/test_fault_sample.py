@@ -1,5 +1,7 @@
 """A check that passes without a fault budget goes on with a sample of single faults."""
 
+import shlex
+
 import pytest
 from attrs import frozen
 from testkit import transfer
@@ -59,9 +61,9 @@ def test_an_option_does_not_hide_that_2pc_blocks(everyway, options, kept):
     result = everyway("check", "2pc", *options.split())
     lines = result.stdout.splitlines()
     assert result.exit_code == 0
-    assert [line for line in lines[:-1] if "non-blocking" in line] == [
-        "! non-blocking: holds without faults, but 1 crash breaks it: add --crashes 1"
-    ]
+    assert "! non-blocking: holds without faults, but 1 crash breaks it: add --crashes 1" in lines
+    assert "! non-blocking: violated by 1 crash in " in result.stdout
+    assert lines[-3] == '1 crash breaks "non-blocking", as the model declares.'
     assert lines[-1] == f"To try all faults: everyway check 2pc{kept}"
 
 
@@ -70,6 +72,16 @@ def test_a_wrong_repair_names_the_option_that_refutes_it(everyway):
     result = everyway(*arguments)
     assert "\n! once: holds without faults, but 1 duplicate breaks it: add --duplicates 1\n" in result.stdout
     assert (result.exit_code, everyway(*arguments, "--duplicates", 1).exit_code) == (0, 1)
+
+
+def test_the_run_is_printed_and_the_ending_has_the_command_that_draws_it(everyway, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    result = everyway("check", f"{__file__}:Payment", "--most", 3, "--max-depth", 20)
+    *_, verdict, command, _ = result.stdout.splitlines()
+    assert "the network duplicates charge" in result.stdout
+    assert verdict == '1 duplicate breaks "once".'
+    assert everyway(*shlex.split(command.removeprefix("To check and draw it: everyway"))).exit_code == 1
+    assert (tmp_path / "run.svg").exists()
 
 
 def test_a_right_repair_is_sampled_with_its_own_parameters(everyway):

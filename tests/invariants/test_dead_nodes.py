@@ -3,8 +3,22 @@
 import pytest
 from attrs import frozen
 
-from everyway import Node, Protocol, always, assume, choice, climb, durable, eventually, recoverable
-from everyway.reports.dead_nodes import advise_on_dead_nodes
+from everyway import (
+    Message,
+    Node,
+    Protocol,
+    always,
+    assume,
+    check,
+    choice,
+    climb,
+    durable,
+    eventually,
+    on,
+    recoverable,
+)
+from everyway.invariants import atomic_commit
+from everyway.reports.dead_nodes import advise_on_dead_nodes, advise_on_ignored_repairs
 
 pytestmark = pytest.mark.slow
 
@@ -54,3 +68,51 @@ def test_a_failed_takeover_and_a_safety_bug_get_no_excuse(promise):
     found = mistakes(Lazy, promise)
     assert found
     assert advise_on_dead_nodes(found) == []
+
+
+class Finished(Message): ...
+
+
+@frozen
+class Reporter(Node):
+    @choice
+    def report(self):
+        return self.send("boss", Finished())
+
+
+@frozen
+class Boss(Node):
+    is_done: bool = durable(False)
+
+    @on(Finished)
+    def finish(self):
+        return self.become(is_done=True)
+
+
+@pytest.mark.parametrize("kind", [eventually, recoverable])
+@pytest.mark.parametrize(("workers", "dead"), [("A", "A stays"), ("AB", "A and B stay")])
+def test_the_promise_need_not_read_the_dead_nodes(kind, workers, dead):
+    class Office(Protocol):
+        def nodes(self):
+            return {"boss": Boss(), **dict.fromkeys(workers, Reporter())}
+
+    promise = kind(lambda world: world["boss"].is_done or not world.is_up("boss"), name="done")
+    [advice] = advise_on_dead_nodes(check(Office, promise, crashes=len(workers)).verdicts)
+    assert advice.startswith(f"{dead} down.")
+    assert advice.endswith(f'assume("done", crashes={len(workers) - 1}),)')
+
+
+@pytest.mark.parametrize(("fault", "repair"), [("crashes", "restarts"), ("partitions", "heals")])
+def test_blocking_under_fair_repairs_names_the_list_that_passes(fault, repair):
+    def advice(**options):
+        report = check("2pc", atomic_commit.promises, **options)
+        return advise_on_ignored_repairs(report.system, report.verdicts)
+
+    faults = {fault: 1, repair: 1}
+    assert advice(**faults) == []
+    [line] = advice(fairness=f"weak,{repair}=weak", **faults)
+    assert line.startswith(f'"non-blocking" ignores {repair}')
+    assert "atomic_commit.with_recovery" in line
+    report = check("2pc", atomic_commit.with_recovery, **faults)
+    assert {verdict.outcome.value for verdict in report.verdicts} == {"holds"}
+    assert report["commit is possible"].path

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import webbrowser
-from typing import Annotated
+from typing import Annotated, cast
 
 import typer
 
@@ -63,7 +63,8 @@ def explore(
         max_seconds=DEFAULT_SECONDS if max_seconds is None else max_seconds,
     )
     subject = subject_of(context, model)
-    options: CheckOptions = {**environment_of(context, environment), "limits": limits}
+    options = cast(CheckOptions, environment_of(context, environment))
+    options |= {"limits": limits}
 
     def search(faults: Faults | None) -> Report:
         asked = check_of(subject, property, None, {**options, "faults": faults})

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Annotated
+from typing import Annotated, cast
 
 import typer
 
@@ -81,7 +81,8 @@ def simulate(
     """
     validate_picture_paths(pictures)
     subject = subject_of(context, model)
-    options: SearchOptions = {**environment_of(context, environment), "engine": engine_of(engine)}
+    options = cast(SearchOptions, environment_of(context, environment))
+    options["engine"] = engine_of(engine)
     options["deadlock"] = False if property and deadlock is None else deadlock
     options["strict"] = bool(context.params.get("strict"))  # unless it is a parameter of the model
     with interruptible():

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Any, cast
 
 import typer
 
@@ -70,11 +70,9 @@ def strength(
     behaves differently: either a promise is missing, or that code is unnecessary.
     """
     asked = subject_of(context, model)
-    options: ClimbOptions = {
-        **environment_of(context, environment),
-        "fairness": fairness_of(asked, fairness),
-        "deadlock": False if property else None,
-    }
+    options = cast(ClimbOptions, environment_of(context, environment))
+    options["fairness"] = fairness_of(asked, fairness)
+    options["deadlock"] = False if property else None
     with _progress(is_wanted=not report.quiet) as show:
         limit = parse_duration(climbing.within or DEFAULT_WITHIN_SECONDS, "--within")
         found = run(
