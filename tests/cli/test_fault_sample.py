@@ -78,7 +78,7 @@ def test_the_run_is_printed_and_the_ending_has_the_command_that_draws_it(everywa
     monkeypatch.chdir(tmp_path)
     result = everyway("check", f"{__file__}:Payment", "--most", 3, "--max-depth", 20)
     *_, verdict, command, _ = result.stdout.splitlines()
-    assert "the network duplicates charge" in result.stdout
+    assert "✗ once: violated by 1 duplicate in 3 steps" in result.stdout
     assert verdict == '1 duplicate breaks "once".'
     assert everyway(*shlex.split(command.removeprefix("To check and draw it: everyway"))).exit_code == 1
     assert (tmp_path / "run.svg").exists()
