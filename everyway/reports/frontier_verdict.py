@@ -17,7 +17,7 @@ MAX_NAMED = 3
 
 
 def describe_outcome(frontier: Frontier) -> str:
-    """Return the verdict. It begins with "Bug found", "No bug found", "Undecided" or "Interrupted"."""
+    """Return the verdict. If any run breaks a promise, it begins with that, even if the model declares the limit."""
     sentences = _bugs(frontier) if frontier.mistakes else _without_bug(frontier)
     return " ".join(f"{sentence}." for sentence in (*sentences, *_safety_limits(frontier)))
 
@@ -56,14 +56,15 @@ def _without_bug(frontier: Frontier) -> Iterator[str]:
     undecided = [standing for standing in frontier.standings if standing.outcome is Outcome.UNKNOWN]
     exemptions = list(frontier.scope.exemptions(occurring_faults(frontier)))
     assuming = f", assuming that {enumerated(exemptions, 'and that')}" if exemptions else ""
+    limits = "; ".join(_known_limits(frontier))
+    if limits:
+        yield f"{limits}, as the model declares"
     if frontier.is_interrupted:
-        yield f"Interrupted: no bug found so far{assuming}"
+        yield f"Interrupted: no {'other violation' if limits else 'bug'} found so far{assuming}"
     elif not undecided:
-        yield f"No bug found{assuming}"
+        yield f"No {'other violation' if limits else 'bug'} found{assuming}"
     if undecided:
         yield f"Undecided: {_describe_undecided(frontier, undecided)}"
-    if limits := list(_known_limits(frontier)):
-        yield f"{'Known limit' if len(limits) == 1 else 'Known limits'}: {'; '.join(limits)}"
     if not frontier.is_interrupted:
         yield from _undecided_faults(frontier)
     if frontier.fails_on_notices:
