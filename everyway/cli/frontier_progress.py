@@ -121,7 +121,7 @@ def describe_progress(search: Progress) -> str:
         f"{max(0, search.within - search.seconds):.0f} s left" if has_deadline else f"{search.seconds:.0f} s"
     )
     if search.looks_for:
-        return f"{clock} · table done, Ctrl-C keeps it · looking for {search.looks_for}"
+        return f"{clock} · looking for {search.looks_for} · Ctrl-C or --quick skips this"
     return " · ".join([clock, search.stage, counted(search.checks, "check"), "Ctrl-C reports now"])
 
 
@@ -129,7 +129,8 @@ def describe_next_step(search: Progress) -> str:
     """Return what a search looks for after its table, for output that has no status line."""
     raisable = [axis for axis in search.axes if axis.is_parameter and axis.usual < axis.highest]
     has_sizes = any(type(axis.value(axis.usual)) is int for axis in raisable)
-    return f"Now looking for bugs under mixed faults{' and in larger sizes' if has_sizes else ''} ..."
+    places = "in mixed faults and larger sizes" if has_sizes else "under mixed faults"
+    return f"Now looking for bugs {places} (--quick skips this) ..."
 
 
 @contextmanager

@@ -42,7 +42,7 @@ def test_the_table_is_printed_once_and_before_larger_sizes_are_searched(everyway
     monkeypatch.setattr("everyway.automatic.frontier.planning.plan.Plan._raise_parameters", next_stage)
     before, after = report(everyway, "several").split("the next stage")
     assert (before.count("✓ several"), after.count("several")) == (1, 0)
-    assert before.endswith("Now looking for bugs under mixed faults and in larger sizes ...\n")
+    assert before.endswith("Now looking for bugs in mixed faults and larger sizes (--quick skips this) ...\n")
     assert after.endswith("\nNo bug found.\n")
 
 
@@ -66,4 +66,4 @@ def test_a_bug_without_faults_has_no_table(everyway):
 def test_a_known_limit_has_no_run_if_most_nodes_are_down(everyway, promise, is_drawn, limit):
     text = report(everyway, promise)
     assert (f"! {promise}: violated by" in text) == is_drawn
-    assert text.endswith(f'No bug found. Known limit: {limit} "{promise}".\n')
+    assert text.endswith(f'{limit} "{promise}", as the model declares. No other violation found.\n')

@@ -67,8 +67,8 @@ def check_once(project, *options):
     return _run("check", _model(project), *_promise_options(project), *_fault_options(project), *options)
 
 
-def check_automatically(processes, project):
-    options = [f"--on={processes}", f"--max-work={MAX_WORK}"]
+def check_automatically(processes, project, *switches):
+    options = [f"--on={processes}", f"--max-work={MAX_WORK}", *switches]
     return _run("check", _model(project), *_promise_options(project), *options)
 
 
@@ -125,6 +125,7 @@ ROUTES = {
     "reduce": lambda project: check_once(project, "--reduce"),
     "plain": partial(check_automatically, 1),
     "parallel": partial(check_automatically, 2),
+    "quick": lambda project: check_automatically(1, project, "--quick"),
     "assert_holds": partial(call_assertion, assert_holds),
     "assert_survives": partial(call_assertion, assert_survives),
     "prove": prove,

@@ -98,7 +98,7 @@ def test_the_levels_of_an_old_journal_move_to_the_present_axes():
 @pytest.mark.campaign
 def test_the_table_of_paxos_is_complete_early_and_shows_that_two_crashes_stop_it():
     def stop_after_table(running):
-        if "table done, Ctrl-C keeps it · looking for bugs in larger sizes" in describe_progress(running):
+        if "looking for bugs in larger sizes · Ctrl-C or --quick skips this" in describe_progress(running):
             raise KeyboardInterrupt
 
     found = search(Paxos(), on_progress=stop_after_table)

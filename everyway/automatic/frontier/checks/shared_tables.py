@@ -19,7 +19,7 @@ from everyway.explorer.growth import Growth, steadily_growing
 from everyway.explorer.statistics import Statistics
 from everyway.explorer.tables.arrays import slices
 from everyway.explorer.tables.order import Beam
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.tables.search import FIRST_SCOUTED_LEVEL, NARROW_LEVEL, TableSearch
 from everyway.explorer.tables.symmetry.symmetry import MAX_FULL_PROPERTY_GROUP, interchangeable
 from everyway.explorer.tables.worker import Worker
 from everyway.explorer.verdict import Path, Verdict
@@ -53,10 +53,13 @@ class SharedTableSearch(TableSearch):
     @property
     def effort(self) -> Effort:
         """The counts of the search so far."""
+        levels = self.order.depth
+        if self.max_work == math.inf:  # narrow levels are then expanded together
+            levels = min(levels, FIRST_SCOUTED_LEVEL + self.store.count // NARROW_LEVEL)
         return Effort(
             self.store.count + self.discarded.states,
             self.tally.transitions + self.discarded.transitions,
-            self.order.depth + self.discarded.depth + 1,
+            levels + self.discarded.depth + 1,
             int(np.count_nonzero(self.tally.moves)),
             sum(prop.kind is PropertyKind.TEMPORAL for prop in self.properties),
             is_reduced=isinstance(self, DeadMessageSearch) and bool(self._dead.networks),

@@ -29,9 +29,11 @@ from everyway.automatic.frontier.space.novelty_schedule import FIRST_WORK, Sched
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.portfolio.methods import Method
 from everyway.explorer.shrinking.violations import SAFETY
+from everyway.invariants.machinery.property import PropertyKind
 
 from .neighbours import Neighbours
 from .requests import Batches, History, Request
+from .sample_limits import SampleLimits
 
 VERDICT_WORK, CELL_WORK = 20.0, 4.0
 """The work limits of a check without faults, and of the first try at a cell of the table."""
@@ -69,6 +71,9 @@ class Stage(NamedTuple):
     """For a stage that is not about the table: what it may still find."""
 
 
+LARGER, MIXED, RETRIES = "bugs in larger sizes", "bugs of mixed faults", "bugs of retries"
+
+
 class Plan:
     """Chooses the checks of one search.
 
@@ -103,6 +108,7 @@ class Plan:
         self._is_large = False
         """Whether the model has too many states for a sample even without faults."""
         self._has_sampled_all = False
+        self.sample_limits = SampleLimits(evidence, history, budget)
         self.stage = ""
         """The name of the current stage."""
         self.looks_for = ""
@@ -111,6 +117,8 @@ class Plan:
         """Whether every cell is decided, and no later stage or pass is meant to raise one."""
         self.has_only_first_stage = False
         """Set this to end the search after the samples of single faults."""
+        self.is_quick = False
+        """Set this to leave out the stages that are not about the table."""
         self.has_sampled_single_faults = False
         self.has_tried_faults = False
         """Whether the stages with the default parameters are over, so that a goal which is not reached is a bug."""
@@ -128,11 +136,11 @@ class Plan:
         if self._goals is not None:
             return [
                 Stage("single faults", self._sample_single_faults),
+                Stage("long runs", self._continue_samples),
                 Stage("the given faults", self._decide_goals),
                 Stage("two copies", self._sample_two_copies),
                 Stage("combinations", self._sample_combinations, slices=2),
             ]
-        larger, mixed = "bugs in larger sizes", "bugs of mixed faults"
         return [
             Stage("single faults", self._sample_single_faults),
             Stage("no narrowing", neighbours.sample_lifted),
@@ -141,6 +149,7 @@ class Plan:
             Stage("all faults at once", self._reduce_all_faults),
             Stage("pairs of faults", self._sample_pairs, slices=3),
             Stage("two copies", self._sample_two_copies),
+            Stage("long runs", self._continue_samples),
             Stage("the table", self._fill_table),
             Stage("undecided cells", self._retry_table_early),
             Stage("smaller sizes", self._try_smaller_sizes, slices=2),
@@ -148,15 +157,15 @@ class Plan:
             Stage("any number of faults", self._remove_fault_limits),
             Stage("more faults", self._raise_budgets, slices=1.5),
             Stage("two of a kind", partial(neighbours.complete_samples, only_table=True), slices=1),
-            Stage("one size larger", self._sample_larger_sizes, looks_for=larger),
-            Stage("larger sizes", self._raise_parameters, slices=1.5, looks_for=larger),
-            Stage("more copies", neighbours.sample_more_copies, slices=1, looks_for="bugs of retries"),
-            Stage("combinations", self._sample_combinations, slices=1, looks_for=mixed),
-            Stage("pairs of sizes", self._search_pairs_of_sizes, looks_for=larger),
-            Stage("undecided neighbours", neighbours.complete_samples, slices=2, looks_for=mixed),
+            Stage("one size larger", self._sample_larger_sizes, looks_for=LARGER),
+            Stage("larger sizes", self._raise_parameters, slices=1.5, looks_for=LARGER),
+            Stage("more copies", neighbours.sample_more_copies, slices=1, looks_for=RETRIES),
+            Stage("combinations", self._sample_combinations, slices=1, looks_for=MIXED),
+            Stage("pairs of sizes", self._search_pairs_of_sizes, looks_for=LARGER),
+            Stage("undecided neighbours", neighbours.complete_samples, slices=2, looks_for=MIXED),
             Stage("deep bugs", self._search_deep, looks_for="deep bugs"),
             Stage("remaining cells", self._retry_table),
-            Stage("undecided sizes", self._retry_larger_sizes, looks_for=larger),
+            Stage("undecided sizes", self._retry_larger_sizes, looks_for=LARGER),
         ]
 
     def batches(self) -> Batches:
@@ -165,23 +174,38 @@ class Plan:
         for scale in PASS_SCALES:
             self._slice *= scale / self._scale
             self._scale = scale
-            for stage in self._stages():
+            for stage in filter(self._is_wanted, self._stages()):
                 self.stage = stage.name
-                has_open_cells = any(map(self._evidence.open_promises, [self._space.default, *self._cells]))
-                self.looks_for = "" if has_open_cells else stage.looks_for
+                self.looks_for = "" if self.is_quick or self._has_open_cells else stage.looks_for
                 self.is_table_final |= bool(self.looks_for) and budget_scale <= 1
                 end = self._budget.used + stage.slices * self._slice
                 for batch in stage.batches():
                     if self._budget.used >= end:
                         break
                     yield batch
+            if self.is_quick and not self._has_open_cells:
+                return
             is_asked_for_more = scale < budget_scale < math.inf
             if budget_scale <= 1 or not (is_asked_for_more or self._has_open_combinations()):
                 return
 
+    def _is_wanted(self, stage: Stage) -> bool:
+        """A quick search goes beyond its table only where that may withdraw a failure: a missed goal, or a doubt."""
+        if not (self.is_quick and stage.looks_for):
+            return True
+        evidence = self._evidence
+        goals = [name for name, prop in evidence.properties.items() if prop.kind is PropertyKind.POSSIBLE]
+        lacks_goal = not all(evidence.held[name] for name in goals)
+        has_doubt = any(map(evidence.open_doubts, evidence.properties))
+        return stage.looks_for in (MIXED, RETRIES) and (lacks_goal or has_doubt)
+
+    @property
+    def _has_open_cells(self) -> bool:
+        return any(map(self._evidence.open_promises, [self._space.default, *self._cells]))
+
     def _has_open_combinations(self) -> bool:
         """Return whether a wider sample could decide more."""
-        return not self._has_sampled_all or any(
+        return not (self._has_sampled_all or self.is_quick) or any(
             self._history.promises_for(Request.sample(config, self._scale + 1))
             for config in self._evidence.cut
             if self._is_sampled(config)
@@ -219,6 +243,9 @@ class Plan:
             configs = [self._space.default, *self._cells, *(self._goals or ())]
             yield self._samples(map(self._space.with_more_copies, configs))
             self._copies_work += self._budget.used - used_before
+
+    def _continue_samples(self) -> Batches:
+        return self.sample_limits.continue_samples([self._space.default, *self._cells])
 
     def _probe(self) -> Batches:
         if self._is_large and self._scale == 1:

@@ -36,6 +36,8 @@ class Request:
     """If there is one, the search is this attempt of the novelty search."""
     ignores_violations: bool = False
     """Whether only the promises that hold are of interest, as in an instance that may be too small to work."""
+    is_continued: bool = False
+    """Whether it repeats a sample that has stopped early, this time with no limit on work."""
 
     @classmethod
     def sample(cls, config: Configuration, scale: int = 1) -> Request:
@@ -61,6 +63,8 @@ class History:
         """The latest result of an explicit search of each configuration; a sample counts only if it is complete."""
         self.growth: dict[Configuration, Growth] = {}
         """For the searches that did not finish: the part of the state that grew steadily, if one did."""
+        self.stopped_samples: dict[Configuration, CheckResult] = {}
+        """The samples that have stopped at a limit, until a search of their configuration is complete."""
         self._too_large: list[tuple[Request, float]] = []
         """The searches that a limit has ended, each with the work that was not enough."""
         self._refused: list[tuple[Request, frozenset[str]]] = []
@@ -70,6 +74,10 @@ class History:
         """Note the result of a check."""
         if request.method is Method.EXPLICIT and (result.is_complete or not request.is_sample):
             self.explicit[request.config] = result
+        if request.is_sample and result.max_work and not result.broken:
+            self.stopped_samples[request.config] = result
+        elif result.is_complete and request.method is Method.EXPLICIT:
+            self.stopped_samples.pop(request.config, None)
         if result.growth is not None:
             self.growth[request.config] = result.growth
         elif result.is_complete:

@@ -38,7 +38,7 @@ from everyway.language.semantics.runs import follow
 from everyway.language.transition_system import fault_budgets
 from everyway.support.naming import enumerated
 
-from .undecided import boundary_note, find_growth, growth_by_duplicates, why_undecided
+from .undecided import boundary_note, find_growth, growth_by_duplicates, skipped_faults, why_undecided
 
 MAX_PROBE_SECONDS = 3.0
 """The time limit of the search for promises that saw nothing."""
@@ -111,6 +111,8 @@ def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
         growth=find_growth(climb, evidence.space.default) if is_undecided else None,
         undecided_reasons=_undecided_reasons(climb, standings, impossible),
         growth_by_duplicates=growth_by_duplicates(climb),
+        skipped_faults=skipped_faults(evidence),
+        is_quick=climb.plan.is_quick,
         has_mixed_faults=any(
             not is_single(combination(evidence, config).faults.keys() - impossible.keys())
             for config in (*evidence.sizes, *evidence.reduced)

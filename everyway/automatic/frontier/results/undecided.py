@@ -67,6 +67,23 @@ def growth_by_duplicates(climb: Climb) -> Growth | None:
     return None
 
 
+def skipped_faults(evidence: Evidence) -> tuple[str, ...]:
+    """Return the kinds of faults that no search has allowed, although one could have decided a promise."""
+    space, skipped = evidence.space, []
+    for axis in evidence.axes:
+        if not axis.is_fault or any(
+            space.level(axis.name, config) for config in (*evidence.sizes, *evidence.reduced)
+        ):
+            continue
+        single = space.alone(axis, 1)
+        is_refused = single in evidence.refusals or (
+            evidence.undeclared is not None and space.level("crashes", single)
+        )
+        if evidence.open_promises(single) and not is_refused:
+            skipped.append(axis.name)
+    return tuple(skipped)
+
+
 def smallest_unfinished(climb: Climb) -> Configuration | None:
     """Return the configuration of a running search in which a counter without a bound is most likely."""
     evidence = climb.evidence

@@ -357,6 +357,8 @@ class Journal:
         stored = self.recall(key)
         if stored is None or (stored.is_cut and not request.is_sample and stored.max_work < request.work):
             return None
+        if request.is_continued and stored.max_work:
+            return None
         if request.is_sample and (stored.coverage is None or not stored.parts_read):
             return None  # an old format. The sample shows which faults occur, and which results follow from others
         return stored

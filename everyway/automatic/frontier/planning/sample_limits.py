@@ -1,0 +1,74 @@
+"""The limits on the work of samples, which keep an infinite state space from taking the budget of the whole plan."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterable
+
+from attrs import evolve, frozen
+
+from everyway.automatic.frontier.checks.work import WorkBudget, work_of
+from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.space.configurations import Configuration
+
+from .requests import SAMPLE_WIDTH, Batches, History, Request
+
+SHORT_OVERRUN, LONG_OVERRUN = 7, 20
+"""A sample stops at one of these multiples of its estimate."""
+CONTINUED_WORK = 25.0
+"""About the most that a continued sample takes: it has few new steps for each state, and its states are limited."""
+MAX_MOVES_PER_STATE = 1.5
+
+
+@frozen
+class SampleLimits:
+    """Decides when samples stop, and which of them are continued later."""
+
+    _evidence: Evidence
+    _history: History
+    _budget: WorkBudget
+
+    @property
+    def has_seen_growth(self) -> bool:
+        """Whether a sample has stopped while some part of its states was still growing."""
+        return any(result.growth is not None for result in self._history.stopped_samples.values())
+
+    def limit_of(self, request: Request) -> float:
+        """Return the work after which a sample stops."""
+        space = self._evidence.space
+        if self._evidence.is_timed:
+            return request.work  # under time bounds, a sample is the start of a complete check
+        if request.is_continued:
+            return math.inf
+        # Where a link or a counter grows, nearly every state needs new calls of the model.
+        is_endless = space.default in self._history.growth and space.default in self._history.stopped_samples
+        if is_endless and self._budget.left <= 0:
+            return request.work
+        if is_endless or (self._is_tiny and space.has_default_parameters(request.config)):
+            return SHORT_OVERRUN * request.work
+        return LONG_OVERRUN * request.work
+
+    def continue_samples(self, configs: Iterable[Configuration]) -> Batches:
+        """Repeat the samples that ran out of work and may be merely long, until one of them does not end either."""
+        if self._evidence.is_timed or self._is_tiny:
+            return
+        for config in configs:
+            if self._may_end(config) and self._budget.left >= CONTINUED_WORK:
+                yield [evolve(Request.sample(config), is_continued=True)]
+                if self._evidence.open_promises(config):
+                    return
+
+    @property
+    def _is_tiny(self) -> bool:
+        default = self._evidence.space.default
+        return default in self._evidence.complete and self._evidence.sizes[default] <= SAMPLE_WIDTH
+
+    def _may_end(self, config: Configuration) -> bool:
+        """A counter may have a high bound. A growing link or collection makes each further step slower."""
+        result = self._history.stopped_samples.get(config)
+        if result is None or work_of(result.effort) < result.max_work:
+            return False
+        if result.growth is None:
+            return True
+        is_counter = result.growth.latest.removeprefix("-").isdigit()
+        return is_counter and result.effort.moves <= MAX_MOVES_PER_STATE * result.states
