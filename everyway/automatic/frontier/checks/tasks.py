@@ -20,9 +20,9 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import AuditLevel
 from everyway.explorer.engine import Allowance
 from everyway.explorer.portfolio.methods import Method
-from everyway.explorer.provenance.inputs import recording_inputs
 from everyway.explorer.tables.symmetry.symmetry import NotSymmetricError
 from everyway.explorer.time_limit import ProgressCallback
+from everyway.inspection.inputs import recording_inputs
 from everyway.inspection.places import forbid_exit
 from everyway.language import EverywayError, Faults
 from everyway.support.errors import UndeclaredFieldError
