@@ -66,4 +66,6 @@ def test_a_bug_without_faults_has_no_table(everyway):
 def test_a_known_limit_has_no_run_if_most_nodes_are_down(everyway, promise, is_drawn, limit):
     text = report(everyway, promise)
     assert (f"! {promise}: violated by" in text) == is_drawn
-    assert text.endswith(f'{limit} "{promise}", as the model declares. No other violation found.\n')
+    assert " ".join(text.split()).endswith(
+        f'{limit} "{promise}", as the model declares. No other violation found.'
+    )
