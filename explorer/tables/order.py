@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 import numpy as np
 
 from .arrays import GrowingArray
 from .kernel import Array, Mask, Numbers
 from .states import Store
+from .transitions import Part
 
 DEEP_BLOCK = 32
 """Least number of states that depth-first search takes from the top of its stack at once."""
@@ -17,6 +18,10 @@ STALLED_STATES_PER_WIDTH = 32
 """A batch may have one state for this many that were found since the search last reached a new depth."""
 NARROW_DEPTH = 2_000
 """Beyond this depth, batches also grow while the search gets deeper: by one state for each level."""
+SHALLOW_DEPTH, LEVELS_PER_VALUE = 200, 3
+"""A search seems to follow long cycles if it is deeper than this, and has this many levels for each value of a part."""
+CYCLING_BLOCK = 1_024
+"""The least size of a batch from then on. This many states cost about as much as the batch itself."""
 
 
 class BreadthFirst:
@@ -140,12 +145,17 @@ class Beam(BreadthFirst):
 
 
 class DepthFirst:
-    """Expands the most recently found states first. It has the interface of ``BreadthFirst``."""
+    """Expands the most recently found states first. It has the interface of ``BreadthFirst``.
+
+    Args:
+        parts: the parts of the state, which gain values during the search.
+    """
 
     is_by_number = False
     is_waiting = True
 
-    def __init__(self) -> None:
+    def __init__(self, parts: Sequence[Part]) -> None:
+        self._parts = parts
         self.depth = 0
         self._deepest = 0
         """The number of the first state at that depth."""
@@ -177,10 +187,13 @@ class DepthFirst:
 
         A batch descends by one level, and has the fixed cost of several hundred states. So batches are narrow while
         they reach new depths, and otherwise grow with the work done. In a graph with long cycles the depth grows
-        until the end of the search, hence ``NARROW_DEPTH``.
+        until the end of the search. Unlike a counter on its way to a deep bug, a cycle only repeats known values.
         """
         stalled = self._depths.count - self._deepest
-        return max(DEEP_BLOCK, stalled // STALLED_STATES_PER_WIDTH, self.depth - NARROW_DEPTH)
+        width = max(DEEP_BLOCK, stalled // STALLED_STATES_PER_WIDTH, self.depth - NARROW_DEPTH)
+        values = sum(len(part.values) for part in self._parts)
+        is_cycling = self.depth > max(SHALLOW_DEPTH, LEVELS_PER_VALUE * values)
+        return max(width, CYCLING_BLOCK) if is_cycling else width
 
     def next(self, limit: int) -> Numbers:
         """Return the numbers of the states to expand next."""

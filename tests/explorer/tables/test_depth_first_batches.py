@@ -42,7 +42,8 @@ def states_and_batches(model):
         return TableSearch(model, search="dfs").run().statistics.states, counted.call_count
 
 
-def test_a_deep_bug_costs_one_narrow_batch_for_each_level():
+def test_a_deep_bug_costs_one_narrow_batch_for_each_level(monkeypatch):
+    monkeypatch.setattr(order, "SHALLOW_DEPTH", 20)
     shallow = always(lambda state: state.count < 150, name="shallow")
     search = TableSearch(Coins(150), [shallow], search="dfs", stop_when_decided=True).run()
     assert search.verdicts()[0].length == 150
@@ -55,8 +56,7 @@ def test_batches_grow_when_the_depth_does_not():
     assert batches < 250
 
 
-def test_batches_grow_on_long_cycles(monkeypatch):
-    monkeypatch.setattr(order, "NARROW_DEPTH", 20)
+def test_batches_grow_on_long_cycles():
     states, batches = states_and_batches(Dials())
     assert states == 9**5
     assert batches < 500
@@ -64,6 +64,6 @@ def test_batches_grow_on_long_cycles(monkeypatch):
 
 def test_a_restored_order_continues_with_the_same_batch():
     search = TableSearch(Coins(16), search="dfs", limits=Limits(max_states=5_000)).run()
-    restored = order.DepthFirst()
+    restored = order.DepthFirst(search.model.parts)
     restored.restore(search.order.arrays())
     assert restored.next(1_000).tolist() == search.order.next(1_000).tolist()
