@@ -131,6 +131,7 @@ class BoundedSearch(Explored):
         """
         if not self.stopped_by and self._stop_when_decided and self._is_decided():
             self.stopped_by = StopReason.DECIDED
+        self.statistics.operations = self.operations
         self.statistics.has_violation = bool(self.found) and self._has_counterexample()
         is_large = self.statistics.states >= self._max_states_with_violation
         if not self.stopped_by:

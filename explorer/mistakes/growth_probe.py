@@ -21,7 +21,9 @@ from typing import Any
 import attrs
 
 from everyway.explorer.control.deadline import try_until
+from everyway.explorer.engines import diagrams, reduced, zones
 from everyway.explorer.growth import Growth, MessageCount, state_parts
+from everyway.explorer.statistics import Statistics
 from everyway.inspection.ownership import Owner, owner_of_class
 from everyway.language.action import is_repair
 from everyway.language.semantics.livelocks import LookaheadLimitError
@@ -38,31 +40,47 @@ MIN_RECORDS = 12
 """A part counts as growing if it exceeds its earlier maximum this often, and in each quarter of the run."""
 MAX_RUNS, MAX_CPU_SECONDS, MAX_SECONDS = 4, 0.5, 5.0
 """The limits of a probe. The last one only ends a handler that blocks."""
-PROBE_AFTER_SECONDS = (2.0, 8.0, 30.0)
-"""When a search that is still running is probed."""
+PROBE_AFTER_WORK = (2.0, 8.0, 30.0)
+"""When a search that is still running is probed. One unit takes about a second on an idle machine."""
+WORK_PER_ENTRY, WORK_PER_LEVEL, WORK_PER_TRANSITION = 1e-4, 2e-3, 2e-7
+"""The costs of the table engine."""
 LARGEST_MESSAGE = "the largest message in flight"
 
 
 class GrowthWatch:
-    """Probes a system once its search has taken some seconds, so that a short check pays nothing."""
+    """Probes a system once its search has done some work, so that a small check pays nothing, even under load."""
 
     def __init__(self) -> None:
-        self._thread, began = threading.get_ident(), time.monotonic()
-        self._times = [began + seconds for seconds in PROBE_AFTER_SECONDS]
+        self._thread = threading.get_ident()
+        self._thresholds = list(PROBE_AFTER_WORK)
         self.growth: Growth | None = None
 
-    @property
-    def is_due(self) -> bool:
-        """Whether it is time for a probe. It never is in another thread, as the search may be calling the model."""
-        is_time = bool(self._times) and time.monotonic() >= self._times[0]
-        return is_time and self.growth is None and threading.get_ident() == self._thread
+    def is_due(self, work: float) -> bool:
+        """Return whether to probe after this much work. Never in another thread, as the model may be running."""
+        is_reached = bool(self._thresholds) and work >= self._thresholds[0]
+        return is_reached and self.growth is None and threading.get_ident() == self._thread
 
     def probe(self, system: TransitionSystem) -> Growth | None:
         """Probe a system, with other runs than the last time. The counters of the library's models are bounded."""
-        del self._times[:1]
+        del self._thresholds[:1]
         if owner_of_class(type(model_of(system))) is not Owner.RUNTIME:
-            self.growth = probe_growth(system, seed=len(self._times))
+            self.growth = probe_growth(system, seed=len(self._thresholds))
         return self.growth
+
+
+def estimate_work(statistics: Statistics) -> float:
+    """Return the work that a running search has done, from its counts."""
+    if statistics.engine == "diagrams":
+        return statistics.operations / diagrams.OPERATIONS_PER_WORK
+    if statistics.engine == "reduced":
+        return statistics.operations * reduced.WORK_PER_OPERATION
+    if not statistics.table_entries:  # zones and the reference explorer take each step in Python
+        return statistics.transitions * zones.WORK_PER_TRANSITION
+    return (
+        statistics.table_entries * WORK_PER_ENTRY
+        + statistics.depth * WORK_PER_LEVEL
+        + statistics.transitions * WORK_PER_TRANSITION
+    )
 
 
 def describe_growth(growth: Growth) -> str:

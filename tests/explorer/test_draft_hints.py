@@ -1,5 +1,8 @@
 """A report names a counter without a bound, a comma between steps, and a choice that timeouts wait for."""
 
+import itertools
+import time
+
 import pytest
 from attrs import frozen
 
@@ -100,11 +103,22 @@ def test_counters_that_wrap_around_do_not_grow():
 
 
 def test_a_running_check_names_the_counter_once_and_so_does_its_report(monkeypatch, caplog):
-    monkeypatch.setattr(growth_probe, "PROBE_AFTER_SECONDS", (0, 0))
+    monkeypatch.setattr(growth_probe, "PROBE_AFTER_WORK", (0, 0))
     monkeypatch.setattr(time_limit, "TICK_SECONDS", 1e-4)
     report = check(pair(Client()), ANYTHING, max_states=500)
     assert report.growth.component == "node A, field issued"
     assert caplog.messages == [growth_probe.describe_growth(report.growth)]
+
+
+@pytest.mark.parametrize("engine", ["auto", "reference", "diagrams"])
+@pytest.mark.parametrize(("threshold", "probes"), [(1e-9, 1), (2, 0)])
+def test_counted_work_starts_the_probe_however_slow_the_machine_is(monkeypatch, engine, threshold, probes):
+    probed = []
+    monkeypatch.setattr(growth_probe, "PROBE_AFTER_WORK", (threshold,))
+    monkeypatch.setattr(growth_probe, "probe_growth", lambda system, seed: probed.append(system))
+    monkeypatch.setattr(time, "monotonic", itertools.count(time.monotonic(), 10).__next__)
+    assert check(pair(Wrapping()), ANYTHING, engine=engine).is_complete
+    assert len(probed) == probes
 
 
 @pytest.mark.parametrize(
