@@ -65,6 +65,8 @@ def format_comparison(values: Sequence[Any], operators: Sequence[str]) -> str:
 
 def format_in_full(value: Any) -> str:
     """Return a value as text of any length, with nodes by their ids."""
+    if type(value) in (int, str):  # most items of a large value
+        return str(value) or "''"
     if isinstance(value, Node):
         return value.id
     if isinstance(value, Mapping):

@@ -81,6 +81,8 @@ def shown(value: Any) -> str:
     >>> shown(frozenset({"P2", "P1"}))
     '{P1, P2}'
     """
+    if type(value) in (int, str):  # most items of a large value
+        return str(value)
     if value is None:
         return "none"
     if isinstance(value, bool):
