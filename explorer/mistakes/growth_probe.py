@@ -42,7 +42,7 @@ MAX_RUNS, MAX_CPU_SECONDS, MAX_SECONDS = 4, 0.5, 5.0
 """The limits of a probe. The last one only ends a handler that blocks."""
 PROBE_AFTER_WORK = (2.0, 8.0, 30.0)
 """When a search that is still running is probed. One unit takes about a second on an idle machine."""
-WORK_PER_ENTRY, WORK_PER_LEVEL, WORK_PER_TRANSITION = 1e-4, 2e-3, 2e-7
+WORK_PER_ENTRY, WORK_PER_LEVEL, WORK_PER_TRANSITION = 1e-4, 5e-4, 2e-7
 """The costs of the table engine."""
 LARGEST_MESSAGE = "the largest message in flight"
 
