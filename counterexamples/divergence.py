@@ -1,10 +1,11 @@
-"""Finds the first step of a run that a related protocol would not take, such as the base protocol of a variant."""
+"""Finds the step of a run that a related protocol would not take, such as the base protocol of a variant."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
+from everyway.invariants.machinery.property import Property
 from everyway.language.action import Action
 from everyway.language.arguments import adjustable_parameters, given_parameters
 from everyway.language.copying import construct, constructor_fields
@@ -15,10 +16,13 @@ from everyway.language.semantics.runs import Transition, follow, similarity
 from everyway.language.shared import Act
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem, model_of
+from everyway.language.world import World
 
+from .causes.experiments import Experiments
+from .divergence_note import describe_reaction, describe_refusal
 from .expressions import format_in_full
 from .labels import is_built_in
-from .parts import Location, values_of
+from .parts import Location, values_of, with_value
 from .story import told
 from .trace import Divergence
 
@@ -36,8 +40,10 @@ def base_system(system: TransitionSystem) -> Any:
     )
 
 
-def divergence_from_base(system: TransitionSystem, run: Sequence[Transition]) -> Divergence | None:
-    """Return the first step of a variant's run that its base protocol would not take; None for other models."""
+def divergence_from_base(
+    system: TransitionSystem, prop: Property, run: Sequence[Transition]
+) -> Divergence | None:
+    """Return the step of a variant's counterexample that its base protocol would not take; None for other models."""
     model = model_of(system)
     if not (isinstance(model, Model) and type(model).variant):
         return None
@@ -45,7 +51,8 @@ def divergence_from_base(system: TransitionSystem, run: Sequence[Transition]) ->
         base = base_system(system)
         if isinstance(system, System) and _handler_names(system).isdisjoint(_handler_names(base)):
             return None  # it is another design, whose very first step differs
-        return find_divergence(run, base, by_label=is_built_in(type(model)))
+        follower = _closest_follower(run, base, by_label=is_built_in(type(model)))
+        return _decisive_divergence(run, follower, Experiments(system, prop, run, None))
     except Exception:  # the base was not checked: it may be abstract, or reject these faults or parameters
         return None
 
@@ -61,38 +68,111 @@ def find_divergence(
 
     With ``by_label``, nodes are compared by their labels instead of their fields, which leaves out mere bookkeeping.
     """
+    follower = _closest_follower(run, other, by_label=by_label)
+    number = len(follower.taken)
+    if number == len(run):
+        return None
+    instead = follower.reaction(run[number])
+    return Divergence(number, told(instead[0], other) if instead else "")
+
+
+class _Follower:
+    """Takes the steps of a run in another system, for as long as they have the same effects there."""
+
+    def __init__(
+        self, run: Sequence[Transition], system: TransitionSystem, start: Any, by_label: bool
+    ) -> None:
+        self.system, self._by_label = system, by_label
+        # A field that only one side has, or that differs from the start, such as a switch, is no difference of a step.
+        own, others = values_of(run[0][1]), values_of(start)
+        self._compared = [location for location, value in own.items() if (location, value) in others.items()]
+        self.taken: list[Transition] = []
+        """The run in the other system. Its length is the number of the step that differs."""
+        self.continue_with((None, start), run)
+
+    def continue_with(self, step: Transition, run: Sequence[Transition]) -> None:
+        """Take a step, and then follow the rest of a run."""
+        self.taken.append(step)
+        self.taken += follow(self.system, step[1], run[len(self.taken) :], self._is_same, _resemblance)[1:]
+
+    def reaction(self, wanted: Transition) -> Transition | None:
+        """Return the next step that has the same event as a step of the run, and resembles it most."""
+        steps = self.system.steps(self.taken[-1][1])
+        reactions = [step for step in steps if _event(step[0]) == _event(wanted[0])]
+        return max(reactions, key=lambda step: _resemblance(step, wanted), default=None)
+
+    def differing_values(self, step: Transition, wanted: Transition) -> dict[Location, Any]:
+        """Return the variables and the fields of its node in which a step ends differently from the wanted one."""
+        owners = ("", getattr(step[0], "node", ""))
+        values, wanted_values = values_of(step[1]), values_of(wanted[1])
+        return {
+            location: values.get(location)
+            for location in self._compared
+            if location[0] in owners
+            and format_in_full(values.get(location)) != format_in_full(wanted_values.get(location))
+        }
+
+    def _is_same(self, step: Transition, wanted: Transition) -> bool:
+        if _event(step[0]) != _event(wanted[0]):
+            return False
+        effect = _effect(*step, self._compared, self._by_label)
+        return effect == _effect(*wanted, self._compared, self._by_label)
+
+
+def _closest_follower(run: Sequence[Transition], other: TransitionSystem, *, by_label: bool) -> _Follower:
     # Variants may list their initial states in another order, or add fields that leave several equally close.
     closeness = {start: _count_equal_values(start, run[0][1]) for start in other.initial()}
     closest = max(closeness.values())
-    starts = [start for start in closeness if closeness[start] == closest]
-    common = max((_common_prefix(run, other, start, by_label) for start in starts), key=len)
-    if len(common) == len(run):
+    followers = [_Follower(run, other, start, by_label) for start in closeness if closeness[start] == closest]
+    return max(followers, key=lambda follower: len(follower.taken))
+
+
+def _decisive_divergence(
+    run: Sequence[Transition], base: _Follower, experiments: Experiments
+) -> Divergence | None:
+    """Return the first difference from the base protocol that is not shown to be harmless; if all are, the first.
+
+    A difference is harmless if the promise is still violated when the step leaves the values of the base protocol.
+    That correction stays while later steps are tested, so of two steps that each suffice, the second is returned.
+    """
+    first = None
+    while (number := len(base.taken)) < len(run):
+        instead = base.reaction(run[number])
+        if instead is None:
+            return Divergence(number, "", note=describe_refusal(base.system, run[number][0]))
+        values = base.differing_values(instead, run[number])
+        note = describe_reaction(base.system, base.taken[-1][1], instead[0], values, run[number])
+        divergence = Divergence(number, told(instead[0], base.system), note=note)
+        if _sent(instead[0]) != _sent(run[number][0]):
+            return divergence
+        corrected = _violation_with(values, run[: number + 1], experiments) if values else run
+        if corrected is None:
+            return divergence
+        first = first or divergence
+        run = corrected
+        base.continue_with(instead, run)
+    return first
+
+
+def _violation_with(
+    values: Mapping[Location, Any], prefix: Sequence[Transition], experiments: Experiments
+) -> Sequence[Transition] | None:
+    """Let the last step of a prefix leave other values; return the whole run if it is known to remain a violation."""
+    (_, before), (action, after) = prefix[-2:]
+    if isinstance(after, World) and after.memory != before.memory:
+        return None  # an observer may have recorded the values that would be replaced
+    try:
+        for location, value in values.items():
+            after = with_value(after, location, value)
+        return experiments.violation_after([*prefix[:-1], (action, after)])
+    except Exception:  # the altered state may be unreachable, so the model need not cope with it
         return None
-    wanted = run[len(common)]
-    reactions = [step for step in other.steps(common[-1][1]) if _event(step[0]) == _event(wanted[0])]
-    instead = max(reactions, key=lambda step: _resemblance(step, wanted), default=None)
-    return Divergence(len(common), told(instead[0], other) if instead else "")
 
 
 def _count_equal_values(first: Any, second: Any) -> int:
     """Return the number of fields and variables on which two states agree. Their nodes may have other classes."""
     others = values_of(second).items()
     return sum(item in others for item in values_of(first).items())
-
-
-def _common_prefix(
-    run: Sequence[Transition], other: TransitionSystem, start: Any, by_label: bool
-) -> list[Transition]:
-    # A field that only one side has, or that differs from the start, such as a switch, is no difference of a step.
-    own, others = values_of(run[0][1]), values_of(start)
-    compared = [location for location, value in own.items() if (location, value) in others.items()]
-
-    def is_same(step: Transition, wanted: Transition) -> bool:
-        return _event(step[0]) == _event(wanted[0]) and _effect(*step, compared, by_label) == _effect(
-            *wanted, compared, by_label
-        )
-
-    return follow(other, start, run[1:], is_same, _resemblance)
 
 
 def _resemblance(step: Transition, wanted: Transition) -> tuple[Any, ...]:
@@ -123,5 +203,9 @@ def _effect(
         return (state,)
     if by_label:
         state = [] if action.node is None else [str(after[action.node])]
-    sent = sorted((envelope.to, str(envelope.message)) for envelope in action.sent)
-    return state, sent, sorted(map(str, action.writes))
+    return state, _sent(action), sorted(map(str, action.writes))
+
+
+def _sent(action: Action | Act) -> list[tuple[str, str]]:
+    envelopes = action.sent if isinstance(action, Action) else ()
+    return sorted((envelope.to, str(envelope.message)) for envelope in envelopes)

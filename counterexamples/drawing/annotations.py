@@ -12,7 +12,6 @@ from everyway.support.naming import enumerated
 from .frame import Frame
 
 CONTINUATION_HEADING = "What happens next, for example:"
-DIVERGENCE_NOTE = "The original protocol behaves differently here."
 
 
 def step_notes(trace: Trace) -> dict[int, str]:
@@ -23,9 +22,9 @@ def step_notes(trace: Trace) -> dict[int, str]:
     }
     split = split_notes(trace)
     notes = split | notes
-    if trace.divergence:
+    if trace.divergence and trace.divergence.note:
         number = trace.divergence.step
-        notes[number] = f"{DIVERGENCE_NOTE} {notes.get(number, '')}".strip()
+        notes[number] = f"{trace.divergence.note} {notes.get(number, '')}".strip()
     if split:
         return notes
     last = len(trace.steps)
