@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from itertools import accumulate
 from pathlib import Path
@@ -54,13 +54,10 @@ class RoleDiagram:
     def to_svg(self, theme: ThemeName = "light") -> str:
         """Return the picture as an SVG document."""
         canvas = Canvas(THEMES[theme])
-        left, top, right, bottom = PAD, 0.0, 0.0, 0.0
-        for panel in self._panels(canvas.theme):
-            if left > PAD and left + panel.width > _MAX_ROW_WIDTH:
-                left, top = PAD, bottom + _GAP
+        right, bottom = PAD, 0.0
+        for panel, left, top in _place(self._panels(canvas.theme)):
             canvas.add(_moved(panel.canvas, left, top))
             right, bottom = max(right, left + panel.width), max(bottom, top + panel.height)
-            left += panel.width + _GAP
         frame = Frame(self.title, notes=(self.legend,), scope=self.scope, is_violation=None)
         return frame.around(canvas, right + PAD, bottom, theme)
 
@@ -234,6 +231,22 @@ class _Panel:
     def _write(self, step: Transition, x: float, top: float, text: str, anchor: Anchor) -> None:
         colour = self._colours.fault if step.needs_fault else self._colours.ink
         self._body.text(x, top + 12, text, TEXT_SIZE, colour, anchor, italic=step.needs_fault)
+
+
+def _place(panels: Iterable[_Panel]) -> Iterator[tuple[_Panel, float, float]]:
+    """Yield each panel with its left and top edge. A panel goes below the previous one if their row has the room."""
+    row_top = row_bottom = top = 0.0
+    left = next_column = PAD
+    for panel in panels:
+        if top + panel.height > row_bottom:
+            left, top = next_column, row_top
+        if left > PAD and left + panel.width > _MAX_ROW_WIDTH:
+            left = next_column = PAD
+            top = row_top = row_bottom + _GAP
+        yield panel, left, top
+        row_bottom = max(row_bottom, top + panel.height)
+        next_column = max(next_column, left + panel.width + _GAP)
+        top += panel.height + _GAP
 
 
 def _moved(canvas: Canvas, x: float, y: float) -> str:

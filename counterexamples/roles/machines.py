@@ -10,6 +10,7 @@ import attrs
 from attrs import evolve, frozen
 
 from everyway.counterexamples.conditions.calls import Prober, probing, runs_production_code
+from everyway.inspection.classes import with_subclasses
 from everyway.language import Action, Kind, Node, System, UsageError, World, did_you_mean, role_of
 from everyway.language.handler import handlers_of
 from everyway.support.naming import spaced
@@ -124,7 +125,7 @@ def resolve_fields(system: System, names: Iterable[str]) -> dict[type[Node], lis
 def role_machines(
     system: System, steps: Mapping[_Step, tuple[World, bool]], fields: Mapping[type[Node], Sequence[str]]
 ) -> tuple[RoleMachine, ...]:
-    """Return the machine of each class of nodes.
+    """Return the machine of each class of nodes. As in the picture of a run, a modelled network is left out.
 
     Args:
         system: the system.
@@ -132,10 +133,13 @@ def role_machines(
             it needs a fault.
         fields: the fields that hold the state, for the classes for which the user has named them.
     """
+    networks = {type(node) for node in system.start.values() if node._network_sides() is not None}
     with probing(system) as prober:
         builder = _Builder(system, steps, prober)
         return tuple(
-            builder.machine(kind, role, fields.get(kind, ())) for kind, role in role_names(system).items()
+            builder.machine(kind, role, fields.get(kind, ()))
+            for kind, role in role_names(system).items()
+            if kind in fields or kind not in networks
         )
 
 
@@ -202,13 +206,20 @@ class _Builder:
         """Return the declared states that a role never reaches, except those that belong to another role.
 
         Roles often share an enum. A member belongs to another role if that reaches it, and this one never mentions it.
+        Likewise, a member that only a subclass mentions belongs to a variant.
         """
         reached = [getattr(node, field) for node in nodes]
         by_any_role = [getattr(node, field, None) for node in self._nodes]
+
+        def belongs_elsewhere(value: Any) -> bool:
+            if mentions(kind, value):
+                return False
+            return value in by_any_role or any(mentions(variant, value) for variant in with_subclasses(kind))
+
         return tuple(
             name_value(field, value)
             for value in declared_values(kind, field, nodes)
-            if value not in reached and (value not in by_any_role or mentions(kind, value))
+            if value not in reached and not belongs_elsewhere(value)
         )
 
     def _transition(self, source: str, target: str, event: str, steps: Sequence[_Step]) -> Transition:
@@ -260,7 +271,7 @@ def _guard(
         same_label = [alternatives[rival] for rival in rivals if rival.label == transition.label]
         return choose_guard(own, [alternatives[rival] for rival in rivals], same_label=same_label)
     if is_in_table:
-        return required_conditions(own)
+        return own.reason or required_conditions(own)
     return own.reason or find_threshold(own, [alternatives[other] for other in same_trigger])
 
 

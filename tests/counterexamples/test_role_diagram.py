@@ -13,6 +13,7 @@ from everyway.explorer.search import StateSearch
 from everyway.explorer.simulation.role_search import NodeStepSearch
 from everyway.models import three_phase_commit, two_phase_commit
 from everyway.models.paxos import Paxos
+from everyway.models.split_brain import SplitBrain
 
 
 def arrows(machine, *, needs_fault=False):
@@ -192,8 +193,8 @@ def test_paxos_shows_its_majority_and_its_numbers():
     proposer, acceptor = role_diagram(Paxos(proposers=1, learners=0), crashes=0).machines
     assert guards(proposer) == {("preparing", "Promise", "proposed"): "a majority has promised"}
     assert guards(acceptor) == {
-        ("", "Prepare", ""): "number > promised",
-        ("", "Accept", ""): "accept.proposal.number >= promised and accept.proposal != accepted",
+        ("", "Prepare", ""): "highest number it knows",
+        ("", "Accept", ""): "knows no higher promise",
     }
 
 
@@ -228,3 +229,8 @@ def test_every_format_has_the_states(tmp_path):
     assert {"<unwilling> & \\N", "broken", "count, position"} <= texts
     assert "flip; changes count, position" in diagram.save(tmp_path / "roles.gv").read_text(encoding="utf-8")
     assert diagram.save(tmp_path / "roles.png", "dark").read_bytes().startswith(b"\x89PNG")
+
+
+def test_a_modelled_network_and_the_state_of_a_variant_are_left_out():
+    [member] = role_diagram(SplitBrain(heal=False), crashes=0).machines
+    assert (member.states, member.unreached) == (("leads", "follows", "refuses"), ())
