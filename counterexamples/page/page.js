@@ -23,13 +23,13 @@ function headlineOf(visited) {
 }
 
 function drawHead(visited) {
-  const { name, promised, outcome, summary } = promise(), [title, status] = headlineOf(visited), [mark, tone] = MARKS[status]
+  const { name, promised, summary } = promise(), [title, status] = headlineOf(visited), [mark, tone] = MARKS[status]
   document.title = `${title} – everyway`
   $('head').replaceChildren(
     el('div', { class: `mark ${tone}` }, icon(mark)),
     el('div', {}, el('h1', {}, title),
       el('p', { class: 'promise' }, el('b', {}, name), promised && `: ${promised}`),
-      outcome !== 'violated' && el('p', { class: 'meta' }, [data.subject, isOffTrace() ? data.bounds : summary].filter(Boolean).join(' · '))),
+      el('p', { class: 'meta' }, [data.subject, isOffTrace() ? data.bounds : summary].filter(Boolean).join(' · '))),
     el('button', { class: 'tool', onclick: changeTheme, title: 'Key: t' }, 'Light / dark'))
 }
 
@@ -67,7 +67,6 @@ function drawWhy() {
 function drawFoot() {
   const keys = [['←', '→'], ['1', '…', '9'], ['Esc'], ['t']], meaning = ['step', 'take another step', 'back to the run that was found', 'light or dark']
   $('foot').replaceChildren(...[
-    promise().outcome === 'violated' && el('p', {}, `${data.subject} · ${promise().summary}`),
     data.command && el('p', {}, el('code', {}, data.command)),
     promise().test && el('details', {}, el('summary', {}, 'As a test'), el('pre', { tabindex: 0 }, promise().test)),
     data.live && el('details', {}, el('summary', { onclick: writeTest }, 'Your run as a test'), el('pre', { id: 'test', tabindex: 0 })),

@@ -157,8 +157,6 @@ function drawDetail(visited, steps) {
   const isRecorded = !isOffTrace() || position <= commonSteps()
   const lines = isRecorded && promise().lines?.[position - 1]
   if (lines) parts.push(el('code', { class: 'source' }, lines))
-  const conditions = (isRecorded && promise().conditions?.[position - 1]) || []
-  parts.push(...conditions.map((condition) => el('code', { class: 'source' }, condition)))
   if (data.tabs.length > 1) {
     const judged = data.tabs.map((one, at) => [one, data.distances[data.states[here.number][3]][at]]).filter(([one]) => ['always', 'never'].includes(one.kind))
     parts.push(el('ul', { class: 'kept', 'aria-label': 'Promises in this state' }, judged.map(([one, fate]) => el('li', { class: fate === 0 && 'broken' }, fate === 0 ? '✕ ' : '✓ ', one.name))))
@@ -168,12 +166,16 @@ function drawDetail(visited, steps) {
     parts.push(el('h3', {}, 'What changed'), changes.length
       ? diffOf(step, changes)
       : el('p', { class: 'small' }, names.length ? 'No field or variable.' : 'Nothing.'))
+    const conditions = (isRecorded && promise().conditions?.[position - 1]) || []
+    if (conditions.length) parts.push(el('h3', {}, 'Conditions'), ...conditions.map((condition) => el('code', { class: 'source' }, condition)))
     const isRepeated = promise().loop !== null && !isOffTrace() && position > promise().loop
     const sent = messagesIn(steps).filter((item) => item.sent === position && !item.isCopy)
     if (sent.length) {
       parts.push(el('h3', {}, 'What it sent'), el('table', {}, sent.map((item) => {
         const [, to, words] = data.messages[item.message]
-        const end = item.end ? el('button', { class: 'more', onclick: () => select(item.end) }, `${item.isLate ? 'too late since' : item.isLost ? 'lost in' : 'arrives in'} step ${item.end}`) : isRepeated ? 'arrives in the next iteration' : 'in flight'
+        const pending = isRepeated ? 'arrives in the next iteration' : 'in flight'
+        const fate = visited.at(-1).cutOff.includes(item.message) ? 'cut off' : pending
+        const end = item.end ? el('button', { class: 'more', onclick: () => select(item.end) }, `${item.isLate ? 'too late since' : item.isLost ? 'lost in' : 'arrives in'} step ${item.end}`) : fate
         return el('tr', {}, el('td', {}, words), el('td', { class: 'field' }, `to ${to}`), el('td', {}, end))
       })))
     }
@@ -181,14 +183,25 @@ function drawDetail(visited, steps) {
   const specified = isOffTrace() ? undefined : promise().specification.slice(0, position + 1).findLast(Boolean)
   if (specified) parts.push(el('h3', {}, 'The specification'), el('p', { class: 'small' }, specified))
   parts.push(...drawOptions(here), el('h3', {}, position ? `State after step ${position}` : 'Initial state'), tableOf(here, step))
-  if (names.length) {
-    const flying = here.flying.map((message) => data.messages[message])
-    parts.push(el('h3', {}, 'In flight'), flying.length
-      ? el('table', {}, flying.map(([from, to, words]) => el('tr', {}, el('td', {}, words), el('td', { class: 'field' }, `${from} → ${to}`))))
-      : el('p', { class: 'small' }, 'No messages.'))
-  }
+  if (names.length) parts.push(...networkOf(here, steps.slice(0, position)))
   $('detail').replaceChildren(...parts)
   $('detail').scrollTop = 0
+}
+
+/** Return the messages in the network after some steps, grouped as in the terminal. */
+function networkOf(here, steps) {
+  const undelivered = steps.length ? messagesIn(steps).filter((item) => !item.end).map((item) => item.message) : here.flying
+  const groups = [
+    ['In flight', undelivered.filter((message) => !here.cutOff.includes(message))],
+    ['Cut off', undelivered.filter((message) => here.cutOff.includes(message))],
+    ['Delivered, and may arrive again', here.flying.filter((message) => !undelivered.includes(message))],
+  ].filter(([, messages]) => messages.length)
+  if (!groups.length) return [el('h3', {}, 'In flight'), el('p', { class: 'small' }, 'No messages.')]
+  const rowOf = (message) => {
+    const [from, to, words] = data.messages[message]
+    return el('tr', {}, el('td', {}, words), el('td', { class: 'field' }, `${from} → ${to}`))
+  }
+  return groups.flatMap(([heading, messages]) => [el('h3', {}, heading), el('table', {}, messages.map(rowOf))])
 }
 
 /** Return a table of the values in a state, for all fields that change in some state. */

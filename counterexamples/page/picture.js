@@ -40,6 +40,13 @@ function shorten(words, width, size, weight) {
   return words.length > 4 ? `${words.slice(0, 3)}…` : words
 }
 
+/** Return text as one line of a width in pixels, or else as two, of which the second may be shortened. */
+function inTwoLines(text, width, size, weight) {
+  const first = text.split(' '), second = []
+  while (first.length > 1 && widthOf(first.join(' '), size, weight) > width) second.unshift(first.pop())
+  return [first, second].filter((words) => words.length).map((words) => shorten(words.join(' '), width, size, weight))
+}
+
 /** Drop the last fields of a message's label until it fits a width in pixels. The step's description has them all. */
 function withoutFields(words, width, size) {
   const parts = words.split(/ (?=\w+=)/)
@@ -256,14 +263,19 @@ function stoppedOf(steps, grid) {
   return steps.flatMap(({ number }) => stoppedAfter(number).flatMap(([, sent, from, to, text, isLate], at, all) => {
     const side = place[to] >= place[from] ? 1 : -1, x = grid.x(place[from]) + side * 7, stop = x + side * 34
     const y = grid.below(number) - STOPPED_HEIGHT * (all.length - at - 0.4)
-    const words = shorten(text, grid.width - grid.right - grid.text, 12, 600), width = widthOf(words, 12, 600)
-    const hasRoom = side > 0 || stop - 10 - width >= grid.text
-    const middle = hasRoom ? stop + side * (10 + width / 2) : x + 16 + width / 2
+    // The label stands beyond the tip, or else on the side with more room, so that it never covers its arrow.
+    const left = Math.min(stop - 10, x - 16), right = Math.max(stop + 10, x + 16)
+    const roomLeft = left - grid.text, roomRight = grid.width - grid.right - right
+    const fitsAhead = widthOf(text, 12, 600) <= (side > 0 ? roomRight : roomLeft)
+    const isRight = fitsAhead ? side > 0 : roomRight > roomLeft
+    const lines = inTwoLines(text, isRight ? roomRight : roomLeft, 12, 600)
     const fate = isLate ? 'late' : 'lost'
     return [
       el('path', { class: `track ${fate}`, d: `M${x} ${sent ? grid.y(sent) + 12 : 0}V${y - 7}q0 7 ${side * 7} 7H${stop}` }),
       el('path', { class: `stop ${fate}`, d: isLate ? `M${stop - side * 5} ${y - 5}l${side * 6} 5l${-side * 6} 5` : `M${stop - 5} ${y - 5}l10 10m0-10l-10 10` }),
-      el('text', { class: `label ${fate}`, x: within(grid, middle, width), y: y + 4, 'text-anchor': 'middle' }, words),
+      ...lines.map((words, line) => el('text', {
+        class: `label ${fate}`, x: isRight ? right : left, y: y + (lines.length > 1 ? -4 : 4) + 12 * line, 'text-anchor': isRight ? 'start' : 'end',
+      }, words)),
     ]
   }))
 }

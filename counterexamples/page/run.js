@@ -25,9 +25,9 @@ const promise = () => data.tabs[tab]
 const distance = (number) => data.distances[data.states[number][3]][tab]
 
 function stateOf(number) {
-  const [locals, up, flying, , sides, next, reasons] = data.states[number]
+  const [locals, up, flying, , sides, next, reasons, cutOff] = data.states[number]
   const reason = reasons && reasons[tab] !== undefined ? data.strings[reasons[tab]] : ''
-  return { number, locals, up, flying, sides, next, reason, distance: distance(number) }
+  return { number, locals, up, flying, cutOff, sides, next, reason, distance: distance(number) }
 }
 
 function actionOf(number) {

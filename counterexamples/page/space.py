@@ -13,6 +13,7 @@ from typing import Any
 import attrs
 
 from everyway.counterexamples.abbreviations import Abbreviations
+from everyway.counterexamples.conditions.calls import Prober
 from everyway.counterexamples.expressions import format_value
 from everyway.counterexamples.labels import describe_changes, message_label, node_label
 from everyway.counterexamples.parts import parts_of
@@ -71,6 +72,7 @@ class Space:
     ) -> None:
         self._steps, self._distances, self._reasons, self._breaks = steps, distances, reasons, breaks
         self._tones, self._shorten, self._system, self._read = tones, shorten, system, read
+        self._prober = None if system is None else Prober(system)
         self.state_fields: dict[str, Sequence[str]] = {}
         """For each node, the fields whose values are its states in the role diagram."""
         self.states: list[Any] = []
@@ -131,7 +133,7 @@ class Space:
         """Return a row for each state.
 
         Its columns are the local states, which nodes are up, the messages in flight, the distances, the sides of a
-        partition, the steps (0 if it is not expanded), and the reasons for violations.
+        partition, the steps (0 if it is not expanded), the reasons for violations, and the messages that are cut off.
         """
         numbers = list(numbers)
         lacking = [number for number in numbers if number not in self._known_distances]
@@ -147,14 +149,20 @@ class Space:
             self.locals.append(Interned())
         edges = self.edges.get(number) if with_steps else None
         reasons = self._reasons(state, distance) if 0 in distance else {}
+        messages = list(state.in_flight()) if is_world else []
         return [
             [self.locals[place](one) for place, one in enumerate(places)],
             "".join("1" if up else "0" for up in state.up) if is_world else "1",
-            [self._message(envelope) for envelope in state.in_flight()] if is_world else [],
+            [self._message(envelope) for envelope in messages],
             self.distances(distance),
             "|".join(" ".join(side) for side in state.sides) if is_world else "",
             0 if edges is None else [self._edge(state, *edge) for edge in edges],
             {tab: self.strings(words) for tab, words in reasons.items()} or 0,
+            [
+                self._message(envelope)
+                for envelope in messages
+                if not state.can_reach(envelope.sender, envelope.to)
+            ],
         ]
 
     def _edge(self, state: Any, action: Any, after: int) -> list[Any]:
@@ -202,8 +210,11 @@ class Space:
         production code the mark, its tone and the source line, its label in the role diagram, and the link that is
         cut or heals.
         """
+        picks = self._prober.picks(before, action) if self._prober else ()
         if not isinstance(action, Action):
-            return self.actions(("step", None, told(action), "", int(is_fault(action)), -1, (), 0))
+            return self.actions(
+                ("step", None, told(action, picks=picks), "", int(is_fault(action)), -1, (), 0)
+            )
         # A step of the network has no mark on a lifeline, so its note is the full description.
         note = action.note.removeprefix("timeout: ") or action.label if action.node else told(action)
         mark, source = caption(action, before, after)
@@ -212,7 +223,7 @@ class Space:
             (
                 action.kind.value,
                 action.node,
-                self._shorten(diagram_story(self._system, action, mark)),
+                self._shorten(diagram_story(self._system, action, mark, picks)),
                 self._shorten(note),
                 int(action.is_fault),
                 -1 if action.envelope is None else self._message(action.envelope),

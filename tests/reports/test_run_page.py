@@ -13,6 +13,7 @@ from testkit.faulty_models import Link, Migration, Webhooks
 from everyway import Node, Protocol, Report, Steps, always, check, choice
 from everyway.counterexamples.drawing import converters
 from everyway.counterexamples.drawing.layout import routes
+from everyway.counterexamples.trace import Fate
 from everyway.models.catalogue import model
 from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.reports.run_page import page_data, run_page
@@ -74,6 +75,30 @@ def test_the_first_thing_to_read_is_what_went_wrong_and_why(browser: Browser) ->
     assert "C's phase is committed" in cards
     assert "A partition: without one the promise holds in all 68 states" in cards
     assert "Before step 8: The network heals." in cards
+
+
+@needs_browser
+@pytest.mark.slow
+def test_the_header_names_the_model_and_the_faults(browser: Browser) -> None:
+    assert browser.text("header .meta").startswith("3pc, 2 participants · 10 steps · 1 partition")
+
+
+@needs_browser
+@pytest.mark.slow
+def test_the_panel_begins_with_the_changes_and_says_what_is_cut_off(browser: Browser, report: Report) -> None:
+    headings = browser("[...document.querySelectorAll('#detail h3')].map((heading) => heading.textContent)")
+    assert headings == [
+        "What changed",
+        "Conditions",
+        "What it sent",
+        "State after step 10",
+        "In flight",
+        "Cut off",
+    ]
+    assert "abort to C cut off" in " ".join(browser.text("#detail table").split())
+    messages = report.trace(report.shown()).messages
+    cut_off = [f"{one.label}\t{one.sender} → {one.to}" for one in messages if one.fate is Fate.CUT_OFF]
+    assert browser.text("#detail table:last-child").splitlines() == cut_off
 
 
 @needs_browser
