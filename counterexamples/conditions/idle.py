@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import inspect
 from collections.abc import Iterable
 
 from everyway.language.node import role_of
-from everyway.language.transition_system import TransitionSystem, initial_nodes
+from everyway.language.transition_system import TransitionSystem, initial_nodes, model_of
 
 from .calls import HandlerCall
+from .recorders import Evaluation, Place
 
 
 def idle_handlers(
@@ -23,3 +25,26 @@ def idle_handlers(
         for handler, own in by_handler.items()
         if not any(call.is_enabled for call in own)
     }
+
+
+def own_guard(system: TransitionSystem, call: HandlerCall) -> list[Evaluation]:
+    """Return the conditions that made a call refuse, without those inside the helpers that its guard calls."""
+    guard = call.last_test[-1].skipped if call.last_test else None
+    lines = _lines_of_handler(system, call)
+    if guard is None:
+        return [test for test in call.last_test if test.site[:2] in lines]
+    site, skipped_outcome = guard
+    lines.add(site[:2])  # a handler may leave all its work to another method, as with super()
+    own = [test for test in call.last_test if test.site[:2] in lines]
+    # A helper that returns a Boolean is recorded only by its inner conditions.
+    return own or [Evaluation(site, not skipped_outcome)]
+
+
+def _lines_of_handler(system: TransitionSystem, call: HandlerCall) -> set[Place]:
+    owner = initial_nodes(system)[call.node] if call.node else model_of(system)
+    handler = getattr(type(owner), call.handler, None)
+    code = getattr(handler and inspect.unwrap(handler), "__code__", None)
+    if code is None:
+        return set()
+    last = max(end or 0 for _, end, _, _ in code.co_positions())
+    return {(code.co_filename, line) for line in range(code.co_firstlineno, last + 1)}

@@ -36,10 +36,8 @@ def describe_notices(
     calls = _furthest_calls(check) if any(subjects) else {}
     groups: dict[Hashable, list[Finding]] = {}
     for position, (notice, handlers) in enumerate(zip(notices, subjects, strict=True)):
-        tests = [
-            test.describe() for handler in handlers if handler in calls for test in calls[handler].last_test
-        ]
-        if new := [test.located for test in tests if (test.file, test.line) not in shown]:
+        refusals = [calls[handler] for handler in handlers if handler in calls]
+        if new := [text for call in refusals for text in _quote_guard(check, call, shown)]:
             groups[position] = [evolve(notice, text=f"{notice.text}; for example, {'; '.join(new)}")]
         elif shown and notice.subject and notice.code in _PLURAL_TEXTS:
             # One slip in a guard leaves all later messages and handlers unused, so these share a line.
@@ -47,6 +45,17 @@ def describe_notices(
         else:
             groups[position] = [notice]
     return [_describe_group(group) for group in groups.values()]
+
+
+def _quote_guard(check: Check, call: HandlerCall, shown: Collection[tuple[str, int]]) -> list[str]:
+    """Return the conditions of the guard that made a call refuse, unless the run shows why it refuses."""
+    from everyway.counterexamples.conditions.idle import own_guard
+
+    reasons = [test.describe() for test in call.last_test]
+    if all((reason.file, reason.line) in shown for reason in reasons):
+        return []
+    guard = [test.describe() for test in own_guard(check.system, call)]
+    return [test.located for test in guard if (test.file, test.line) not in shown]
 
 
 def _describe_group(notices: Sequence[Finding]) -> str:

@@ -98,6 +98,26 @@ def test_the_notice_of_a_passing_check_has_the_condition(report):
     assert f"handler take_back never did anything; for example, draft.py:36 {MISTAKE}" in text
 
 
+@pytest.mark.parametrize(
+    ("guard", "result", "quoted"),
+    [
+        ("self.helper(release)", "release.token > self.token", "self.helper(release) is false"),
+        ("not self.helper(release)", "release.token == self.token", "not self.helper(release) is false"),
+        (
+            "self.helper(release) > 1",
+            "1 if release.token > 0 else 0",
+            "self.helper(release) > 1 is false: 1 > 1",
+        ),
+    ],
+)
+def test_a_notice_quotes_the_guard_and_not_its_helper(report, guard, result, quoted):
+    helper = f"    def helper(self, release):\n        return {result}\n\n@possible"
+    draft = DRAFT.replace("release.token >= self.token", guard).replace("@possible", helper)
+    text = report(draft.replace("all(", "any("), exit_code=0)
+    assert f"handler take_back never did anything; for example, draft.py:36 {quoted} " in text
+    assert "draft.py:40" not in text
+
+
 def test_a_wrong_recipient_is_named(report):
     text = report(DRAFT.replace('"lock", Release', '"bob", Release'))
     assert "Worker has no handler for Release" in text
