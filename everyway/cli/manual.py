@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from importlib import resources
 from importlib.resources.abc import Traversable
+from itertools import pairwise
 from pathlib import PurePosixPath
 
 from everyway.language import UsageError, did_you_mean
@@ -63,6 +64,26 @@ def page(name: str = "") -> str:
     if anchor:
         text = _section(text, anchor)
     return _LINK.sub(_as_text, text)
+
+
+def wrap_prose(markdown: str, width: int) -> str:
+    """Return a page with its paragraphs and list items wrapped to a width. Code and tables keep their lines."""
+    from rich.console import Console
+    from rich.markdown import Markdown
+    from rich.text import Text
+
+    console, lines = Console(), markdown.split("\n")
+    # From the end, so that the line numbers of the remaining paragraphs stay valid.
+    for opening, content in reversed(list(pairwise(Markdown(markdown).parsed))):
+        if opening.type != "paragraph_open" or opening.map is None:
+            continue
+        start, end = opening.map
+        marker = lines[start].partition(content.content.splitlines()[0])[0]  # such as "- " or "> "
+        indent = re.sub("[^>]", " ", marker)
+        paragraph = Text(" ".join(content.content.split()))
+        first, *rest = (line.plain.rstrip() for line in paragraph.wrap(console, max(1, width - len(marker))))
+        lines[start:end] = [marker + first, *(indent + line for line in rest)]
+    return "\n".join(lines)
 
 
 def _section(text: str, anchor: str) -> str:

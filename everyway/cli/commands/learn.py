@@ -7,8 +7,8 @@ from typing import Annotated
 import typer
 
 from everyway.cli.command import command
-from everyway.cli.manual import page, pages
-from everyway.cli.terminal import results
+from everyway.cli.manual import page, pages, wrap_prose
+from everyway.cli.terminal import console, results
 
 
 def _pages(incomplete: str) -> list[str]:
@@ -32,4 +32,7 @@ def learn(
 
     The output is Markdown, for programs that write models and for reading in a terminal.
     """
-    typer.echo(page(name), file=results())
+    text = page(name)
+    if results().isatty():
+        text = wrap_prose(text, console().width)
+    typer.echo(text, file=results())
