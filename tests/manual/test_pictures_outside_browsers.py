@@ -9,6 +9,7 @@ import pytest
 from typer.testing import CliRunner
 
 from everyway.cli.program import app
+from everyway.counterexamples.drawing.canvas import FONTS
 from everyway.counterexamples.drawing.raster import _scanlines, rasterize
 
 PICTURES = Path(__file__).parents[2] / "docs/pictures"
@@ -52,6 +53,12 @@ def assert_is_light(svg, render):
 
 def test_no_picture_of_the_manual_uses_a_css_variable():
     assert [path.name for path in PICTURES.iterdir() if "var(--" in path.read_text(encoding="utf-8")] == []
+
+
+@pytest.mark.parametrize("name", ["2pc-blocking", "2pc-roles", "2pc-states", "3pc-states", "route"])
+def test_graphs_name_the_same_fonts_as_runs(name):
+    svg = (PICTURES / f"{name}.svg").read_text(encoding="utf-8")
+    assert set(re.findall(r'font-family="([^"]*)"', svg)) == {FONTS}
 
 
 @each_renderer
