@@ -84,6 +84,10 @@ class Protocol(Model):
         """
         return {}
 
+    def unused_at_this_size(self) -> Iterable[type | str]:
+        """Return further entries for ``may_be_unused`` that depend on the parameters, such as reads without readers."""
+        return ()
+
     def observers(self) -> Mapping[str, Observer]:
         """Return the initial observers by name."""
         return {}

@@ -210,10 +210,13 @@ class Acid(Protocol):
     }
     server_class: ClassVar[type[Server]] = Server
     assumes = (assume("reads end", losses=0, crashes=0, partitions=0),)
-    may_be_unused = (Inquire, "answer")
+    may_be_unused = (Inquire, "answer", "timeouts")
 
     servers: int = parameter(2, help="number of servers, each with one item", at_least=1)
     readers: int = parameter(1, help="how many transactions read all items", at_least=0)
+
+    def unused_at_this_size(self) -> Iterable[type | str]:
+        return [] if self.readers else [Read, Unlock]
 
     def nodes(self) -> dict[NodeId, Node]:
         servers, readers = self.names

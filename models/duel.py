@@ -159,6 +159,9 @@ class Duel(Protocol):
 
     proposers: int = parameter(2, help="number of proposers", at_least=1, no_more_than=3)
 
+    def unused_at_this_size(self) -> Iterable[type | str]:
+        return [Refused] if self.proposers == 1 else []
+
     def nodes(self) -> Mapping[NodeId, Node]:
         first, *others = [f"P{number}" for number in range(1, self.proposers + 1)]
         return {

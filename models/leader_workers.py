@@ -370,7 +370,7 @@ class LeaderWorkers(Protocol):
         assume(losses=0, partitions=0),
         assume("at least once", "exactly once", crashes=0, suspicions=0),
     )
-    may_be_unused = (Back,)
+    may_be_unused = (Back, "give_up_on")
 
     tasks: int = parameter(2, help="number of tasks", at_least=1)
     workers: int = parameter(2, help="number of workers", at_least=1)

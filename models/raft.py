@@ -245,6 +245,15 @@ def a_vote_is_split(world: World) -> bool:
     return is_over and all(2 * votes.count(vote) <= len(votes) for vote in votes)
 
 
+@possible
+def an_election_is_tied(world: World) -> bool:
+    """An election can be tied: the candidates have counted all votes of one term, and have equally many."""
+    servers = world.nodes(Server)
+    tallies = [len(server.votes) for server in servers if server.state is State.CANDIDATE]
+    is_over = len({server.term for server in servers}) == 1 and sum(tallies) == len(servers)
+    return is_over and len(set(tallies)) == 1
+
+
 @always
 def the_leader_is_kept(world: World) -> Any:
     """No server starts a newer term while a leader is up. This requires heartbeats to arrive before timeouts."""
@@ -369,6 +378,11 @@ class Raft(Protocol):
             everybody_can_catch_up,
         ]
         return [*safety, an_entry_is_applied_everywhere] if self.entries else safety
+
+    def unused_at_this_size(self) -> Iterable[type | str]:
+        if not self.entries:
+            return ["take_command", Appended, Refused]
+        return [Refused] if self.terms == 1 else []  # the logs of one term never conflict
 
 
 # Variants. Each changes one thing in the protocol above, with small default parameters that show the effect.
@@ -708,6 +722,7 @@ ON_REQUEST = (
     one_leader_at_a_time,
     all_equal_at_commit,
     a_vote_is_split,
+    an_election_is_tied,
     eventual_equality,
 )
 """Promises and goals that no model lists. They are checked only when a caller names them."""

@@ -381,7 +381,9 @@ class Server(Node):
         return self.log[: self.commit]
 
     def __str__(self) -> str:
-        log = "".join(str(entry.term) for entry in self.log)
-        return f"{self.state.name} {self.term}" + (
-            f" [{log[: self.commit]}|{log[self.commit :]}]" if log else ""
-        )
+        label = f"{self.state.name} {self.term}"
+        if log := "".join(str(entry.term) for entry in self.log):
+            label += f" [{log[: self.commit]}|{log[self.commit :]}]"
+        if len(self.votes) > 1:  # every candidate has its own vote
+            label += f", {len(self.votes)} of {len(self.members)} votes"
+        return label

@@ -358,7 +358,16 @@ class ThreePhaseCommit(Protocol):
         assume(losses=0, partitions=0, premature=0),
         assume("non-blocking", crashes=2),  # after a total failure, restarted nodes wait for the others
     )
-    may_be_unused = (Inquire, StateRequest, StateReport, "learn_decision", "count_ack", "timeouts")
+    may_be_unused = (
+        Inquire,
+        StateRequest,
+        StateReport,
+        "learn_decision",
+        "count_ack",
+        "stop_waiting",
+        "go_on_without_the_silent",
+        "timeouts",
+    )
 
     participants: int = parameter(2, help="how many participants vote", at_least=1)
 

@@ -195,7 +195,7 @@ class TwoPhaseCommit(Protocol):
     coordinator_class: ClassVar[type[Coordinator]] = Coordinator
     participant_class: ClassVar[type[Participant]] = Participant
     assumes = (assume("non-blocking", crashes=0, partitions=0),)
-    may_be_unused = (Inquire, "timeouts")
+    may_be_unused = (Inquire, "stop_waiting", "timeouts")
 
     participants: int = parameter(2, help="how many participants vote", at_least=1)
 
@@ -212,6 +212,10 @@ class TwoPhaseCommit(Protocol):
 
     def promises(self) -> Iterable[Property]:
         return commit_promises.promises
+
+    def unused_at_this_size(self) -> Iterable[type | str]:
+        # Without faults, a single participant is told to abort only after it has aborted.
+        return [Abort] if self.participants == 1 else []
 
 
 def as_transaction_commit(world: World) -> tuple[str, ...]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import Any
 
@@ -19,15 +19,23 @@ from everyway.support.errors import ModelError, did_you_mean
 
 
 def declared_unused(system: TransitionSystem) -> list[type | str]:
-    """Return the entries of a model's ``may_be_unused``.
+    """Return the entries of a model's ``may_be_unused`` and ``unused_at_this_size``.
 
     Raises ``ModelError`` for an entry that is neither a class nor the name of something that the model defines.
     """
     if not isinstance(system, (System, Shared)):
         return []
     model = model_of(system)
-    declared: Any = getattr(model, "may_be_unused", ())
-    entries = list(declared) if isinstance(declared, (tuple, list, set, frozenset)) else [declared]
+    entries = _validated(system, "may_be_unused", getattr(model, "may_be_unused", ()))
+    if isinstance(system, System):
+        entries += _validated(system, "unused_at_this_size", system.protocol.unused_at_this_size() or ())
+    return entries
+
+
+def _validated(system: System | Shared, setting: str, declared: Any) -> list[type | str]:
+    model = model_of(system)
+    is_single = isinstance(declared, (str, type)) or not isinstance(declared, Iterable)
+    entries = [declared] if is_single else list(declared)
     names = [one for one in entries if not isinstance(one, type)]
     known = sorted(set(_known_names(system))) if names else []
     for name in names:
@@ -35,8 +43,8 @@ def declared_unused(system: TransitionSystem) -> list[type | str]:
             kinds = "message class or handler" if isinstance(system, System) else "action"
             advice = did_you_mean(name, known) if isinstance(name, str) else " Give its name as a string."
             raise ModelError(
-                f"{type(model).__name__}.may_be_unused lists {name!r}, but no {kinds} has that name.{advice}",
-                place=member_place(model, "may_be_unused"),
+                f"{type(model).__name__}.{setting} lists {name!r}, but no {kinds} has that name.{advice}",
+                place=member_place(model, setting),
             )
     return entries
 

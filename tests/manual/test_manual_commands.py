@@ -33,11 +33,14 @@ ROOT = Path(__file__).resolve().parents[2]
 GENERATED = {"api.md", "options.md", "claims.md", "library.md"}
 TRANSLATED = {"classics.zh.md"}
 """``test_documentation.py`` checks that these have the commands of their originals."""
+README = ROOT / "README.md"
 LESSONS = ROOT / "docs/learn/classics.md"
 PAGES = [
-    ROOT / "README.md",
+    README,
     *sorted(page for page in ROOT.glob("docs/**/*.md") if page.name not in GENERATED | TRANSLATED),
 ]
+WITHOUT_NOTICES = {README, LESSONS, ROOT / "docs/learn/tutorial.md", ROOT / "docs/learn/results.md"}
+NOTICE = re.compile(r"^notice", re.M)
 BLOCK = re.compile(r"^```(\w*)\n(.*?)^```\n", re.S | re.M)
 INLINE = re.compile(r"`(everyway [^`]+)`")
 PLACEHOLDER = re.compile(r"\b(?:MODEL|DIR|NAME|FILE|LOG|COMMAND)\b|\.\.\.|dask://")
@@ -231,12 +234,23 @@ def test_the_commands_of_a_page_do_what_it_says(page: Path, tmp_path: Path) -> N
         assert done.returncode == expected.exit_code, context
         if expected.violated or page == LESSONS:
             assert violated_promises(done.stdout) == expected.violated, context
+        if page in WITHOUT_NOTICES:
+            assert not NOTICE.search(done.stdout), context
         printed = " ".join(done.stdout.split())
         for figure in re.findall(r"\d[\d,]* (?:states|steps|zones)", " ".join(command.claim.split())):
             assert re.search(rf"(?<![\d,]){figure}", printed), context
         for line in command.output:
             for piece in line.split("..."):
                 assert " ".join(piece.split()) in printed, context
+
+
+@pytest.mark.slow
+def test_the_checks_that_the_readme_gives_to_the_launcher_print_no_notice(tmp_path: Path) -> None:
+    checks = re.findall(r"(?:launch\.py |\| `)(check [^`\n]+)", README.read_text(encoding="utf-8"))
+    assert checks
+    for words in checks:
+        done = run_once(Command(f"everyway {words}".removesuffix(" --graph states.svg"), ""), tmp_path)
+        assert (done.returncode, NOTICE.search(done.stdout)) == (1, None), f"{words}\n{done.stdout}"
 
 
 def test_each_remedy_holds_under_the_faults_of_its_statement() -> None:

@@ -102,7 +102,6 @@ def test_budgets_cannot_be_given_in_both_forms():
         assert_holds(TwoPhaseCommit(), faults=Faults(), losses=1)
 
 
-@pytest.mark.filterwarnings("ignore:.*handler stop_waiting never did anything")
 def test_both_forms_of_budgets_are_equivalent():
     together = assert_holds(TwoPhaseCommit(), "agreement", faults=Faults(losses=at_most(1, Abort)))
     one_by_one = assert_holds(TwoPhaseCommit(), "agreement", losses=at_most(1, Abort))

@@ -45,6 +45,7 @@ _OF_PROTOCOLS = (
     "tones",
     "in_flight",
     "observers",
+    "unused_at_this_size",
 )
 _NODE_NAMES = {
     (Envelope, "sender"),

@@ -1,0 +1,38 @@
+"""Code that some parameters rule out gets no notice with these parameters, but still does with others."""
+
+import pytest
+
+from everyway import ModelError, check, choice
+from everyway.models.raft import Raft
+from everyway.models.raft_server import Server
+
+
+class IdleLeader(Server):
+    @choice
+    def take_command(self):
+        return None
+
+
+class Idle(Raft):
+    server_class = IdleLeader
+
+
+def notices(model):
+    return [notice.text for notice in check(model, "election-safety").notices]
+
+
+def test_a_slip_is_reported_at_a_size_that_needs_the_code():
+    assert notices(Idle(servers=2, terms=1, entries=0)) == []
+    assert notices(Idle(servers=2, terms=1, entries=1)) == [
+        "message appended was never sent",
+        "server: handler take_command never did anything",
+    ]
+
+
+def test_an_unknown_name_is_an_error():
+    class Misspelt(Raft):
+        def unused_at_this_size(self):
+            yield "take_comand"
+
+    with pytest.raises(ModelError, match=r"Misspelt.unused_at_this_size lists 'take_comand'"):
+        notices(Misspelt(servers=2, terms=1))
