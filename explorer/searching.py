@@ -43,15 +43,14 @@ def schedule_of_error(error: ModelError) -> Path:
 
 
 def add_schedule_to_error(error: ModelError, system: TransitionSystem, path: Path) -> bool:
-    """If the last state of the path raises an error, append the path to the message of ``error`` and return True."""
+    """If the last state of the path raises an error, make the path the run of ``error`` and return True."""
     try:
         for _ in system.steps(path[-1].state):
             pass
     except Exception:  # any type: a plain system may return something that is not iterable
-        steps = [f"{number:>3}. {visit.action}" for number, visit in enumerate(path[1:], 1)]
-        if steps:
+        if len(path) > 1:
             _schedules[error] = path
-            error.args = ("\n".join([str(error), "It occurs in the step after this schedule:", *steps]),)
+            error.run = tuple(str(visit.action) for visit in path[1:])
         return True
     return False
 

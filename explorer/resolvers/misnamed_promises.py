@@ -8,6 +8,7 @@ from itertools import islice
 from types import FunctionType
 
 from everyway.inspection.ownership import Owner, owner_of, owner_of_class
+from everyway.inspection.places import member_place
 from everyway.inspection.references import closure_of, references_of
 from everyway.invariants.machinery.property import Property
 from everyway.language import Model, ModelError
@@ -28,7 +29,8 @@ def refuse_misnamed_promises(model: object) -> None:
             if is_candidate and not name.startswith("__") and _provides_promises(model, name):
                 raise ModelError(
                     f"{kind.__name__}.{name} has promises, but only those that the method promises() returns are "
-                    f"checked.\nReturn them from `def promises(self)`. To check none, return [] from it."
+                    f"checked.\nReturn them from `def promises(self)`. To check none, return [] from it.",
+                    place=member_place(model, name),
                 )
 
 
