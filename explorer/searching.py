@@ -32,6 +32,8 @@ RESUMABLE_REASONS = (
 """Stop reasons after which a search could continue with more time or memory."""
 MEMORY_CHECK_SECONDS = 0.2
 """Interval between measurements of the process's memory."""
+Refuter = Callable[[Sequence[Property], float], bool]
+"""Returns whether it finds a violation of each of some promises within some seconds."""
 
 _schedules: WeakKeyDictionary[ModelError, Path] = WeakKeyDictionary()
 """The run that led to each error. It is no attribute, because errors are sent to other processes."""
@@ -88,6 +90,7 @@ class BoundedSearch(Explored):
         numbered = list(enumerate(self.properties))
         self._awaited = [(at, prop) for at, prop in numbered if not is_implicit(prop)] or numbered
         """The properties, with their positions, that must be decided before the search may stop early."""
+        self._refutes_quickly: Refuter | None = None
         self._has_analysed_graph = False
         self.started = self._memory_checked = time.monotonic()
         self.memory = MemoryBudget(self.limits.max_memory)
@@ -110,8 +113,18 @@ class BoundedSearch(Explored):
         self.statistics.seconds = time.monotonic() - self.started
         return self
 
-    def end_when_all_violated(self, allowance: Allowance, work_of: Callable[[Self], float]) -> None:
-        """Make the search obey ``Allowance.max_work_with_all_violated``, given an estimate of its work so far."""
+    def end_when_all_violated(
+        self, allowance: Allowance, work_of: Callable[[Self], float], refutes_quickly: Refuter | None = None
+    ) -> None:
+        """Make the search obey ``Allowance.max_work_with_all_violated``.
+
+        Args:
+            allowance: has the limit.
+            work_of: estimates the work so far.
+            refutes_quickly: for a search that can follow a counter for ever, and so miss a shallow violation. It is
+                asked once. If it refutes all promises, this search gives up, and the portfolio tries the next engine.
+        """
+        self._refutes_quickly = refutes_quickly
         if allowance.max_work_with_all_violated < math.inf:
             search = proxy(self)  # a reference cycle would keep the states alive
             self._is_long = lambda: work_of(search) >= allowance.max_work_with_all_violated
@@ -133,13 +146,11 @@ class BoundedSearch(Explored):
         self.statistics.operations = self.operations
         self.statistics.has_violation = bool(self.found) and self._has_counterexample()
         is_large = self.statistics.states >= self._max_states_with_violation
-        if not self.stopped_by:
-            has_failed = (is_large and self.statistics.has_violation) or (
-                self._is_long() and self._are_all_violated()
-            )
-            self.statistics.is_cut_after_violation = has_failed
-            if has_failed:
-                self.stopped_by = StopReason.DECIDED
+        self.statistics.is_cut_after_violation &= bool(self.stopped_by)  # a search may have started over
+        if not self.stopped_by and is_large and self.statistics.has_violation:
+            self._stop_after_violation()
+        if not self.stopped_by and self._is_long():
+            self._stop_if_all_violated()
         if not self.stopped_by:
             self.time_limit.stop_for_reserve(self._has_counterexample)
         self.stopped_by = self.stopped_by or self.time_limit.reason_to_stop(frontier)
@@ -155,17 +166,25 @@ class BoundedSearch(Explored):
             for at, prop in enumerate(self.properties)
         )
 
-    def _are_all_violated(self) -> bool:
-        """Return whether each requested promise that is no goal has a counterexample, and there is one."""
+    def _stop_after_violation(self) -> None:
+        self.stopped_by, self.statistics.is_cut_after_violation = StopReason.DECIDED, True
+
+    def _stop_if_all_violated(self) -> None:
+        """Stop if each requested promise that is no goal has a counterexample, and there is one."""
         claims = [(at, prop) for at, prop in self._awaited if prop.kind is not PropertyKind.POSSIBLE]
         left = [prop for at, prop in claims if at not in self.found and prop not in self.found]
-        if not left:
-            return self._has_counterexample()
         needs_graph = all(prop.kind in (PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL) for prop in left)
-        if not needs_graph or self._has_analysed_graph:
-            return False
-        self._has_analysed_graph = True  # only once, because it costs as much as the search so far
-        return all(self._is_violated_so_far(prop) for prop in left)
+        if not left:
+            if self.statistics.has_violation:
+                self._stop_after_violation()
+        elif (refutes := self._refutes_quickly) is not None:
+            self._refutes_quickly = None
+            if refutes(left, max(0.0, self.time_limit.left)):
+                self.stopped_by = StopReason.MAX_WORK
+        elif needs_graph and not self._has_analysed_graph:
+            self._has_analysed_graph = True  # only once, because it costs as much as the search so far
+            if all(self._is_violated_so_far(prop) for prop in left):
+                self._stop_after_violation()
 
     def _is_violated_so_far(self, prop: Property) -> bool:
         """Return whether the partial graph is known to violate a ``recoverable`` or temporal property."""

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
 from everyway.explorer.check import Check
 from everyway.explorer.engine import Allowance, SearchEngine
 from everyway.invariants.machinery.property import Property
+
+from .reference import refutes_quickly
 
 if TYPE_CHECKING:
     from everyway.explorer.diagrams.search import DiagramSearch
@@ -38,7 +41,11 @@ class DiagramEngine(SearchEngine["DiagramSearch"]):
             stop_when_decided=check.stop_when_decided,
             max_work=allowance.max_work * OPERATIONS_PER_WORK,
         )
-        search.end_when_all_violated(allowance, lambda search: search.operations / OPERATIONS_PER_WORK)
+        search.end_when_all_violated(
+            allowance,
+            lambda search: search.operations / OPERATIONS_PER_WORK,
+            partial(refutes_quickly, check.system),
+        )
         try:
             return search.run(allowance.spent_seconds)
         except UnsupportedError as error:

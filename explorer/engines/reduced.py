@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
 from everyway.explorer.check import Check
 from everyway.explorer.engine import Allowance, SearchEngine
 from everyway.explorer.verdict import Outcome
 from everyway.invariants.machinery.property import Property
+
+from .reference import refutes_quickly
 
 if TYPE_CHECKING:
     from everyway.explorer.reduction.search import ReducedSearch
@@ -53,7 +56,11 @@ class ReducedEngine(SearchEngine["ReducedSearch"]):
             max_work=operations,
             max_repeats=self._max_repeats,
         )
-        search.end_when_all_violated(allowance, lambda search: WORK_PER_OPERATION * search.operations)
+        search.end_when_all_violated(
+            allowance,
+            lambda search: WORK_PER_OPERATION * search.operations,
+            partial(refutes_quickly, check.system),
+        )
         search.run(allowance.spent_seconds)
         if not search.is_complete and all(
             verdict.outcome is Outcome.UNKNOWN for verdict in search.verdicts()

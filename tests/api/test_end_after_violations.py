@@ -59,7 +59,9 @@ def test_an_open_goal_does_not_keep_the_search_going(little_work, kind, options)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("options", [{"engine": "diagrams"}, {"timing": ew.Timing(delay="1..2ms")}], ids=str)
+@pytest.mark.parametrize(
+    "options", [{"reduce": True}, {"engine": "diagrams"}, {"timing": ew.Timing(delay="1..2ms")}], ids=str
+)
 def test_the_other_engines_end_too(little_work, options):
     report = ew.check(Tower, ew.always(runs), max_seconds=40, **options)
     assert (report.outcome.value, report.stopped_by) == ("violated", "decided")
