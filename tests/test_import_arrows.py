@@ -199,6 +199,8 @@ def test_only_the_portfolio_chooses_an_engine_for_a_check() -> None:
         "explorer.portfolio.methods",
         "explorer.portfolio.routes",
         "explorer.portfolio.runner",
+        "explorer.engines.diagrams",  # these two ask the reference explorer whether to give up
+        "explorer.engines.reduced",
         "api.simulate",  # the user has asked for random walks
     }
 

@@ -37,6 +37,7 @@ Faults (N is a number or `any`; N:NAME picks a node, role or message):
 
 Search:
       --within TIME     How long to look for faults that break it
+      --quick           End when the table of faults is final
       --search bfs|dfs  Order of one check; name its faults too [default: bfs]
       --max-depth N     Longest run of one check; name its faults too
 

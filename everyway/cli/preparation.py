@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Container, Sequence
+from itertools import pairwise
 from typing import Annotated, Any, cast, get_args
 
 import typer
@@ -33,7 +34,7 @@ StrictOption = Annotated[
     Role.NEUTRAL,
 ]
 ThreadsOption = Annotated[str, option("Deprecated: has no effect.", "N", SEARCH), Role.SINGLE]
-_SHARED_FLAGS = ("--strict", "--reduce")
+_SHARED_FLAGS = ("--strict", "--reduce", "--quick")
 _SHARED_WITH_MODELS = (
     *_SHARED_FLAGS,
     "--threads",
@@ -122,6 +123,11 @@ def subject_with_words(context: typer.Context, kind: type, words: Sequence[str],
     own = {f"--{one.name}" for one in kind.parameters()} if issubclass(kind, Model) else set()
     for flag in own.intersection(_SHARED_WITH_MODELS):
         if value := context.params.get(flag[2:]):
+            following = dict(pairwise(context.meta.get(WORDS, []))).get(flag, "--")
+            if value is True and following in words and not following.startswith("--"):
+                # The parser has taken the option for a flag, and left its value over.
+                value, words = following, list(words)
+                words.remove(following)
             word = flag if value is True else f"{flag}={value}"
             words, context.args = [*words, word], [*context.args, word]
             del context.params[flag[2:]]

@@ -247,6 +247,10 @@ class DiagramSearch(BoundedSearch):
     def _is_decided(self) -> bool:
         return not self._is_counted and super()._is_decided()  # once all states are known, all is judged
 
+    def _stop_if_all_violated(self) -> None:
+        if not self._is_counted:
+            super()._stop_if_all_violated()
+
     # Results.
 
     def _count(self, space: StateSpace, decider: Decider) -> None:

@@ -375,5 +375,5 @@ class Club(Protocol):
 def test_what_is_survived_names_its_scope_if_a_larger_size_has_a_bug():
     found = search(Club(), always(lambda world: len(world) < 3, name="small"), max_work=1)
     first, second = described(found, "small")
-    assert first.startswith("broken without faults (members = 3) from the start")
+    assert first.startswith("broken without faults (members = 3), from the start")
     assert second.startswith("with the default parameters, ")
