@@ -7,13 +7,17 @@ waiting until a run leaves the boundary (``wait_graph.py``).
 from __future__ import annotations
 
 from collections.abc import Iterable
+from typing import cast
 
 from everyway.explorer.engine import Explored
-from everyway.explorer.verdict import Outcome, Verdict
+from everyway.explorer.verdict import Outcome, Path, Verdict
+from everyway.language.action import Action, Kind
 from everyway.language.finding import Finding
+from everyway.language.semantics.due_timeouts import timer_of
+from everyway.language.semantics.livelocks import BottomComponent
 from everyway.language.semantics.timeout_steps import TIMEOUT_HELD
 from everyway.language.system import System
-from everyway.language.world import Timer
+from everyway.language.world import Timer, World
 
 
 def doubt_if_held(verdict: Verdict, system: System, search: Explored) -> Verdict:
@@ -21,17 +25,16 @@ def doubt_if_held(verdict: Verdict, system: System, search: Explored) -> Verdict
 
     The missing timeout may lead to further states, or out of a trap or a loop.
     """
-    if timers := search.statistics.waiting_timers:
+    for timer in sorted(search.statistics.waiting_timers, key=str):
         # A trap lacks no timeout, as no run leaves the boundary from there. An unconfirmed run keeps its own reason.
-        if not verdict.unconfirmed and (verdict.path is None or _loops_through_timeout(verdict)):
-            why = _describe_waiting(min(timers, key=str), system)
+        if not verdict.unconfirmed and (verdict.path is None or _waits_in(_loop_of(verdict), timer, system)):
+            why = _describe_waiting(timer, system)
             return Verdict(verdict.property, Outcome.UNKNOWN, why=why, rests_on_boundary=True)
-        return verdict
     why = _why_held(system.applied_rules)
     # A complete search has seen the end of all retries.
     if not why or search.is_complete or verdict.outcome is Outcome.UNKNOWN:
         return verdict
-    if verdict.path is None or verdict.trapped or _loops_through_timeout(verdict):
+    if verdict.path is None or verdict.trapped or any(visit.action.is_late for visit in _loop_of(verdict)):
         is_pruned = search.statistics.pruned > 0
         return Verdict(verdict.property, Outcome.UNKNOWN, why=why, rests_on_boundary=is_pruned)
     return verdict
@@ -41,10 +44,32 @@ def _why_held(rules: Iterable[Finding]) -> str:
     return min((rule.text for rule in rules if rule.code == TIMEOUT_HELD), default="")
 
 
-def _loops_through_timeout(verdict: Verdict) -> bool:
+def _loop_of(verdict: Verdict) -> Path:
     if verdict.path is None or verdict.loop is None:
+        return ()
+    return verdict.path[verdict.loop + 1 :]
+
+
+def _waits_in(loop: Path, timer: Timer, system: System) -> bool:
+    """Return whether a timer runs throughout a loop, and neither fires nor gets a sign of life there."""
+    actions = [visit.action for visit in loop]
+    if not loop or any(_is_timeout_of(timer, action) for action in actions):
         return False
-    return any(visit.action.is_late for visit in verdict.path[verdict.loop + 1 :])
+    worlds = [cast(World, visit.state) for visit in loop]
+    activity = BottomComponent.of(worlds, actions)
+
+    def is_waiting(world: World) -> bool:
+        return any(
+            _is_timeout_of(timer, outcome.action)
+            and not activity.is_heard(timer.node, outcome.awaited, outcome.touched)
+            for outcome in system.outcomes_of(world, timer.node)
+        )
+
+    return all(map(is_waiting, worlds))
+
+
+def _is_timeout_of(timer: Timer, action: Action) -> bool:
+    return action.kind is Kind.TIMEOUT and timer_of(action) == timer
 
 
 def _describe_waiting(timer: Timer, system: System) -> str:

@@ -1,0 +1,162 @@
+"""A pass does not rest on a timer that the boundary keeps from firing."""
+
+import pytest
+from attrs import frozen
+
+from everyway import (
+    Kind,
+    Message,
+    Node,
+    Observer,
+    Outcome,
+    Protocol,
+    Timing,
+    always,
+    check,
+    choice,
+    durable,
+    eventually,
+    on,
+    timeout,
+)
+
+ENGINES = [{}, {"engine": "reference"}, {"reduce": True}, {"search": "dfs"}]
+REASON = "timeout ring of alarm does not fire in some runs"
+
+
+class Beat(Message): ...
+
+
+@frozen
+class Alarm(Node):
+    has_rung: bool = durable(False)
+
+    @timeout
+    def ring(self):
+        if not self.has_rung:
+            return self.become(has_rung=True)
+
+    @on(Beat)
+    def hear(self):
+        return self.stay()
+
+
+@frozen
+class Counter(Node):
+    listeners: tuple = ()
+    count: int = durable(0)
+
+    @choice
+    def tick(self):
+        return self.become(count=self.count + 1).send(self.listeners, Beat())
+
+
+@frozen
+class Bounded(Protocol):
+    others: tuple = (Counter(),)
+    bound: int = 2
+
+    def nodes(self):
+        return {"alarm": Alarm()} | {f"N{number}": node for number, node in enumerate(self.others)}
+
+    def within_boundary(self, world):
+        return all(counter.count <= self.bound for counter in world.nodes(Counter))
+
+
+@always
+def silent(world):
+    return not world["alarm"].has_rung
+
+
+def assert_undecided(report):
+    [verdict] = report.verdicts
+    assert (verdict.outcome, verdict.why.partition(",")[0]) == (Outcome.UNKNOWN, REASON)
+
+
+@pytest.mark.parametrize("options", ENGINES, ids=str)
+@pytest.mark.parametrize("bound", [0, 1, 3])
+def test_a_counter_keeps_an_unrelated_timer_waiting(bound, options):
+    assert_undecided(check(Bounded(bound=bound), silent, **options))
+
+
+def test_a_search_on_disk_finds_the_timer(tmp_path):
+    assert_undecided(check(Bounded(), silent, spill=tmp_path))
+
+
+@pytest.mark.parametrize("options", ENGINES, ids=str)
+def test_heartbeats_that_reach_the_boundary_before_another_counter_cast_no_doubt(options):
+    assert check(Bounded((Counter(("alarm",)), Counter())), silent, **options).outcome is Outcome.HOLDS
+
+
+def test_a_fault_can_start_the_wait():
+    assert_undecided(check(Bounded((Counter(("alarm",)), Counter())), silent, crashes=1))
+
+
+def test_a_counterexample_stands():
+    assert check(Bounded(), silent, premature=1).outcome is Outcome.VIOLATED
+
+
+@frozen
+class Ticks(Observer):
+    count: int = 0
+
+    def observe(self, event):
+        return Ticks(self.count + (event.kind is Kind.CHOICE))
+
+
+@frozen
+class Blinker(Counter):
+    is_on: bool = durable(False)
+
+    @choice
+    def tick(self):
+        yield self.become(is_on=not self.is_on)
+        yield self.become(count=self.count + 1)
+
+
+def test_a_loop_in_which_the_timer_waits_is_no_counterexample():
+    rings = eventually(lambda world: world["alarm"].has_rung, name="rings")
+    assert_undecided(check(Bounded((Blinker(),)), rings))
+
+
+@frozen
+class Metronome(Counter):
+    @timeout
+    def tick(self):
+        return self.become(count=self.count + 1).send(self.listeners, Beat())
+
+
+TIMING = Timing("1ms", timeouts={"alarm": "9ms", "N0": "2ms"})
+
+
+def test_under_time_bounds_the_boundary_must_outlast_the_timer():
+    assert_undecided(check(Bounded((Metronome(),)), silent, timing=TIMING))
+    assert check(Bounded((Metronome(),), bound=4), silent, timing=TIMING).outcome is Outcome.VIOLATED
+
+
+def test_under_time_bounds_heartbeats_cast_no_doubt():
+    assert check(Bounded((Metronome(("alarm",)),)), silent, timing=TIMING).outcome is Outcome.HOLDS
+
+
+@frozen
+class Poller(Node):
+    @choice
+    def poll(self):
+        return self.send(self.id, Beat())
+
+
+def test_a_violation_with_two_copies_is_still_found():
+    one_copy = always(lambda world: len(world.in_flight()) <= 1, name="one copy")
+    assert check(Bounded((Counter(), Poller())), one_copy).outcome is Outcome.VIOLATED
+
+
+class BoundedByObserver(Bounded):
+    def observers(self):
+        return {"ticks": Ticks()}
+
+    def within_boundary(self, world):
+        return world.observer("ticks").count <= self.bound
+
+
+def test_a_boundary_on_an_observer_keeps_a_timer_waiting():
+    assert check(BoundedByObserver((Poller(),)), silent).outcome is not Outcome.HOLDS
