@@ -15,12 +15,15 @@ from collections import Counter
 from collections.abc import Iterable
 from itertools import pairwise
 
+from everyway.explorer.control.deadline import AbortedError, run_until
 from everyway.explorer.search import StateSearch, Visitor
 from everyway.language import Action, Node, System, World
 from everyway.language.transition_system import SearchedSystem
 
 MAX_DIVE_STEPS = 60
 """A run of an unbounded model never ends, so it is left after this many steps."""
+GRACE_CPU_SECONDS = 0.5
+"""An expansion is aborted this long after the limit. With a counter, the look-ahead for late timeouts takes minutes."""
 FAULT_CHANCE = 0.03
 """How often a run takes a fault if it has a choice. A uniform choice would spend the budgets in the first steps."""
 
@@ -59,6 +62,7 @@ class NodeStepSearch(Visitor):
         """A heap of states: how often their step had been seen before, a random tie-breaker, and their number."""
         self._frequencies: Counter[object] = Counter()
         self._step_count = 0
+        self._is_aborted = False
 
     @property
     def state_count(self) -> int:
@@ -68,11 +72,21 @@ class NodeStepSearch(Visitor):
     @property
     def is_complete(self) -> bool:
         """Whether all reachable states were expanded."""
-        return not self._search.is_full and all(self._search.is_expanded)
+        return not (self._search.is_full or self._is_aborted) and all(self._search.is_expanded)
 
     def run(self, max_steps: float, max_cpu_seconds: float) -> None:
         """Search until all states are expanded, or a limit is reached."""
         deadline = time.process_time() + max_cpu_seconds
+
+        def is_overdue() -> bool:
+            return time.process_time() >= deadline + GRACE_CPU_SECONDS
+
+        try:
+            run_until(math.inf, lambda: self._dive(max_steps, deadline), is_overdue)
+        except AbortedError:
+            self._is_aborted = True
+
+    def _dive(self, max_steps: float, deadline: float) -> None:
         self._search.add_initial(self._system.initial())
         while self._waiting:
             *_, number = heapq.heappop(self._waiting)
