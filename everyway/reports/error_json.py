@@ -20,7 +20,6 @@ def error_as_json(error: Exception, message: str) -> dict[str, Any]:
         error: the exception.
         message: its message, as the command line would print it.
     """
-    message, _, schedule = message.partition("\nIt occurs in the step after this schedule:\n")
     run = error.run if isinstance(error, EverywayError) else ()
     if run:
         message = printable_lines(error.args[0])  # without the schedule
@@ -34,6 +33,5 @@ def error_as_json(error: Exception, message: str) -> dict[str, Any]:
         "line": line,
         "message": what,
         "cure": rest[0].replace("\n", " ") if rest else None,
-        "run": [printable_lines(f"{number}. {step}") for number, step in enumerate(run, 1)]
-        or [step.strip() for step in schedule.splitlines()],
+        "run": [printable_lines(f"{number}. {step}") for number, step in enumerate(run, 1)],
     }

@@ -1,12 +1,13 @@
 """An ``assert`` of a checking call fails unless all promises hold. Elsewhere a result is true."""
 
 import pytest
+from attrs import frozen
 
 import everyway
 from everyway import check
 from everyway import check as verify
 from everyway.support.truth_value import TruthValueWarning
-from everyway.testing import assert_violated
+from everyway.testing import assert_survives, assert_violated
 
 
 @everyway.always
@@ -66,3 +67,24 @@ def test_assert_violated_gives_the_call_that_names_the_violations(model, faults)
         assert_violated(model, **faults)
     call = str(raised.value).splitlines()[-1]
     assert {verdict.outcome.value for verdict in eval(call).verdicts} == {"violated"}
+
+
+@frozen
+class Worker(everyway.Node):
+    jobs: int = 0  # neither durable nor volatile, so crashes cannot be checked
+
+    @everyway.choice
+    def work(self):
+        return self.become(jobs=1)
+
+
+class Pool(everyway.Protocol):
+    def nodes(self):
+        return {"worker": Worker()}
+
+
+def test_assert_survives_gives_the_real_reason_for_an_undecided_promise():
+    promise = everyway.always(lambda world: world["worker"].jobs <= 1, name="one job")
+    with pytest.raises(AssertionError, match=r"undecided under these faults .*Worker.jobs changed") as raised:
+        assert_survives(Pool(), promise, crashes=1, restarts=1)
+    assert "within" not in str(raised.value)
