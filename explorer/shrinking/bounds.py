@@ -48,7 +48,8 @@ def transfer(found: Counterexample, check: Check) -> Counterexample | None:
     prop = next((one for one in check.properties if one.name == found.property.name), None)
     if prop is None:
         return None
-    replayer, starts = Replayer(check.system, prop), list(islice(check.system.initial(), MAX_STARTS))
+    replayer = Replayer(check.system, prop, found.system, found.path)
+    starts = list(islice(check.system.initial(), MAX_STARTS))
     for names in islice(_renamings(found, check.system), MAX_RENAMINGS):
         steps = [Visit(rename_nodes(visit.action, names), None) for visit in found.path[1:]]
         for start in starts:

@@ -5,6 +5,7 @@ Each step is replaced by the most similar one that is enabled, and left out if t
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
@@ -12,21 +13,37 @@ from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.machinery.property import Property
 from everyway.language.action import Action
 from everyway.language.message import Envelope
+from everyway.language.semantics.livelocks import LookaheadLimitError
 from everyway.language.semantics.runs import (
+    Transition,
+    needs_lookahead,
     route_of,
     similarity,
     steps_like,
+    trigger_of,
 )
+from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import ModelError
 
 from .violations import SAFETY, ViolationTest
 
+FIRST_LOOKAHEAD_STATES, LATER_LOOKAHEAD_STATES = 3_000, 100
+"""The size of the look-ahead for one timeout, before and after one has exceeded it. The state space may be infinite."""
+
 
 class Replayer:
-    """Replays steps in one system, and tests the runs against one property."""
+    """Replays steps in one system, and tests the runs against one property.
 
-    def __init__(self, system: TransitionSystem, prop: Property) -> None:
+    ``original`` is the run whose steps are replayed, and ``origin`` its system. Unless that run has a timeout in a
+    livelock, only small livelocks are looked for. This can miss a smaller counterexample, but adds no step.
+    """
+
+    def __init__(
+        self, system: TransitionSystem, prop: Property, origin: TransitionSystem, original: Path
+    ) -> None:
+        has_livelock = needs_lookahead(origin, ((visit.action, visit.state) for visit in original))
+        self._max_lookahead = math.inf if has_livelock else FIRST_LOOKAHEAD_STATES
         self.test = ViolationTest(system, prop)
         self.work = 0
         """How many steps were replayed, not counting those whose result was cached."""
@@ -88,7 +105,7 @@ class Replayer:
     def _most_similar(self, state: Any, wanted: Visit, envelope: Envelope | None) -> Visit | None:
         if not self.test.is_within_boundary(state):
             return None
-        steps = [Visit(*step) for step in steps_like(self._system, state, wanted.action)]
+        steps = [Visit(*step) for step in self._steps_like(state, wanted.action)]
         if isinstance(wanted.action, Action):
             # A delivery that is ignored now would only make the run longer.
             steps = [step for step in steps if step.action.handler == wanted.action.handler]
@@ -97,3 +114,15 @@ class Replayer:
             key=lambda step: (similarity(step.action, wanted.action, envelope), step.state == wanted.state),
             default=None,
         )
+
+    def _steps_like(self, state: Any, wanted: Any) -> list[Transition]:
+        system = self._system
+        if not isinstance(system, System):
+            return steps_like(system, state, wanted)
+        try:
+            with system.bottom_components.limited_to(self._max_lookahead):
+                return steps_like(system, state, wanted)
+        except LookaheadLimitError:
+            self._max_lookahead = LATER_LOOKAHEAD_STATES
+            steps = system.steps_without_lookahead(state)
+            return [step for step in steps if trigger_of(step[0]) == trigger_of(wanted)]

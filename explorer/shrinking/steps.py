@@ -37,7 +37,7 @@ def shrink_path(
         path: a counterexample. For a temporal property, ``ViolationTest.find_loop`` finds the loop of the result.
         should_stop: if it returns true, the smallest counterexample so far is returned.
     """
-    replayer = Replayer(system, prop)
+    replayer = Replayer(system, prop, system, path)
 
     def improve(edits: Iterator[_Edit]) -> bool:
         nonlocal path

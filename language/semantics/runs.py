@@ -6,11 +6,12 @@ cause, goes on with other data: ``steps_like`` finds the steps that may replace 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from itertools import pairwise
 from typing import Any, TypeVar
 
 from everyway.language.action import Action, Kind
-from everyway.language.faults import Timeouts
+from everyway.language.faults import UNLIMITED, Timeouts
 from everyway.language.message import Envelope
 from everyway.language.shared import Act
 from everyway.language.system import System
@@ -31,6 +32,29 @@ def ends_in(step: Transition, state: object) -> bool:
     return bool(step[1] == state)
 
 
+def steps_to_match(system: TransitionSystem, state: Any) -> Iterator[Transition]:
+    """Yield all steps of a state, some of them twice, so that a fault is found without the look-ahead of timeouts."""
+    # A fault without a limit spends no budget. It may then have the target of a late timeout, which must come first.
+    if isinstance(system, System) and system.has_late_timeouts and UNLIMITED not in state.left:
+        yield from system.steps_without_lookahead(state)
+    yield from system.steps(state)
+
+
+def steps_for(system: TransitionSystem, state: Any, wanted: object) -> Iterable[Transition]:
+    """Return steps of a state that include all those of the same kind as an action."""
+    if isinstance(system, System) and isinstance(wanted, Action) and wanted.kind is not Kind.TIMEOUT:
+        return system.steps_without_lookahead(state)
+    return system.steps(state)
+
+
+def needs_lookahead(system: TransitionSystem, run: Iterable[Transition]) -> bool:
+    """Return whether a run has a late timeout in a state in which ordinary steps are enabled."""
+    return isinstance(system, System) and any(
+        action.is_late and (action, after) not in system.steps_without_lookahead(before)
+        for (_, before), (action, after) in pairwise(run)
+    )
+
+
 def follow(
     system: TransitionSystem,
     start: Any,
@@ -49,7 +73,9 @@ def follow(
     """
     run: list[Transition] = [(None, start)]
     for wanted in plan:
-        candidates = (step for step in system.steps(run[-1][1]) if matches(step, wanted))
+        state = run[-1][1]
+        steps = steps_to_match(system, state) if rank is None else system.steps(state)
+        candidates = (step for step in steps if matches(step, wanted))
         if rank is None:
             taken = next(candidates, None)
         else:
@@ -101,7 +127,7 @@ def steps_like(
             if trigger_of(outcome.action) == trigger
             for step in system.taken(state, outcome)
         ]
-    return [step for step in system.steps(state) if trigger_of(step[0]) == trigger]
+    return [step for step in steps_for(system, state, wanted) if trigger_of(step[0]) == trigger]
 
 
 def similarity(action: Any, wanted: Any, envelope: Envelope | None = None) -> tuple[bool, ...]:

@@ -9,6 +9,7 @@ from everyway import (
 )
 from everyway.explorer import Check, Exploration, explore
 from everyway.language.message import Call as Part
+from everyway.language.semantics.runs import steps_to_match
 from testkit.generated_systems import SMALL, Case
 from testkit.naive import Actor, Call, Letter, Model, NaiveStep, Space, State
 
@@ -85,6 +86,8 @@ def assert_same_steps(case: Case, max_states: int) -> None:
         steps = list(system.steps(world))
         assert Counter(text(case, *step) for step in steps) == Counter(model.moves(seen(case, world)))
         assert len({action for action, _ in steps}) == len(steps), "two steps with equal actions"
+        assert set(steps_to_match(system, world)) == set(steps)
+        assert all(action.is_late for action, _ in set(steps) - set(system.steps_without_lookahead(world)))
 
 
 def assert_same_counts(case: Case) -> None:

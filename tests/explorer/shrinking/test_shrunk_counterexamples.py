@@ -70,7 +70,7 @@ def test_the_automatic_search_names_the_sizes_below_the_defaults_that_suffice():
     )
     found = frontier_of(climb)
     assert [line for line, _ in describe_standing(found, found["agreement"])] == [
-        "broken with no faults but those of the set network, 14 steps",
+        "broken without added faults, 14 steps",
         "it is also violated with proposers = 2, learners = 0",
     ]
 
