@@ -217,6 +217,14 @@ def test_no_verdict_comes_from_an_unaudited_search() -> None:
     }
 
 
+def test_reports_see_only_the_results_of_the_automatic_search() -> None:
+    internals = tuple(f"everyway.automatic.frontier.{part}" for part in ("climb", "knowledge", "planning"))
+    reports = [module for module in FILES if layer_of(module) in ("reports", "cli", "testing")]
+    assert [
+        module for module in reports for target in imports_of(module) if target.startswith(internals)
+    ] == []
+
+
 def part_of(module: str) -> str | None:
     for part, roots in PARTS.items():
         if any(f"{module}.".startswith(f"everyway.{root}.") for root in roots):
