@@ -70,6 +70,8 @@ def as_json(frontier: Frontier) -> dict[str, Any]:
         "overall_findings": [asdict(finding) for finding in frontier.findings],
         "cannot_occur": dict(frontier.impossible),
         "not_tried": list(frontier.not_tried),
+        "skipped_faults": list(frontier.skipped_faults),
+        "quick": frontier.is_quick,
         "covered": [_combination(one) for one in frontier.covered],
         "not_covered": [_combination(one) for one in frontier.not_covered],
     }

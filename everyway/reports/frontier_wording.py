@@ -89,7 +89,8 @@ def undecided_faults(frontier: Frontier) -> list[str]:
     """Return the reason for each "?" in the table, and for a limit on duplicates that no search can lift."""
     by_reason: dict[str, list[str]] = {}
     for kind, reason in frontier.undecided_reasons.items():
-        by_reason.setdefault(reason, []).append(plural(kind))
+        if kind not in frontier.skipped_faults or frontier.mistakes:  # ``untried_faults`` names the others
+            by_reason.setdefault(reason, []).append(plural(kind))
     is_limited = any(
         0 < standing.most_survived("duplicates") < ANY and not standing.violations_under("duplicates", ANY)
         for standing in frontier.standings
@@ -149,6 +150,10 @@ def untried_faults(frontier: Frontier) -> Iterator[str]:
         if names:
             yield ", ".join(names)
         return
+    if skipped := [plural(kind) for kind in frontier.skipped_faults]:
+        yield f"{enumerated(skipped)}: the search ended first"
+    if frontier.is_quick:
+        yield "larger sizes, deep runs, more mixed faults: leave out --quick"
     if names:
         options = " ".join(f"--{kind} 1" for kind in frontier.not_tried)
         yield f"{', '.join(names)}: add --climb {options}"

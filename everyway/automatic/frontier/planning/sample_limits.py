@@ -18,6 +18,7 @@ SHORT_OVERRUN, LONG_OVERRUN = 7, 20
 CONTINUED_WORK = 25.0
 """About the most that a continued sample takes: it has few new steps for each state, and its states are limited."""
 MAX_MOVES_PER_STATE = 1.5
+"""The sample of a counter is continued only if it has called the model at most this often for each state."""
 
 
 @frozen

@@ -1,0 +1,82 @@
+"""A quick search has the table of the whole plan, and reports no failure that the whole plan would withdraw."""
+
+import math
+
+import pytest
+from attrs import frozen
+
+from everyway import Node, Outcome, Protocol, UsageError, always, climb, parameter, possible
+from everyway.reports.frontier_table import cell, columns
+from everyway.reports.frontier_wording import untried_faults
+
+
+@frozen
+class Member(Node): ...
+
+
+@frozen
+class Group(Protocol):
+    members: int = parameter(2, at_least=1)
+
+    def nodes(self):
+        return {f"M{number}": Member() for number in range(self.members)}
+
+    def promises(self):
+        return [always(lambda world: len(list(world)) < 3, name="few")]
+
+
+@frozen
+class Hasty(Group):
+    quick: bool = parameter(False)
+
+
+def search(model, promises=None, **options):
+    return climb(model, promises, within=math.inf, workers=1, **{"max_work": 100, **options})
+
+
+@pytest.mark.slow
+def test_it_has_the_same_table_for_less_work():
+    def table(found):
+        return [cell(standing, kind) for standing in found.standings for kind in columns(found)]
+
+    quick, whole = search("2pc", participants=1, quick=True), search("2pc", participants=1)
+    assert table(quick) == table(whole)
+    assert quick.work < whole.work
+
+
+@pytest.mark.parametrize("max_work", [100, None])
+def test_it_says_that_it_has_left_out_larger_sizes(max_work):
+    found = search(Group(), quick=True, max_work=max_work)
+    assert found.outcome is Outcome.HOLDS
+    assert next(untried_faults(found)) == "larger sizes, deep runs, more mixed faults: leave out --quick"
+
+
+def test_a_goal_that_needs_three_mixed_faults_is_no_bug():
+    @possible
+    def chaos(world):
+        return world.is_partitioned and not world.is_up("M0") and not world.is_up("M1")
+
+    assert search(Group(), chaos, quick=True).outcome is Outcome.HOLDS
+
+
+def test_a_parameter_called_quick_keeps_its_keyword():
+    found = search(Hasty, quick=True, stop_at_bug=True)
+    assert (found.check.system.protocol.quick, found.is_quick, found.outcome) == (
+        True,
+        False,
+        Outcome.VIOLATED,
+    )
+
+
+def test_the_switch_is_a_boolean():
+    with pytest.raises(UsageError, match="quick must be True or False"):
+        search(Group(), quick="no")
+
+
+def test_a_callback_of_an_earlier_release_can_still_read_the_search():
+    seen = set()
+    with pytest.warns(DeprecationWarning, match="is internal to the search"):
+        search(
+            Group(), quick=True, on_progress=lambda climb: seen.add((climb.budget.total, *climb.properties))
+        )
+    assert seen == {(100, "few")}
