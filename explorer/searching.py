@@ -86,7 +86,8 @@ class BoundedSearch(Explored):
         self.time_limit = TimeLimit(self.limits.max_seconds, on_progress, self.statistics)
         self._stop_when_decided = stop_when_decided
         self._max_states_with_violation = math.inf
-        self._is_long: Callable[[], bool] = lambda: False
+        self._max_work_with_all_violated = math.inf
+        self._estimate_work: Callable[[], float] = lambda: 0.0
         numbered = list(enumerate(self.properties))
         self._awaited = [(at, prop) for at, prop in numbered if not is_implicit(prop)] or numbered
         """The properties, with their positions, that must be decided before the search may stop early."""
@@ -120,14 +121,14 @@ class BoundedSearch(Explored):
 
         Args:
             allowance: has the limit.
-            work_of: estimates the work so far.
+            work_of: estimates the work so far, which progress reports get as ``Statistics.work``.
             refutes_quickly: for a search that can follow a counter for ever, and so miss a shallow violation. It is
                 asked once. If it refutes all promises, this search gives up, and the portfolio tries the next engine.
         """
         self._refutes_quickly = refutes_quickly
-        if allowance.max_work_with_all_violated < math.inf:
-            search = proxy(self)  # a reference cycle would keep the states alive
-            self._is_long = lambda: work_of(search) >= allowance.max_work_with_all_violated
+        self._max_work_with_all_violated = allowance.max_work_with_all_violated
+        search = proxy(self)  # a reference cycle would keep the states alive
+        self._estimate_work = lambda: work_of(search)
 
     def _search(self) -> None:
         raise NotImplementedError
@@ -143,13 +144,13 @@ class BoundedSearch(Explored):
         """
         if not self.stopped_by and self._stop_when_decided and self._is_decided():
             self.stopped_by = StopReason.DECIDED
-        self.statistics.operations = self.operations
+        self.statistics.work = self._estimate_work()
         self.statistics.has_violation = bool(self.found) and self._has_counterexample()
         is_large = self.statistics.states >= self._max_states_with_violation
         self.statistics.is_cut_after_violation &= bool(self.stopped_by)  # a search may have started over
         if not self.stopped_by and is_large and self.statistics.has_violation:
             self._stop_after_violation()
-        if not self.stopped_by and self._is_long():
+        if not self.stopped_by and self.statistics.work >= self._max_work_with_all_violated:
             self._stop_if_all_violated()
         if not self.stopped_by:
             self.time_limit.stop_for_reserve(self._has_counterexample)

@@ -122,10 +122,8 @@ class Statistics:
     """After a complete search: the timers that are kept waiting until a run leaves ``within_boundary``."""
     is_cut_after_violation: bool = field(default=False, eq=False, repr=False, kw_only=True)
     """Whether a long search was ended because of its violations, with states or promises left open."""
-    operations: int = field(default=0, eq=False, repr=False, kw_only=True)
-    """For progress reports: the work of the running search, in the engine's own unit."""
-    table_entries: int = field(default=0, eq=False, repr=False, kw_only=True)
-    """For progress reports: how many entries the table engine has computed in Python."""
+    work: float = field(default=0.0, eq=False, repr=False, kw_only=True)
+    """For progress reports: the work of the running search, estimated from its counts. A unit takes about a second."""
 
     def count(self, action: Any, times: int = 1) -> None:
         """Count a step taken ``times`` times."""

@@ -21,9 +21,7 @@ from typing import Any
 import attrs
 
 from everyway.explorer.control.deadline import try_until
-from everyway.explorer.engines import diagrams, reduced, zones
 from everyway.explorer.growth import Growth, MessageCount, state_parts
-from everyway.explorer.statistics import Statistics
 from everyway.inspection.ownership import Owner, owner_of_class
 from everyway.language.action import is_repair
 from everyway.language.semantics.livelocks import LookaheadLimitError
@@ -42,8 +40,6 @@ MAX_RUNS, MAX_CPU_SECONDS, MAX_SECONDS = 4, 0.5, 5.0
 """The limits of a probe. The last one only ends a handler that blocks."""
 PROBE_AFTER_WORK = (2.0, 8.0, 30.0)
 """When a search that is still running is probed. One unit takes about a second on an idle machine."""
-WORK_PER_ENTRY, WORK_PER_LEVEL, WORK_PER_TRANSITION = 1e-4, 5e-4, 2e-7
-"""The costs of the table engine."""
 LARGEST_MESSAGE = "the largest message in flight"
 
 
@@ -66,21 +62,6 @@ class GrowthWatch:
         if owner_of_class(type(model_of(system))) is not Owner.RUNTIME:
             self.growth = probe_growth(system, seed=len(self._thresholds))
         return self.growth
-
-
-def estimate_work(statistics: Statistics) -> float:
-    """Return the work that a running search has done, from its counts."""
-    if statistics.engine == "diagrams":
-        return statistics.operations / diagrams.OPERATIONS_PER_WORK
-    if statistics.engine == "reduced":
-        return statistics.operations * reduced.WORK_PER_OPERATION
-    if not statistics.table_entries:  # zones and the reference explorer take each step in Python
-        return statistics.transitions * zones.WORK_PER_TRANSITION
-    return (
-        statistics.table_entries * WORK_PER_ENTRY
-        + statistics.depth * WORK_PER_LEVEL
-        + statistics.transitions * WORK_PER_TRANSITION
-    )
 
 
 def describe_growth(growth: Growth) -> str:
