@@ -22,6 +22,8 @@ if TYPE_CHECKING:
     from everyway.explorer.tables.search import TableSearch
 
 WORK_PER_TRANSITION, WORK_PER_LEVEL, WORK_PER_CALL = 2.5e-7, 7e-4, 6e-5
+MAX_WORK_PER_STATE = 1.6e-4
+"""Caps the estimate, so that a failing check of up to 25,000 states is completed however deep it is."""
 
 
 @frozen
@@ -143,11 +145,12 @@ class TableEngine(SearchEngine["TableSearch"]):
 
 def _work_of(search: TableSearch) -> float:
     """Estimate the work so far. Table entries and evaluations are calls of the model's code."""
-    return (
+    work = (
         WORK_PER_TRANSITION * search.operations
         + WORK_PER_LEVEL * search.statistics.depth
         + WORK_PER_CALL * (len(search.model.journal) + search.worker.property_tables.evaluations)
     )
+    return min(work, MAX_WORK_PER_STATE * search.statistics.states)
 
 
 def _choose_symmetry(check: Check, *, reduces: bool) -> tuple[bool, str]:

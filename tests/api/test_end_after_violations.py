@@ -82,5 +82,14 @@ def test_a_raised_limit_on_states_asks_for_the_whole_space(little_work):
     assert ew.check(Tower(300), ew.always(runs), max_states="21M").is_complete
 
 
+def test_an_implicit_promise_is_named_as_undecided(little_work, monkeypatch):
+    implicit = ew.always(lambda world: world["clock"].time >= 0, name="no error")
+    monkeypatch.setattr(Clock, "_implicit_promises", lambda self: [implicit])
+    report = ew.check(Tower, ew.always(runs), max_states=5_000)
+    assert report.stopped_by == "decided"
+    assert "also undecided: no error" in describe_limits(report)
+
+
+@pytest.mark.slow
 def test_a_check_of_ordinary_size_keeps_its_count():
-    assert ew.check(Tower(1_000), ew.always(runs)).statistics.states == 1_002
+    assert ew.check(Tower(20_000), ew.always(runs)).statistics.states == 20_002

@@ -76,7 +76,8 @@ def test_a_wrong_repair_names_the_option_that_refutes_it(everyway):
 
 def test_the_run_is_printed_and_the_ending_has_the_command_that_draws_it(everyway, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    result = everyway("check", f"{__file__}:Payment", "--most", 3, "--max-depth", 20)
+    result = everyway("check", f"{__file__}:Payment", "--most", 3, "--max-depth", 20, "--graph", "states.gv")
+    assert "are of the check without faults" in result.stdout
     *_, verdict, command, _ = result.stdout.splitlines()
     assert "✗ once: violated by 1 duplicate in 3 steps" in result.stdout
     assert verdict == '1 duplicate breaks "once".'
