@@ -24,6 +24,7 @@ NEVER_NEEDED = (
     "everyway.explorer.reduction",
     "everyway.explorer.mistakes.slips.detection",
     "everyway.explorer.tables.shared",
+    "everyway.explorer.tables.waiting_timers",
     "everyway.explorer.timed",
     "everyway.models.raft",
 )
