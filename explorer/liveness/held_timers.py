@@ -11,6 +11,7 @@ from typing import cast
 
 from everyway.explorer.engine import Explored
 from everyway.explorer.verdict import Outcome, Path, Verdict
+from everyway.invariants.machinery.property import PropertyKind
 from everyway.language.action import Action, Kind
 from everyway.language.finding import Finding
 from everyway.language.semantics.due_timeouts import timer_of
@@ -29,7 +30,9 @@ def doubt_if_held(verdict: Verdict, system: System, search: Explored) -> Verdict
         # A trap lacks no timeout, as no run leaves the boundary from there. An unconfirmed run keeps its own reason.
         if not verdict.unconfirmed and (verdict.path is None or _waits_in(_loop_of(verdict), timer, system)):
             why = _describe_waiting(timer, system)
-            return Verdict(verdict.property, Outcome.UNKNOWN, why=why, rests_on_boundary=True)
+            # A run with more faults still decides a goal.
+            is_goal = verdict.property.kind is PropertyKind.POSSIBLE
+            return Verdict(verdict.property, Outcome.UNKNOWN, why=why, rests_on_boundary=not is_goal)
     why = _why_held(system.applied_rules)
     # A complete search has seen the end of all retries.
     if not why or search.is_complete or verdict.outcome is Outcome.UNKNOWN:

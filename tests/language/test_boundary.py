@@ -24,7 +24,6 @@ from everyway import (
     possible,
     recoverable,
     simulate,
-    timeout,
 )
 from everyway.explorer.liveness.boundary import GOAL_UNMET, GOAL_UNREACHED
 
@@ -58,10 +57,6 @@ class Counting(Node):
     @choice
     def count(self):
         return self.become(n=self.n + 1)
-
-    @timeout
-    def never_due(self):
-        return self.become(n=-1)
 
 
 @frozen

@@ -100,7 +100,9 @@ def outcomes(report):
 def test_an_answered_heartbeat_resets_the_timeout(engine, reply):
     report = check(Office(reply), engine=engine)
     assert outcomes(report) == [Outcome.HOLDS, Outcome.VIOLATED]
-    assert report.assumptions == (() if reply == "stay and answer" else (POLL_WITHHELD,))
+    *others, reset = report.assumptions
+    assert others == ([] if reply == "stay and answer" else [POLL_WITHHELD])
+    assert reset.text == "follower: message beat from leader keeps resetting the timeout take_over"
 
 
 def test_the_timeout_fires_once_the_leader_has_crashed():

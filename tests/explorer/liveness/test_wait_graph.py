@@ -14,9 +14,11 @@ from everyway import (
     always,
     check,
     choice,
+    climb,
     durable,
     eventually,
     on,
+    possible,
     timeout,
 )
 
@@ -160,3 +162,16 @@ class BoundedByObserver(Bounded):
 
 def test_a_boundary_on_an_observer_keeps_a_timer_waiting():
     assert check(BoundedByObserver((Poller(),)), silent).outcome is not Outcome.HOLDS
+
+
+@pytest.mark.slow
+def test_the_automatic_search_still_reaches_a_goal_with_a_fault():
+    rings = possible(lambda world: world["alarm"].has_rung, name="rings")
+    assert climb(Bounded(), [rings], max_work=0.2)["rings"].outcome is Outcome.HOLDS
+
+
+@pytest.mark.slow
+def test_a_wait_under_some_faults_puts_no_caveat_on_the_others():
+    counts = always(lambda world: world["N0"].count >= 0, name="counts")
+    standing = climb(Bounded((Counter(("alarm",)), Counter()), bound=1), [counts], max_work=0.2)["counts"]
+    assert (standing.outcome, standing.boundary_note) == (Outcome.HOLDS, "")

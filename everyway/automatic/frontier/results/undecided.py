@@ -99,8 +99,11 @@ def smallest_unfinished(climb: Climb) -> Configuration | None:
 
 def boundary_note(evidence: Evidence, name: str) -> str:
     """Return how the result for a promise rests on runs that leave the boundary; empty if it does not."""
-    notes = evidence.boundary_notes.get(name)
-    return notes.get(evidence.space.default, GOAL_UNMET) if notes else ""
+    notes = evidence.boundary_notes.get(name, {})
+    if evidence.space.default in notes:
+        return notes[evidence.space.default]
+    # Other checks count only if they have passed. ``why_undecided`` reports the rest.
+    return "" if evidence.held[name].isdisjoint(notes) else GOAL_UNMET
 
 
 def find_growth(climb: Climb, config: Configuration) -> Growth | None:
