@@ -53,13 +53,14 @@ class FaultSample:
         ]
 
     def describe_first_break(self) -> str:
-        """Return the verdict of the report: which fault breaks which promise."""
+        """Return the verdict of the report: which fault breaks which promise. ``reproducing_command`` follows it."""
         from everyway.reports.frontier_verdict import what_breaks
         from everyway.reports.frontier_wording import quoted
 
         first = self.breaks[0]
         text = what_breaks([first], quoted(claim_of(first.verdict.property)))
-        return f"{text}." if first.is_mistake else f"{text}, as the model declares."
+        declared = "" if first.is_mistake else ", as the model declares"
+        return f"{text}{declared}. To check and draw it:"
 
 
 def sample_faults(
@@ -94,15 +95,15 @@ def sample_faults(
     return FaultSample(results, {"also tried": lines}, breaks)
 
 
-def describe_reproduction(found: Break, words: Sequence[str], bounds: TimeOptions) -> str:
-    """Return the line with the command that checks and draws a violation."""
+def reproducing_command(found: Break, words: Sequence[str], bounds: TimeOptions) -> str:
+    """Return the command that checks and draws a violation."""
     from everyway.reports.frontier_wording import break_command
 
     options = [f"--delay={delay}" for delay in bounds.delay]
     options += [f"--timeout-of={timeout}" for timeout in bounds.timeout_of]
     if bounds.drift:
         options.append(f"--drift={bounds.drift}")
-    return f"To check and draw it: {break_command(found, words, [*options, '--diagram', 'run.svg'])}"
+    return break_command(found, words, [*options, "--diagram", "run.svg"])
 
 
 def describe_whole_search(subject: Any, report: Report, words: Sequence[str], promises: Sequence[str]) -> str:

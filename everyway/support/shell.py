@@ -17,6 +17,25 @@ def command_line(words: Iterable[str]) -> str:
     return " ".join(map(_quote_for_windows, words))
 
 
+def wrap_command(command: str, width: int) -> str:
+    """Break a command before options, with continuation lines. The shells of Windows share no syntax for those."""
+    if sys.platform == "win32" or len(command) <= width:
+        return command
+    groups: list[list[str]] = []
+    for word in shlex.split(command):
+        if word.startswith("-") or not groups:
+            groups.append([])
+        groups[-1].append(word)
+    first, *options = map(shlex.join, groups)
+    lines = [first]
+    for option in options:
+        if len(f"{lines[-1]} {option} \\") <= width:
+            lines[-1] += f" {option}"
+        else:
+            lines.append(f"  {option}")
+    return " \\\n".join(lines)
+
+
 def _quote_for_windows(word: str) -> str:
     """Use double quotes, the only ones that cmd.exe and PowerShell both know."""
     if _PLAIN_ON_WINDOWS.fullmatch(word):

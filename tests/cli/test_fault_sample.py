@@ -59,11 +59,11 @@ class Fragile(Payment):
 )
 def test_an_option_does_not_hide_that_2pc_blocks(everyway, options, kept):
     result = everyway("check", "2pc", *options.split())
-    lines = result.stdout.splitlines()
+    lines = result.stdout.replace("\\\n", "").splitlines()
     assert result.exit_code == 0
     assert "! non-blocking: holds without faults, but 1 crash breaks it: add --crashes 1" in lines
     assert "! non-blocking: violated by 1 crash in " in result.stdout
-    assert lines[-3] == '1 crash breaks "non-blocking", as the model declares.'
+    assert lines[-3] == '1 crash breaks "non-blocking", as the model declares. To check and draw it:'
     assert lines[-1] == f"To try all faults: everyway check 2pc{kept}"
 
 
@@ -78,10 +78,10 @@ def test_the_run_is_printed_and_the_ending_has_the_command_that_draws_it(everywa
     monkeypatch.chdir(tmp_path)
     result = everyway("check", f"{__file__}:Payment", "--most", 3, "--max-depth", 20, "--graph", "states.gv")
     assert "are of the check without faults" in result.stdout
-    *_, verdict, command, _ = result.stdout.splitlines()
+    *_, verdict, command, _ = result.stdout.replace("\\\n", "").splitlines()
     assert "✗ once: violated by 1 duplicate in 3 steps" in result.stdout
-    assert verdict == '1 duplicate breaks "once".'
-    assert everyway(*shlex.split(command.removeprefix("To check and draw it: everyway"))).exit_code == 1
+    assert verdict == '1 duplicate breaks "once". To check and draw it:'
+    assert everyway(*shlex.split(command.removeprefix("everyway"))).exit_code == 1
     assert (tmp_path / "run.svg").exists()
 
 
