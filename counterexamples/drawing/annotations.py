@@ -17,7 +17,7 @@ CONTINUATION_HEADING = "What happens next, for example:"
 def step_notes(trace: Trace) -> dict[int, str]:
     """Return the note of each step that pictures mark, by step number."""
     notes = {
-        cause.step: f"{'The violation needs' if cause.is_fault else 'Cause:'} {cause.text}."
+        cause.step: f"{'The violation needs' if cause.is_fault else 'Cause:'} {cause.text.removesuffix('.')}."
         for cause in trace.root_causes
     }
     split = split_notes(trace)

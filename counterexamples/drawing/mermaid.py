@@ -145,7 +145,10 @@ class _Writer:
         """Yield the texts of a step: what happens, what changes, why, and its part in the violation."""
         time = self.layout.times[step.number - 1]
         yield f"{step.number}. {step.description}" + (f" (at {time})" if time else "")
-        yield from step.edits
+        if step.edits or self.trace.lifelines:
+            yield from step.edits
+        else:
+            yield from self.layout.changes[step.number]
         yield from step.writes
         is_request = self.trace.requests is not None  # its label only abbreviates its description
         if step.label and not (repeats_label(step) or is_request):

@@ -175,3 +175,7 @@ def test_a_partition_and_a_delayed_message():
 def test_the_suffix_selects_mermaid(tmp_path):
     trace = SAMPLES["election"]()
     assert save(trace, tmp_path / "notes" / "run.MMD").read_text(encoding="utf-8") == to_mermaid(trace)
+
+
+def test_a_system_without_nodes_shows_its_changes():
+    assert statements(SAMPLES["jugs"](), "Note over n1: 1.") == ["Note over n1: 1. fill big<br/>big 0 → 5"]

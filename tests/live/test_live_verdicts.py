@@ -72,6 +72,8 @@ def test_a_counterexample_shows_lines_values_and_answers(live, tmp_path):
     assert "".join(step.node for step in caught.value.trace.steps) in ("abbbaa", "baaabb")
 
     saved = json.loads(report.save(tmp_path / "run.json").read_text())
+    mermaid = report.save(tmp_path / "run.mmd").read_text(encoding="utf-8")
+    assert re.findall(r"Note over n\d: (\d)\. ", mermaid) == list("123456")
     manual = (Path(__file__).resolve().parents[2] / "docs" / "reference/json.md").read_text(encoding="utf-8")
     section = manual.partition(f"## `{saved['schema']}`")[2].partition("\n## ")[0]
     assert {*saved, *saved["failure"], *saved["steps"][0]} <= set(re.findall(r"`(\w+)`", section))

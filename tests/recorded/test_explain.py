@@ -32,6 +32,11 @@ def test_correct_logs_are_explained(everyway, logs):
     assert "3 of 6 messages; never: yes, inquire, commit" in result.stdout
 
 
+def test_the_run_is_saved_for_mermaid(everyway, logs, tmp_path):
+    assert everyway("explain", "2pc", *logs, "--diagram", "run.mmd").exit_code == 0
+    assert "n1->>n2: prepare" in (tmp_path / "run.mmd").read_text(encoding="utf-8")
+
+
 def test_an_unmatched_line_is_reported_and_drawn(everyway, logs, tmp_path):
     (tmp_path / "P2.jsonl").write_text(
         '{"event": "prepare", "from": "C"}\n{"event": "commit", "from": "C"}\n'
