@@ -23,11 +23,17 @@ def searching(folders: Sequence[Path]) -> Iterator[list[str]]:
     Yields the path that a new process would have, which lacks the folders of earlier models.
     """
     usual = [entry for entry in sys.path if entry not in _appended]
-    _put_before_earlier_models(Path.cwd())
+    places = [*map(str, folders), str(Path.cwd())]
+    _model_folders.update(places)
     with ExitStack() as stack:
+        stack.enter_context(_before_earlier_models(Path.cwd()))
         for folder in reversed(dict.fromkeys(folders)):
             stack.enter_context(_first_on_the_path(folder))
         yield [*map(str, folders), *usual, str(Path.cwd())]
+    for place in places:
+        if place not in sys.path:
+            sys.path.append(place)
+            _appended.add(place)
 
 
 def file_named(name: str, search_path: Sequence[str]) -> Path | None:
@@ -55,7 +61,6 @@ def _first_on_the_path(folder: Path) -> Iterator[None]:
     imports still get the right one.
     """
     place, loaded = str(folder), set(sys.modules)
-    _append_to_path(place)
     sys.path.insert(0, place)
     try:
         yield
@@ -67,19 +72,17 @@ def _first_on_the_path(folder: Path) -> Iterator[None]:
                 unload_shadowing_module(name)
 
 
-def _put_before_earlier_models(folder: Path) -> None:
+@contextmanager
+def _before_earlier_models(folder: Path) -> Iterator[None]:
     """Put a folder on ``sys.path`` after the installed packages, but before the folders of earlier models."""
-    place = str(folder)
-    _append_to_path(place)
-    position = len(sys.path)
+    place, position = str(folder), len(sys.path)
     while sys.path[position - 1] in _appended:
         position -= 1
-    if place in sys.path[position:]:
-        sys.path.insert(position, sys.path.pop(sys.path.index(place, position)))
-
-
-def _append_to_path(place: str) -> None:
-    _model_folders.add(place)
-    if place not in sys.path:
-        sys.path.append(place)
-        _appended.add(place)
+    if place in sys.path[:position]:
+        yield
+        return
+    sys.path.insert(position, place)
+    try:
+        yield
+    finally:
+        sys.path.remove(place)
