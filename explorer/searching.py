@@ -32,6 +32,8 @@ RESUMABLE_REASONS = (
 """Stop reasons after which a search could continue with more time or memory."""
 MEMORY_CHECK_SECONDS = 0.2
 """Interval between measurements of the process's memory."""
+UNMEASURED_SECONDS = 0.8
+"""Without an explicit limit, measuring begins this much later, so that a small check need not load psutil."""
 Refuter = Callable[[Sequence[Property], float], bool]
 """Returns whether it finds a violation of each of some promises within some seconds."""
 
@@ -94,6 +96,8 @@ class BoundedSearch(Explored):
         self._refutes_quickly: Refuter | None = None
         self._has_analysed_graph = False
         self.started = self._memory_checked = time.monotonic()
+        if self.limits.max_memory is None:
+            self._memory_checked += UNMEASURED_SECONDS
         self.memory = MemoryBudget(self.limits.max_memory)
 
     def run(self, spent_seconds: float = 0.0, max_states_with_violation: float = math.inf) -> Self:

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 import attrs
 
 from everyway.api.report import Report
-from everyway.api.simulate import Simulation
 from everyway.explorer import Verdict
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.language import System
@@ -91,6 +90,8 @@ def as_json(report: Report) -> dict[str, Any]:
         "strict": report.check.strict,
         "growth": report.growth.as_json() if report.growth else None,
     }
+    from everyway.api.simulate import Simulation  # a text report does not load it
+
     if isinstance(report, Simulation):
         values["simulation"] = {
             "walks": report.walks,

@@ -7,7 +7,6 @@ The result is only a hint, because a long run does not prove that there is no bo
 from __future__ import annotations
 
 import itertools
-import logging
 import random
 import threading
 import time
@@ -71,6 +70,8 @@ def describe_growth(growth: Growth) -> str:
 
 def log_growth(growth: Growth) -> None:
     """Log the result of a probe. A warning could become an error, and would then fail a check that is merely slow."""
+    import logging
+
     logging.getLogger("everyway").warning(describe_growth(growth))
 
 
