@@ -5,7 +5,7 @@ from __future__ import annotations
 from attrs import evolve
 from viewstamped import DoViewChange, Recovery, RecoveryResponse, Replica, Viewstamped
 
-from everyway.language import NodeId, Step, Steps
+from everyway.language import NodeId, Steps
 from everyway.models.paxos import Acceptor, Answers, Paxos, Proposal, Proposer, accepted_in
 from everyway.models.raft import Raft
 from everyway.models.raft_server import Appended, Server
@@ -30,7 +30,7 @@ class StaleAck(Raft):
 class SameValueAcceptor(Acceptor):
     """Saves a write to disk if it accepts the same value again."""
 
-    def take(self, proposal: Proposal) -> Step:
+    def take(self, proposal: Proposal) -> Steps:
         """Keep the earlier proposal number if the value is the same."""
         is_same = self.accepted is not None and self.accepted.value == proposal.value
         return self.become(promised=proposal.number) if is_same else super().take(proposal)

@@ -3,8 +3,9 @@
 from attrs import frozen
 from testkit.causes import counterexample
 
-from everyway import Message, Node, Protocol, Shared, action, always, choice, durable, on
+from everyway import Message, Node, Protocol, Shared, action, always, check, choice, durable, on
 from everyway.counterexamples.terminal import to_text
+from everyway.reports.run_page import page_data
 
 
 class End(Message): ...
@@ -72,3 +73,15 @@ class Dice(Shared):
 def test_an_action_shows_its_picks_in_order():
     (step,) = counterexample(Dice(), always(lambda state: state.total != 21, name="total")).steps
     assert (step.description, step.text) == ("roll picks 20, then 1", "roll")
+
+
+def stories_on_page(model):
+    data, _ = page_data(check(model, always(lambda state: True, name="anything")))
+    return {story for _, _, story, *_ in data["actions"]}
+
+
+def test_the_run_page_shows_the_picks_of_every_alternative():
+    assert stories_on_page(Dice()) == {
+        f"roll picks {tens}, then {ones}" for tens in (10, 20) for ones in (1, 2)
+    }
+    assert "db receives end from client: end (picks rollback)" in stories_on_page(Transaction())

@@ -6,7 +6,7 @@ A proposer receives each promise in a separate step, and proposes in the step th
 import pytest
 
 from everyway import Outcome, check
-from everyway.models.paxos import Paxos, agreement
+from everyway.models.paxos import Acceptor, Paxos, agreement
 
 
 def length(model, prop=agreement, faults=None):
@@ -21,3 +21,14 @@ def test_the_textbook_keeps_all_its_promises(proposers, learners, states):
     report = check(Paxos(proposers=proposers, learners=learners), symmetry=False)
     assert report.outcome is Outcome.HOLDS
     assert report.statistics.states == states
+
+
+def test_an_override_of_take_may_yield_its_steps():
+    class YieldingAcceptor(Acceptor):
+        def take(self, proposal):
+            yield super().take(proposal)
+
+    class Yielding(Paxos):
+        acceptor_class = YieldingAcceptor
+
+    assert check(Yielding(proposers=1, learners=0), [agreement], symmetry=False).statistics.states == 53
