@@ -7,6 +7,7 @@ import gc
 import itertools
 import os
 import sys
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from functools import cache, cached_property
@@ -15,6 +16,8 @@ from typing import Any
 
 DEFAULT_SHARE = 0.8
 """Default memory budget of a search, as a share of the memory available when it starts."""
+AMPLE_BYTES, AMPLE_SECONDS = 1 << 30, 0.02
+"""If this much is left under a given limit, small allocations are not measured for this long."""
 UNCHECKED_ALLOCATION_BYTES = 16 << 20
 """Without an explicit limit, memory use is measured only after this many bytes were claimed. Small checks never measure
 it."""
@@ -113,6 +116,8 @@ class MemoryBudget:
 
     def __init__(self, wanted: int | None = None, among: int = 1) -> None:
         self._wanted, self._among, self._claimed = wanted, among, 0
+        self._ample_until = 0.0
+        """Until when small allocations need no measurement, by ``time.monotonic()``."""
 
     @cached_property
     def limit(self) -> int:
@@ -131,10 +136,13 @@ class MemoryBudget:
     def allows(self, more: int) -> bool:
         """Return whether the process may allocate ``more`` bytes."""
         self._claimed += more
-        if self._wanted is None and self._claimed < UNCHECKED_ALLOCATION_BYTES:
+        is_ample = self._wanted is None or time.monotonic() < self._ample_until
+        if is_ample and self._claimed < UNCHECKED_ALLOCATION_BYTES:
             return True
         self._claimed = 0
-        return more <= self.left
+        left = self.left
+        self._ample_until = time.monotonic() + AMPLE_SECONDS if left - more > AMPLE_BYTES else 0.0
+        return more <= left
 
     def claim(self, more: int) -> None:
         """Raise ``MemoryError`` unless the process may allocate ``more`` bytes."""
