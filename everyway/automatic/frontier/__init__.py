@@ -8,6 +8,7 @@ Each part imports only those above it. ``docs/internals/planner.md`` says where 
 - ``planning/``: chooses the next checks. Read its list of stages first.
 - ``storage/``: the journal, from which a search is resumed.
 - ``frontier.py``: the read-only result.
+- ``head_start.py``: gives idle workers the checks of a later stage.
 - ``climb.py``: the main loop, which connects the parts above.
 - ``results/``: builds that result, and the progress of a running search. Reports see only these two values.
 """

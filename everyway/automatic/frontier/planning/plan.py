@@ -102,12 +102,12 @@ class Plan:
         self._cells = [*self._singles, *(space.assumed() if goals is None else ())]
         """The faults that the verdict is about."""
         self._max_raises = math.inf if goals else MAX_INCREASE
-        self._seed, self._seeds = seed, itertools.count(seed << 8)
+        self._seed, self._schedule_seed = seed, seed << 8
         self._scale, self._slice = 1, MIN_SLICE_WORK
         self._table_work = self._copies_work = 0.0
         self._is_large = False
         """Whether the model has too many states for a sample even without faults."""
-        self._has_sampled_all = False
+        self._has_sampled_all = self._has_searched_deep = False
         self.sample_limits = SampleLimits(evidence, history, budget)
         self.stage = ""
         """The name of the current stage."""
@@ -387,8 +387,14 @@ class Plan:
         yield from self._neighbours.search_pairs(work, is_large=self._is_large)
 
     def _search_deep(self) -> Batches:
+        self._has_searched_deep = True
+        yield from self._novelty_attempts(*self._deep_search_size)
+
+    @property
+    def _deep_search_size(self) -> tuple[int, float]:
+        """The number of its attempts, and the work of each."""
         share = 1 if self._is_large else min(1, self._table_work / LARGE_MODEL_WORK)
-        yield from self._novelty_attempts(math.ceil(share * self._scale * DEEP_ATTEMPTS), share * DEEP_WORK)
+        return math.ceil(share * self._scale * DEEP_ATTEMPTS), share * DEEP_WORK
 
     def _retry_table(self) -> Batches:
         """Try every method with higher limits on the cells that are still undecided."""
@@ -445,28 +451,52 @@ class Plan:
 
     def _novelty_attempts(self, count: int, work: float) -> Batches:
         """Yield novelty searches with ``count * work`` in all. One that runs out of states leaves room for another."""
-        evidence, budget = self._evidence, self._budget
-        names = [name for name, prop in evidence.properties.items() if prop.kind in SAFETY]
-        if evidence.is_timed or evidence.has_found_bug or not (names and count):
+        schedule = self._next_schedule(work) if count else None
+        if schedule is None:
             return
-
-        def is_decided(bounds: Bounds) -> bool:
-            return all(evidence.is_implied(name, bounds.levels) for name in bounds.properties)
-
-        self.novelty = Schedule(
-            choose_bounds(evidence.check.system, evidence.axes, names), next(self._seeds), work
-        )
-        end = budget.used + count * work
-        while not (evidence.has_found_bug or self.novelty.is_finished):
-            size = min(BATCH_SIZE, round((end - budget.used) / work))
+        self.novelty = schedule
+        self._schedule_seed += 1
+        end = self._budget.used + count * work
+        while not (self._evidence.has_found_bug or schedule.is_finished):
+            size = min(BATCH_SIZE, round((end - self._budget.used) / work))
             if size <= 0:
                 return
-            attempts = [self.novelty.next(is_decided=is_decided) for _ in range(size)]
-            yield [
-                Request(attempt.bounds.levels, attempt.work, attempt=attempt)
-                for attempt in attempts
-                if attempt
-            ]
+            yield self._attempts_from(schedule, size)
+
+    def _next_schedule(self, work: float) -> Schedule | None:
+        """Return the schedule of the next novelty search; None if there is nothing for it to find."""
+        evidence = self._evidence
+        names = [name for name, prop in evidence.properties.items() if prop.kind in SAFETY]
+        if evidence.is_timed or evidence.has_found_bug or not names:
+            return None
+        return Schedule(choose_bounds(evidence.check.system, evidence.axes, names), self._schedule_seed, work)
+
+    def _attempts_from(self, schedule: Schedule, count: int) -> list[Request]:
+        def is_decided(bounds: Bounds) -> bool:
+            return all(self._evidence.is_implied(name, bounds.levels) for name in bounds.properties)
+
+        attempts = [schedule.next(is_decided=is_decided) for _ in range(count)]
+        return [
+            Request(attempt.bounds.levels, attempt.work, attempt=attempt) for attempt in attempts if attempt
+        ]
+
+    def expected_attempts(self) -> list[Request]:
+        """Predict the requests of the stage "deep bugs", if it is still to come. This changes nothing."""
+        is_planned = not (self.is_quick or self._has_searched_deep) and self._budget.total >= DEFAULT_WORK
+        # The long attempts of a large model would delay its table.
+        is_due = bool(self.looks_for) if self._is_large else self._table_work > 0
+        count, work = self._deep_search_size
+        schedule = self._next_schedule(work) if is_planned and is_due else None
+        if schedule is None:
+            return []
+        for bounds in schedule.bounds:
+            has_faults = self._space.subject(bounds.levels)[1] != self._space.faults
+            if not (self._is_large or has_faults):  # a complete check will probably decide it first
+                schedule.discard(bounds)
+        requests = self._attempts_from(schedule, count)
+        while len(requests) > BATCH_SIZE and sum(request.work for request in requests) > count * work:
+            requests.pop()  # later attempts are longer, so fewer than ``count`` fit
+        return requests
 
     def simplifications(self, config: Configuration, *, is_shrunk: bool) -> list[Request]:
         """Return the checks that show whether a new run needs all its faults, sizes and steps.

@@ -67,6 +67,11 @@ class Schedule:
         self._next_seed = seed << 32
 
     @property
+    def bounds(self) -> list[Bounds]:
+        """The configurations that are left."""
+        return list(self._accounts)
+
+    @property
     def is_finished(self) -> bool:
         """Whether no configuration is left."""
         return not self._accounts
