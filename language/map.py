@@ -100,7 +100,8 @@ class Map(Mapping[K, V], Generic[K, V]):
         return len(self.entries)
 
     def __contains__(self, key: object) -> bool:
-        return Map.get(self, key, _ABSENT) is not _ABSENT
+        wanted: Any = key
+        return Map.get(self, wanted, _ABSENT) is not _ABSENT
 
     def put(self, key: K, value: V) -> Map[K, V]:
         """Return a copy in which ``key`` has this value."""

@@ -44,6 +44,7 @@ def advise_on_ignored_repairs(system: TransitionSystem, violations: Iterable[Ver
         if promise.repairs or not verdict.path:
             continue
         world = verdict.path[-1].state
+        assert isinstance(world, World)
         if system.fairness.restarts is not Strength.NONE and not all(world.up):
             repairs = "restarts"
         elif system.fairness.heals is not Strength.NONE and (world.is_partitioned or world.cut_links):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import sys
 from collections.abc import Iterable, Mapping
 from itertools import islice
 from types import FunctionType
@@ -47,8 +48,14 @@ def _refers_to_promises(value: object, seen: set[FunctionType]) -> bool:
     if value in seen:
         return False
     seen.add(value)
-    used = [reference.space.get(reference.name) for reference in references_of(value, lambda _: True)]
+    references = references_of(value, _may_follow_import)
+    used = [reference.space.get(reference.name) for reference in references]
     return any(_refers_to_promises(one, seen) for one in (*used, *closure_of(value).values()))
+
+
+def _may_follow_import(module: str, _file: str) -> bool:
+    """Return whether a module can be examined without running code that the user has not imported yet."""
+    return module in sys.modules or module.startswith("everyway.invariants.")
 
 
 def _provides_promises(model: object, name: str) -> bool:

@@ -27,6 +27,12 @@ class Room(ew.Protocol):
         return {"lamp": Lamp()}
 
 
+def import_late(self):
+    from everyway.invariants import consensus
+
+    return consensus.promises
+
+
 def generate(self):
     yield stays_dark
 
@@ -39,6 +45,7 @@ def generate(self):
         lambda self: atomic_commit.promises,
         lambda self: list(generate(self)),
         generate,
+        import_late,
         property(generate),
         staticmethod(lambda: stays_dark),
         (stays_dark,),
@@ -71,6 +78,8 @@ def test_a_model_may_have_no_promises_and_its_other_methods_are_not_called():
 
     class Deployable(Room):
         def deploy(self):
-            pytest.fail("it was called")
+            import os
+
+            pytest.fail(f"it was called in {os.getcwd()}")
 
     assert ew.check(Silent).verdicts == ew.check(Deployable).verdicts == ()
