@@ -67,13 +67,15 @@ AREAS = {
         [
             "tests/language/test_timeout_rules.py",
             "tests/language/test_system_timeouts.py",
+            "tests/language/test_large_livelocks.py",
+            "tests/code/test_schedules.py::test_timers_keep_their_lengths_across_nodes",
             "tests/language/test_due_timeouts.py",
-            "tests/code/test_schedules.py",
         ],
     ),
     "conclusion": Area(
         ["explorer/conclusion/*.py"],
         [
+            "tests/explorer/conclusion/test_doubts.py",
             "tests/explorer/conclusion/test_repetition_rules.py",
             "tests/explorer/conclusion/test_conclusion_rules.py",
             "tests/api/test_more_copies.py",

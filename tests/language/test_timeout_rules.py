@@ -1,9 +1,11 @@
 """Which timeouts may fire after a given run: together, early, in a livelock, and behind the retries of another node."""
 
+from types import SimpleNamespace
+
 import pytest
 from testkit.automata import REPLY, Automata, automata, awaiting, enabled_after, name_of, run_of, world_after
 
-from everyway.language.semantics import retry_cycles
+from everyway.language.semantics import livelocks, retry_cycles, timeout_steps
 from everyway.language.semantics.timeout_steps import TIMEOUT_HELD, TimeoutRule, progress_and_timers
 
 GIVES_UP = (0, "timeout", 1)
@@ -91,6 +93,13 @@ def test_a_late_timeout_fires_in_a_cycle_that_no_required_step_leaves(other, pro
     assert expiring(automata(other, [GIVES_UP], protocol=protocol)) == expected
 
 
+@pytest.fixture(params=["small livelock", "large livelock"])
+def either_lookahead(request, monkeypatch):
+    if request.param == "large livelock":
+        monkeypatch.setattr(livelocks, "SMALL_LOOKAHEAD_WORLDS", 0)
+
+
+@pytest.mark.usefixtures("either_lookahead")
 @pytest.mark.parametrize("has_other_timer", [False, True])
 @pytest.mark.parametrize(
     ("awaited", "handlers", "fires"),
@@ -131,6 +140,13 @@ def test_a_repeated_message_that_does_not_reset_a_timer_is_named(
 def test_a_timer_that_keeps_being_reset_holds_no_other():
     system = automata(BEATS, awaiting("A", GIVES_UP, (0, "x", 0)), awaiting("B", GIVES_UP), [GIVES_UP])
     assert expiring(system) == "CD"
+
+
+@pytest.mark.parametrize(("running_code", "expected"), [("A", "BC"), ("B", "BC"), ("AB", "C")])
+def test_only_between_nodes_that_run_code_does_the_clock_replace_waiting(running_code, expected):
+    system = automata(awaiting("BC", GIVES_UP), [], [])
+    [outcome] = system.outcomes_of(world_after(system), "A")
+    assert timeout_steps.awaited(SimpleNamespace(clocked=set(running_code)), outcome) == tuple(expected)
 
 
 def test_an_optional_timeout_holds_no_other():

@@ -27,7 +27,7 @@ from everyway.explorer.engine import Allowance
 from everyway.explorer.implicit import ImplicitPromise
 from everyway.explorer.mistakes.awaited_choices import TIMEOUT_WAITED
 from everyway.explorer.mistakes.saw_nothing import SAW_NOTHING
-from everyway.explorer.mistakes.vacuity import IDLE_HANDLER, UNMET_PREMISE, UNUSED_BUDGET
+from everyway.explorer.mistakes.vacuity import IDLE_HANDLER, IDLE_TIMEOUTS, UNMET_PREMISE, UNUSED_BUDGET
 from everyway.explorer.portfolio import PORTFOLIO
 from everyway.explorer.verdict import Verdict
 from everyway.invariants.quantified import every_pair
@@ -124,6 +124,22 @@ def test_a_waiting_timeout_is_mentioned_only_beside_missing_behaviour(kind, outc
     assert concluded(Verdict(kind(is_counted), outcome), findings).findings == (
         findings if is_kept else findings[:1]
     )
+
+
+@pytest.mark.parametrize(
+    ("code", "subject", "is_kept"),
+    [
+        (IDLE_TIMEOUTS, "", True),
+        (IDLE_HANDLER, "expire", True),
+        (IDLE_HANDLER, "ask", False),
+        (IDLE_HANDLER, "retry", False),
+    ],
+)
+def test_a_named_timeout_that_waited_is_mentioned_only_if_it_never_fired(code, subject, is_kept):
+    wait = Finding(TIMEOUT_WAITED, "", is_assumption=True, subject="expire")
+    assert (
+        wait in concluded(Verdict(SAFE, HOLDS), [Finding(code, "", subject=subject), wait]).findings
+    ) is is_kept
 
 
 @pytest.mark.parametrize(

@@ -63,6 +63,8 @@ class Script:
         violation = Verdict(promise, Outcome.VIOLATED, run)
         if result in ("violated", "fragile"):
             return violation
+        if result == "boundary":
+            return Verdict(promise, Outcome.UNKNOWN, rests_on_boundary=True)
         if result == "doubt":
             return as_unconfirmed(system, violation)
         return Verdict(promise, Outcome(result))
@@ -95,6 +97,7 @@ def summary(searches):
     [
         ("violated", "violated with 1"),
         ("unknown", "unknown with 1"),
+        ("boundary violated", "violated with 2"),
         ("holds holds", "holds with 1"),
         ("holds unknown", "holds with 1"),
         ("holds violated", "violated with 2"),

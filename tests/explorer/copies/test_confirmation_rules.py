@@ -5,7 +5,17 @@ from types import SimpleNamespace
 import pytest
 from testkit.automata import RAISE, Automata, Y, automata, in_phase, names_in, run_of
 
-from everyway import LATER, ModelError, Outcome, eventually, every_step, never, possible, recoverable
+from everyway import (
+    LATER,
+    ModelError,
+    Outcome,
+    always_eventually,
+    eventually,
+    every_step,
+    never,
+    possible,
+    recoverable,
+)
 from everyway.explorer.copies import UnconfirmedError, confirm, confirm_error, has_reached_bound, needs_copies
 from everyway.explorer.searching import add_schedule_to_error
 from everyway.explorer.verdict import Unconfirmed, Verdict
@@ -198,6 +208,26 @@ def test_a_loop_may_consume_the_surplus_in_its_first_round():
 def test_a_loop_of_timeouts_that_a_surplus_copy_delays_is_not_confirmed():
     system = automata(BATCHER, [*COUNTS_Y, (1, "timeout", 3), (3, "timeout", 1)])
     assert not is_confirmed(system, eventually(has_two_y), ONE_Y_IS_WITHHELD, "B timeout, B timeout")
+
+
+def test_a_run_that_ends_with_a_deferred_poll_stays_in_its_last_state():
+    comes_to_rest = always_eventually(lambda world: not world.in_flight())
+    assert is_confirmed(automata(POLLER, DEFERS_X), comes_to_rest, "A choice", "")
+
+
+def test_a_goal_that_was_met_only_before_the_last_state_does_not_recur():
+    system = automata(BATCHER, COUNTS_Y)
+    assert is_confirmed(system, always_eventually(in_phase("B", 0)), ONE_Y_IS_WITHHELD, "")
+
+
+@pytest.mark.parametrize(("handled", "expected"), [("x", True), ("y", False)])
+def test_a_loop_is_not_confirmed_if_a_queue_would_deliver_the_surplus(handled, expected):
+    # The search withholds the second y, which the real queue delivers before the next z.
+    sender = [*BATCHER, (1, "choice", 1, "B!z")]
+    receiver = [(0, "y", 1), (1, "x", 3), (3, handled, 2)]
+    run = "A choice, B x, A choice, A optional, B y, B x"
+    system = automata(sender, receiver, network="fifo")
+    assert is_confirmed(system, eventually(in_phase("B", 2)), run, "A choice, B z") is expected
 
 
 def test_an_unfair_loop_is_not_confirmed():
