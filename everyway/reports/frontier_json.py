@@ -94,7 +94,7 @@ def comparison_as_json(comparison: Comparison) -> dict[str, Any]:
                 "broken_in": comparison.names[one.breaker],
                 "broken_by": _break(one.broken),
                 "states_of_other": one.states,
-                "parting": None if one.parting is None else asdict(one.parting),
+                "parting": one.parting and {"step": one.parting.step, "instead": one.parting.instead},
             }
             for one in comparison.differences
         ],
