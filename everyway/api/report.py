@@ -125,6 +125,19 @@ class Report(OldReportAttributes):
         For a goal that is never reached, return a run that comes close to it, up to where it stops or circles.
         Raises ``UsageError`` unless the verdict ``has_run``.
         """
+        for known, trace in self._traces:
+            if known is verdict:
+                return trace
+        trace = self._replay(verdict)
+        self._traces.append((verdict, trace))
+        return trace
+
+    @cached_property
+    def _traces(self) -> list[tuple[Verdict, Trace]]:
+        """The runs that have been replayed, which the text, the pictures and the page share."""
+        return []
+
+    def _replay(self, verdict: Verdict) -> Trace:
         from everyway.counterexamples.closest_run import closest_run
         from everyway.counterexamples.replay import replayed
 
