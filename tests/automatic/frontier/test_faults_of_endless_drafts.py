@@ -41,6 +41,27 @@ class Flooder(Node):
         return self.stay()
 
 
+class Number(Message):
+    value: int
+
+
+@frozen
+class Relay(Node):
+    """Its counter is in no field, and its link does not grow."""
+
+    can_fail = False
+    has_begun: bool = durable(False)
+
+    @choice
+    def begin(self):
+        if not self.has_begun:
+            return self.become(has_begun=True).send(self.id, Number(0))
+
+    @on(Number)
+    def relay(self, number):
+        return self.send(self.id, Number(number.value + 1))
+
+
 @frozen
 class Store(Node):
     is_purged: bool = durable(False)
@@ -66,7 +87,7 @@ def search(model, promise, max_work, **options):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("clock", "max_work"), [(Counter(), 100), (Flooder(), 0.5)])
+@pytest.mark.parametrize(("clock", "max_work"), [(Counter(), 100), (Flooder(), 0.5), (Relay(), 2)])
 def test_the_last_kind_of_fault_is_tried_under_any_budget(clock, max_work):
     found = search(draft(clock), KEPT, max_work)
     assert [(bug.combination.faults, trace_of(bug).property) for bug in found.mistakes] == [

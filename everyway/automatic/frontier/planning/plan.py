@@ -193,7 +193,7 @@ class Plan:
     def owes_single_faults(self) -> bool:
         """Whether an endless sample has taken work that was meant for the samples of the other single faults."""
         is_pending = not (self.has_sampled_single_faults or self.has_only_first_stage)
-        return is_pending and self.sample_limits.has_seen_growth
+        return is_pending and self.sample_limits.has_endless_sample
 
     def _is_wanted(self, stage: Stage) -> bool:
         """A quick search goes beyond its table only where that may withdraw a failure: a missed goal, or a doubt."""

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 
 from attrs import evolve, frozen
 
+from everyway.automatic.frontier.checks.result import CheckResult
 from everyway.automatic.frontier.checks.work import WorkBudget, work_of
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.space.configurations import Configuration
@@ -30,9 +31,9 @@ class SampleLimits:
     _budget: WorkBudget
 
     @property
-    def has_seen_growth(self) -> bool:
-        """Whether a sample has stopped while some part of its states was still growing."""
-        return any(result.growth is not None for result in self._history.stopped_samples.values())
+    def has_endless_sample(self) -> bool:
+        """Whether some sample suggests that its state space is infinite."""
+        return any(map(self._seems_endless, self._history.stopped_samples))
 
     def limit_of(self, request: Request) -> float:
         """Return the work after which a sample stops."""
@@ -42,7 +43,7 @@ class SampleLimits:
         if request.is_continued:
             return math.inf
         # Where a link or a counter grows, nearly every state needs new calls of the model.
-        is_endless = space.default in self._history.growth and space.default in self._history.stopped_samples
+        is_endless = self._seems_endless(space.default)
         if is_endless and self._budget.left <= 0:
             return request.work
         if is_endless or (self._is_tiny and space.has_default_parameters(request.config)):
@@ -64,12 +65,24 @@ class SampleLimits:
         default = self._evidence.space.default
         return default in self._evidence.complete and self._evidence.sizes[default] <= SAMPLE_WIDTH
 
+    def _seems_endless(self, config: Configuration) -> bool:
+        result = self._history.stopped_samples.get(config)
+        if result is None:
+            return False
+        # Under time bounds, most samples run out of work.
+        return result.growth is not None or (_is_out_of_work(result) and not self._evidence.is_timed)
+
     def _may_end(self, config: Configuration) -> bool:
         """A counter may have a high bound. A growing link or collection makes each further step slower."""
         result = self._history.stopped_samples.get(config)
-        if result is None or work_of(result.effort) < result.max_work:
+        if result is None or not _is_out_of_work(result):
             return False
         if result.growth is None:
             return True
         is_counter = result.growth.latest.removeprefix("-").isdigit()
         return is_counter and result.effort.moves <= MAX_MOVES_PER_STATE * result.states
+
+
+def _is_out_of_work(result: CheckResult) -> bool:
+    """Return whether a sample may have stopped at its limit on work, rather than at that on states."""
+    return work_of(result.effort) >= result.max_work
