@@ -3,7 +3,20 @@
 import pytest
 from attrs import frozen
 
-from everyway import Message, Node, Outcome, Protocol, always, check, choice, durable, on, possible, timeout
+from everyway import (
+    Message,
+    Node,
+    Outcome,
+    Protocol,
+    always,
+    check,
+    choice,
+    climb,
+    durable,
+    on,
+    possible,
+    timeout,
+)
 from everyway.language.time.timing import Timing
 
 HINT = "replica: message merge from repairer keeps resetting the timeout purge"
@@ -96,3 +109,14 @@ def test_a_timer_that_fires_after_a_fault_is_not_named():
 def test_no_message_resets_a_timer_that_awaits_its_own_node(repairer, options):
     report = check(Repair(repairer, PatientReplica()), tombstone_goes, **options)
     assert (report.outcome, hints(report)) == (Outcome.HOLDS, [])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("promise", "expected"), [(tombstone_goes, [HINT]), (tombstone_stays, [])])
+def test_the_automatic_search_names_a_timer_only_if_a_goal_needs_a_fault(promise, expected):
+    assert hints(climb(Repair(), [promise], max_work=0.3)) == expected
+
+
+def test_a_run_does_not_say_that_a_node_heard_nothing_from_itself():
+    [verdict] = check(Repair(replica=PatientReplica()), tombstone_goes).verdicts
+    assert verdict.path[-1].action.note == "timeout"

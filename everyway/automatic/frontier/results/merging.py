@@ -132,7 +132,10 @@ def _conclude(
         verdicts.append(Verdict(prop, standing.outcome, why=standing.why, rests_on_boundary=has_note))
         if (config := _first_doubt(evidence, prop.name)) is not None:
             doubts[prop.name] = evidence.open_doubts(prop.name)[config]
-    conclusion = conclude(evidence.check, verdicts, findings, doubts=doubts, probe=probe)
+    goal_needs_more = any(standing.needs is not None for standing in standings)
+    conclusion = conclude(
+        evidence.check, verdicts, findings, doubts=doubts, probe=probe, goal_needs_more=goal_needs_more
+    )
     concluded = (
         evolve(
             standing, outcome=verdict.outcome, why=verdict.why, unconfirmed=_unconfirmed(evidence, verdict)
