@@ -86,3 +86,22 @@ def test_a_condition_shares_a_line_only_if_it_fits():
     for width, is_shared in ((140, True), (50, False)):
         [line] = [line for line in to_text(trace, width).splitlines() if "self.acks <= 0" in line]
         assert ("acks 0 → 1" in line) == is_shared
+
+
+@frozen
+class WaitingShard(Shard):
+    waits: bool = False
+
+    @on(Commit)
+    def commit(self, message, sender):
+        if self.pool > 0 or self.waits:
+            return self.become(pool=1)
+        return self.send(sender, Done())
+
+
+def test_a_comparison_of_state_takes_the_place_of_a_setting():
+    class Waiting(Protocol):
+        def nodes(self):
+            return {"gate": Gate(), "shard": WaitingShard(pool=0)}
+
+    assert shown(counterexample(Waiting(), ack_is_true))[0] == (False, "self.pool > 0 is false: 0 > 0")
