@@ -86,7 +86,7 @@ def printing_report(
         coverage = _coverage(report, is_verbose=options.verbose)
     results = [_result(report, verdict, out, is_verbose=options.verbose) for verdict in others]
     under_faults = () if sample is None else sample.results
-    replaced = {result.name for result in under_faults}
+    replaced = {result.name for result in under_faults if report.outcome is Outcome.HOLDS}
     summary = Summary(
         scope=describe_scope(report.check, report.assumptions, describe_faults(report.system)),
         runs=runs,

@@ -1,10 +1,11 @@
-"""Samples single faults after a check that passed without any, so that an option does not hide what they break.
+"""Samples single faults after a check that found no violation without any, so that no option hides a bug.
 
 Only the text report has this. The exit code and the JSON are those of the single check.
 """
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
@@ -39,7 +40,7 @@ class FaultSample:
     remarks: Mapping[str, list[str]] = Factory(dict)
     """What was searched, or the error that ended the sample, by label."""
     breaks: Sequence[Break] = ()
-    """The confirmed violations: bugs before known limits, and then safety before progress."""
+    """The confirmed violations: first those within the depth limit, then bugs, then those of safety."""
 
     def runs(self) -> list[ShownRun]:
         """Return the run of the first violation, if there is one."""
@@ -86,12 +87,15 @@ def sample_faults(
     if not found.checks:
         return FaultSample()
     unconfirmed = [run for run in found.unconfirmed if run.combination.faults]
-    results = [_result(run) for run in (*breaks, *unconfirmed)]
+    results = [_result(run, has_passed=report.outcome is Outcome.HOLDS) for run in (*breaks, *unconfirmed)]
     lines = ["a sample of the runs with one fault" + ("" if results else ", and found no violation")]
     for standing in found.standings:
         if standing.boundary_note and not standing.breaks:
             lines.append(f"for {quoted(claim_of(standing.property))}, {standing.boundary_note}")
-    breaks.sort(key=lambda run: (not run.is_mistake, not is_safety(run.verdict), run.order))
+    max_depth = math.inf if limits.max_depth is None else limits.max_depth
+    breaks.sort(
+        key=lambda run: (run.length > max_depth, not run.is_mistake, not is_safety(run.verdict), run.order)
+    )
     return FaultSample(results, {"also tried": lines}, breaks)
 
 
@@ -118,12 +122,13 @@ def describe_whole_search(subject: Any, report: Report, words: Sequence[str], pr
     return f"To try all faults: {whole_search_command(report.check, words, promises)}"
 
 
-def _result(found: Break) -> ResultLine:
+def _result(found: Break, *, has_passed: bool) -> ResultLine:
     from everyway.reports.frontier_verdict import what_breaks
 
     options = [f"--{kind} {count}" for kind, count in found.combination.faults.items()]
     if found.combination.copies is not None:
         options.append(f"--copies {found.combination.copies}")
     doubt = " in an unconfirmed run" if found.verdict.outcome is Outcome.UNKNOWN else ""
-    text = f"holds without faults, but {what_breaks([found], 'it')}{doubt}: add {' '.join(options)}"
+    contrast = "holds without faults, but " if has_passed else ""
+    text = f"{contrast}{what_breaks([found], 'it')}{doubt}: add {' '.join(options)}"
     return ResultLine(KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE, claim_of(found.verdict.property), text)

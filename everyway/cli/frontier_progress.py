@@ -8,8 +8,10 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
+import attrs
 from attrs import evolve
 
+from everyway.language.transition_system import model_of
 from everyway.support.glyphs import with_ascii_symbols
 from everyway.support.naming import counted
 from everyway.support.printable import printable
@@ -114,14 +116,15 @@ class SearchProgress:
         self._live.update(Group(*table, Text(), self._spinner), refresh=True)
 
 
-def describe_progress(search: Progress) -> str:
+def describe_progress(search: Progress, *, command_has_quick: bool = True) -> str:
     """Return the time and the stage of a search."""
     has_deadline = search.within < math.inf
     clock = (
         f"{max(0, search.within - search.seconds):.0f} s left" if has_deadline else f"{search.seconds:.0f} s"
     )
     if search.looks_for:
-        return f"{clock} · looking for {search.looks_for} · Ctrl-C or --quick skips this"
+        ways = "Ctrl-C or --quick" if command_has_quick and not _model_takes_quick(search) else "Ctrl-C"
+        return f"{clock} · looking for {search.looks_for} · {ways} skips this"
     return " · ".join([clock, search.stage, counted(search.checks, "check"), "Ctrl-C reports now"])
 
 
@@ -130,7 +133,13 @@ def describe_next_step(search: Progress) -> str:
     raisable = [axis for axis in search.axes if axis.is_parameter and axis.usual < axis.highest]
     has_sizes = any(type(axis.value(axis.usual)) is int for axis in raisable)
     places = "in mixed faults and larger sizes" if has_sizes else "under mixed faults"
-    return f"Now looking for bugs {places} (--quick skips this) ..."
+    hint = "" if _model_takes_quick(search) else " (--quick skips this)"
+    return f"Now looking for bugs {places}{hint} ..."
+
+
+def _model_takes_quick(search: Progress) -> bool:
+    """Return whether ``--quick`` would set a parameter of the model."""
+    return "quick" in attrs.fields_dict(type(model_of(search.check.system)))
 
 
 @contextmanager
@@ -152,4 +161,8 @@ def search_progress(*, is_wanted: bool, ascii_only: bool) -> Iterator[SearchProg
 def climb_status(*, is_wanted: bool) -> Iterator[Callable[[Progress], None] | None]:
     """Yield a progress callback that shows only the status line of a search; None if there is no terminal."""
     with spinner("checking", is_wanted=is_wanted) as update:
-        yield None if update is None else lambda search: update(describe_progress(search))
+        yield (
+            None
+            if update is None
+            else lambda search: update(describe_progress(search, command_has_quick=False))
+        )

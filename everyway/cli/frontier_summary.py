@@ -16,7 +16,11 @@ from everyway.automatic.frontier.space.inference import REPAIRABLE
 from everyway.explorer import Outcome
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import System, World
-from everyway.reports.dead_nodes import advise_on_dead_nodes, advise_on_ignored_repairs
+from everyway.reports.dead_nodes import (
+    advise_on_dead_nodes,
+    advise_on_ignored_repairs,
+    advise_on_lasting_partition,
+)
 from everyway.reports.empty_promises import describe_empty_promises
 from everyway.reports.frontier_brief_json import frontier_in_brief
 from everyway.reports.frontier_json import as_json
@@ -177,6 +181,11 @@ def printing_frontier(
         "notice": _notices(frontier, drawn),
         "try": [
             *advise_on_ignored_repairs(frontier.check.system, [bug.verdict for bug in frontier.mistakes]),
+            *(
+                advise_on_lasting_partition(frontier.check.system, frontier.mistakes[0].verdict)
+                if frontier.mistakes
+                else ()
+            ),
             *advise_on_dead_nodes(bug.verdict for bug in frontier.mistakes),
             *advise_on_switches(frontier),
             *deciding_commands(frontier, words),

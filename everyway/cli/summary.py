@@ -123,6 +123,8 @@ def _print_results(results: Sequence[ResultLine], out: Console) -> None:
         words = ", ".join(names)
         if len(names) > 1:
             text = re.sub(r"^(hold|survive|need)s ", r"\1 ", text)
+        if len(names) > 1 and mark == KNOWN_LIMIT_MARK:
+            text = re.sub(r"\b(breaks?) it\b", r"\1 them", text)
         say(out, f"{words}: {text}" if text else words, lead=mark, lead_style=style, column=2)
 
 

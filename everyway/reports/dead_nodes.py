@@ -20,18 +20,33 @@ from everyway.support.naming import enumerated
 
 
 def advise_on_dead_nodes(violations: Iterable[Verdict]) -> list[str]:
-    """Return a line for each promise that fails in this way. The violations come with the fewest faults first."""
+    """Return a line for each promise that fails in this way. The first violation is the one that is printed."""
     lines: dict[str, str] = {}
-    for verdict in violations:
+    for position, verdict in enumerate(violations):
         name = verdict.property.name
         if name not in lines and (dead := _dead_nodes(verdict)):
             actions = [visit.action for visit in verdict.path or () if visit.action is not None]
             crashes = sum(action.crashed or action.kind.effects.stops_node for action in actions)
+            where = "in another run, " if position else ""
             lines[name] = (
-                f"{enumerated(dead)} {'stays' if len(dead) == 1 else 'stay'} down. If no progress is owed then, add "
+                f"{where}{enumerated(dead)} {'stays' if len(dead) == 1 else 'stay'} down. "
+                "If no progress is owed then, add "
                 f"this assumption: assumes = (assume({json.dumps(name, ensure_ascii=False)}, crashes={crashes - 1}),)"
             )
     return list(lines.values())
+
+
+def advise_on_lasting_partition(system: TransitionSystem, verdict: Verdict) -> list[str]:
+    """Return a line if a run makes no progress while the network stays split, and the model allows that."""
+    promise = verdict.property
+    if not isinstance(system, System) or system.fairness.heals is not Strength.NONE or not verdict.path:
+        return []
+    if promise.kind is not PropertyKind.TEMPORAL:
+        return []
+    loop = [visit.state for visit in verdict.path[verdict.loop :]]
+    if not all(isinstance(world, World) and world.is_partitioned for world in loop):
+        return []
+    return ['the partition lasts for ever. If partitions heal, declare it: fairness = Fairness(heals="weak")']
 
 
 def advise_on_ignored_repairs(system: TransitionSystem, violations: Iterable[Verdict]) -> list[str]:

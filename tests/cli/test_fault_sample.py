@@ -85,6 +85,24 @@ def test_the_run_is_printed_and_the_ending_has_the_command_that_draws_it(everywa
     assert (tmp_path / "run.svg").exists()
 
 
+def test_a_search_that_its_depth_has_cut_is_sampled_too(everyway):
+    result = everyway("check", f"{__file__}:Payment", "--max-depth", 0)
+    assert result.exit_code == 3
+    assert (
+        "? once: no violation within 0 steps\n! once: 1 duplicate breaks it: add --duplicates 1\n"
+        in result.stdout
+    )
+
+
+def test_the_diagram_and_the_written_test_have_the_printed_run(everyway, tmp_path):
+    diagram, test = tmp_path / "run.mmd", tmp_path / "test_run.py"
+    result = everyway("check", f"{__file__}:Payment", "--most", 2, "--diagram", diagram, "--as-test", test)
+    assert result.exit_code == 0
+    assert "no counterexample" not in result.output
+    assert "duplicate" in diagram.read_text(encoding="utf-8")
+    assert "duplicates=1" in test.read_text(encoding="utf-8")
+
+
 def test_a_right_repair_is_sampled_with_its_own_parameters(everyway):
     lines = everyway("check", f"{__file__}:Payment", "--most", 1).stdout.splitlines()
     assert "✓ once" in lines

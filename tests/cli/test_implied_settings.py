@@ -55,8 +55,8 @@ NAME_FAULTS = "Name the faults too, such as --crashes 1 --losses 1 --duplicates 
 
 
 def test_an_undecided_verdict_says_that_no_fault_was_tried(everyway):
-    output = " ".join(everyway("check", "2pc", "--max-depth", 2).stdout.split())
-    assert "5 undecided with no faults" in output
+    output = " ".join(everyway("check", "2pc", "--max-depth", 2, "-p", "agreement").stdout.split())
+    assert "1 undecided with no faults" in output
     assert output.endswith(f"; no fault was tried: --max-depth selects one check. {NAME_FAULTS}")
 
 

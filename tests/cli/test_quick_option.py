@@ -38,6 +38,13 @@ def test_it_leaves_out_larger_sizes_also_when_resumed(everyway, tmp_path):
     assert everyway("resume", tmp_path, model).exit_code == 0
 
 
+@pytest.mark.parametrize(("model", "is_offered"), [("Club", True), ("Worded", False)])
+def test_it_is_offered_only_where_it_works(everyway, model, is_offered):
+    output = everyway("check", f"{__file__}:{model}", "--on", 1).output
+    assert "Now looking for" in output
+    assert ("--quick skips" in output) is is_offered
+
+
 def test_it_is_refused_beside_an_option_of_a_single_check(everyway):
     assert "--search is for a single check" in everyway.complaint(
         "check", "2pc", "--quick", "--search", "dfs"

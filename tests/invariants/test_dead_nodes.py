@@ -18,7 +18,11 @@ from everyway import (
     recoverable,
 )
 from everyway.invariants import atomic_commit
-from everyway.reports.dead_nodes import advise_on_dead_nodes, advise_on_ignored_repairs
+from everyway.reports.dead_nodes import (
+    advise_on_dead_nodes,
+    advise_on_ignored_repairs,
+    advise_on_lasting_partition,
+)
 
 pytestmark = pytest.mark.slow
 
@@ -100,6 +104,21 @@ def test_the_promise_need_not_read_the_dead_nodes(kind, workers, dead):
     [advice] = advise_on_dead_nodes(check(Office, promise, crashes=len(workers)).verdicts)
     assert advice.startswith(f"{dead} down.")
     assert advice.endswith(f'assume("done", crashes={len(workers) - 1}),)')
+
+
+def test_the_advice_says_which_run_it_is_about():
+    class Office(Protocol):
+        def nodes(self):
+            return {"boss": Boss(), "A": Reporter()}
+
+    promise = eventually(lambda world: world["boss"].is_done or not world.is_up("boss"), name="done")
+    split, crashed = check(Office, promise, partitions=1), check(Office, promise, crashes=1)
+    [other] = advise_on_dead_nodes([split["done"], crashed["done"]])
+    assert other.startswith("in another run, A stays down.")
+    [own] = advise_on_lasting_partition(split.system, split["done"])
+    assert own.endswith('Fairness(heals="weak")')
+    assert advise_on_lasting_partition(crashed.system, crashed["done"]) == []
+    assert check(Office, promise, partitions=1, heals=1, fairness="weak,heals=weak").outcome.value == "holds"
 
 
 @pytest.mark.parametrize(("fault", "repair"), [("crashes", "restarts"), ("partitions", "heals")])
