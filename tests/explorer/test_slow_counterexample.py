@@ -55,8 +55,19 @@ class Pinging(Protocol):
         return {"flag": 0}
 
 
+PATIENT = always(lambda world: not (world["receiver"].gave_up and world.flag), name="patient")
+
+
 @pytest.mark.slow
 def test_a_violation_that_cannot_be_replayed_in_time_is_unknown():
-    patient = always(lambda world: not (world["receiver"].gave_up and world.flag), name="patient")
-    verdict = check(Pinging(), patient, premature=1, limits=Limits(max_states=500, max_seconds=2))["patient"]
+    # Without a limit on early timeouts, only the look-ahead tells them from late ones.
+    verdict = check(Pinging(), PATIENT, premature="any", limits=Limits(max_states=500, max_seconds=2))[
+        "patient"
+    ]
     assert (verdict.outcome, verdict.why) == (Outcome.UNKNOWN, NOT_REPLAYED)
+
+
+@pytest.mark.slow
+def test_a_counted_fault_is_replayed_without_the_look_ahead():
+    verdict = check(Pinging(), PATIENT, premature=1, limits=Limits(max_states=500, max_seconds=2))["patient"]
+    assert (verdict.outcome, verdict.length) == (Outcome.VIOLATED, 2)
