@@ -8,6 +8,7 @@ may still fail another test: try that with ``--only NUMBER --tests PATH``.
 from __future__ import annotations
 
 import argparse
+import ast
 import contextlib
 import difflib
 import os
@@ -19,6 +20,7 @@ import tempfile
 import time
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
@@ -108,6 +110,18 @@ class Mutant(NamedTuple):
     occurrence: int
     """Its index among the places in the file to which the operator applies."""
 
+    def source(self) -> str:
+        """Return the mutated text of the file."""
+        return mutate_code(self.path.read_text(encoding="utf-8"), self.operator, self.occurrence)
+
+    def is_valid(self) -> bool:
+        """Return whether that text is Python. Cosmic Ray also replaces the ``*`` before keyword-only parameters."""
+        try:
+            ast.parse(self.source())
+        except SyntaxError:
+            return False
+        return True
+
 
 def is_in_annotation(node: NodeOrLeaf) -> bool:
     """Return whether a node of the syntax tree is part of a type annotation, whose mutants change nothing."""
@@ -144,7 +158,9 @@ def draw_sample(areas: Sequence[str], count: int, seed: int) -> list[Mutant]:
             for path in sorted(Path().glob(pattern)):
                 places += mutants_by_place(area, path)
     rng = random.Random(seed)
-    sample = [rng.choice(mutants) for mutants in rng.sample(places, min(count, len(places)))]
+    rng.shuffle(places)
+    drawn = map(rng.choice, places)
+    sample = list(islice(filter(Mutant.is_valid, drawn), count))
     print(f"Seed {seed}: {len(sample)} of {len(places)} places")
     return sorted(sample, key=lambda mutant: (mutant.path, mutant.line))
 
@@ -161,7 +177,7 @@ def time_baseline(command: str) -> float:
 def try_mutant(number: int, mutant: Mutant, command: str, timeout_seconds: float) -> bool:
     """Print a mutant with the outcome of its tests, and return whether they have killed it."""
     original = mutant.path.read_text(encoding="utf-8")
-    mutated = mutate_code(original, mutant.operator, mutant.occurrence)
+    mutated = mutant.source()
     mutant.path.write_text(mutated, encoding="utf-8")
     outcome, output = run_tests(command, timeout_seconds)
     mutant.path.write_text(original, encoding="utf-8")

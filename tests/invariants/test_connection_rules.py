@@ -28,7 +28,7 @@ def node(name, constants=None, **fields):
 def report_of(promise, *members):
     class Given(Protocol):
         def nodes(self):
-            return dict(zip("ABC", members, strict=False))
+            return dict(zip("ABCD", members, strict=False))
 
         def in_flight(self):
             return [Envelope(name, name, Go()) for name in self.nodes()]
@@ -58,6 +58,15 @@ def test_one_coordinator_is_expected_not_to_vote():
     assert report_of(atomic_commit.commit_validity, voter, other, other).check.promise_scope == [
         "not counted as participants (no `vote`): B and C"
     ]
+
+
+@pytest.mark.parametrize(
+    ("voters", "others", "named"), [(1, 0, []), (3, 1, []), (1, 1, ["B"]), (2, 2, ["C and D"])]
+)
+def test_only_a_single_node_beside_several_voters_is_taken_for_the_coordinator(voters, others, named):
+    voter, other = node("Site", {"decision": None, "vote": None}), node("Other", {"decision": None})
+    report = report_of(atomic_commit.commit_validity, *[voter] * voters, *[other] * others)
+    assert [line.partition(": ")[2] for line in report.check.promise_scope] == named
 
 
 def test_an_output_must_change_on_each_class():

@@ -489,3 +489,36 @@ def test_only_a_live_waiter_is_passed_over_and_only_while_the_lock_changes_hands
         loop.append((None, evolve(scene.world, states=states)))
     [expanded] = expand_over_nodes([promise], scene.system)
     assert lasso_satisfies(expanded.formula, loop, 0) is holds
+
+
+@pytest.mark.parametrize(
+    ("promise", "values"),
+    [
+        (replicated_log.state_machine_safety, {"committed_log": (7,)}),
+        (leader_election.election_safety, {"is_leader": True, "term": 1}),
+        (consensus.validity, {"proposed_value": 1, "decided_value": 1}),
+    ],
+)
+def test_a_history_ignores_other_nodes_the_network_and_steps_that_lose_nothing(promise, values):
+    scene = Scene(promise, **{name: [value, ...] for name, value in values.items()})
+    memory = scene.world.memory
+    assert scene.then("B").then(None, Kind.LOSS).then("A").world.memory == memory
+
+
+@pytest.mark.parametrize(
+    ("down", "outage", "reason"),
+    [
+        ("", {}, "B and C wait for ever"),
+        ("AB", {}, "C waits for ever while A and B are down"),
+        ("", {"cut_off": frozenset("A")}, "B and C wait for ever while the network is split"),
+        (
+            "",
+            {"cut_links": frozenset({("A", "B")})},
+            "B and C wait for ever while the link from A to B is cut",
+        ),
+    ],
+)
+def test_blocking_is_a_violation_whatever_the_outage(down, outage, reason):
+    scene = Scene(atomic_commit.non_blocking, down, decision=[None] * 3, vote=[..., YES, YES])
+    scene.world = evolve(scene.world, **outage)
+    assert scene.answer == reason

@@ -3,8 +3,19 @@
 from types import SimpleNamespace
 
 import pytest
-from testkit.automata import REPLY, Automata, automata, awaiting, enabled_after, name_of, run_of, world_after
+from testkit.automata import (
+    REPLY,
+    Automata,
+    Z,
+    automata,
+    awaiting,
+    enabled_after,
+    name_of,
+    run_of,
+    world_after,
+)
 
+from everyway import Node, choice, timeout
 from everyway.language.semantics import livelocks, retry_cycles, timeout_steps
 from everyway.language.semantics.timeout_steps import TIMEOUT_HELD, TimeoutRule, progress_and_timers
 
@@ -34,6 +45,30 @@ def expiring(system, run=""):
 def test_a_second_timeout_fires_only_as_the_next_step_with_an_effect(timeouts, run, expected):
     nodes = [ANNOUNCES], [ANNOUNCES, (1, "timeout", 2)], [ANNOUNCES, (0, "optional", 0)]
     assert expiring(automata(*nodes, timeouts=timeouts, partitions=1), run) == expected
+
+
+class WithLease(Automata):
+    def variables(self):
+        return {"is_leased": True}
+
+
+class Renewer(Node):
+    @choice
+    def optional(self, now):
+        now.is_leased = True
+        return self.stay()
+
+    @timeout
+    def expire(self, now):
+        now.is_leased = True
+        return self.send("A", Z())
+
+
+@pytest.mark.parametrize(
+    ("run", "expected"), [("A timeout", "BC"), ("A timeout, C optional", ""), ("C timeout", "")]
+)
+def test_no_timeout_fires_second_after_a_write_even_of_the_same_value(run, expected):
+    assert expiring(automata([ANNOUNCES], [GIVES_UP], Renewer(), protocol=WithLease), run) == expected
 
 
 def test_a_held_timeout_does_not_fire_second():

@@ -81,7 +81,7 @@ def test_a_configuration_is_below_another_only_on_all_axes():
 
 
 def test_restarts_are_no_raise_and_narrowing_is_no_lowering():
-    assert SPACE.raises(at(size=5, retries=0, crashes=2, restarts=2)) == 5
+    assert SPACE.raises(at(size=5, retries=1, crashes=2, restarts=2)) == 5
     assert SPACE.lowerings(at(size=1, retries=0, strict=True, losses=1)) == pytest.approx(1.4)
     assert SPACE.smallest == at(retries=0)
 

@@ -186,6 +186,11 @@ def test_a_loop_is_confirmed_if_further_copies_only_wait_behind_their_original(n
     assert is_confirmed(system, eventually(in_phase("B", 2)), "A choice", HESITATES)
 
 
+def test_in_a_bag_other_messages_may_keep_overtaking_a_deferred_copy():
+    system = automata(BATCHER, [*DEFERS_X, (0, "y", 0), (0, "y", 2)])
+    assert is_confirmed(system, eventually(in_phase("B", 2)), "A choice, B y", "A choice, B y")
+
+
 def test_a_loop_is_confirmed_if_further_copies_cannot_arrive():
     system = automata([(0, "choice", 0, "C!x")], MAY_FINISH, [], crashes=1)
     assert is_confirmed(system, eventually(in_phase("B", 2)), "C crash, A choice", HESITATES)
