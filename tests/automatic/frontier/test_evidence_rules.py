@@ -442,3 +442,9 @@ def test_a_raise_has_no_effect_if_it_adds_no_state_or_its_fault_never_occurs(
     add(evidence, lower)
     add(evidence, raised, **details)
     assert evidence.raise_had_no_effect(raised) is expected
+
+
+def test_an_aborted_check_decides_nothing_and_has_a_positive_size(evidence):
+    evidence.add_result(at(), CheckResult.aborted(StopReason.MAX_MEMORY))
+    assert evidence.open_promises(at()) == evidence.properties.keys()
+    assert (evidence.sizes, evidence.cut) == ({at(): 1}, {at()})
