@@ -139,8 +139,11 @@ class _Evaluator:
                 self._results[result] |= views
                 return []
             if size > MAX_BATCH_VIEWS or len(read) < len(varying):
-                values = np.unique(diagram[read[0]].values).tolist()
-                return [views.image(self._manager.chain([(read[0], value, value)])) for value in values]
+                parts = []
+                for value in np.unique(diagram[read[0]].values).tolist():
+                    self._poll()  # an image scans all values of a counter, but the kernel counts that as one step
+                    parts.append(views.image(self._manager.chain([(read[0], value, value)])))
+                return parts
         rows = rows_of(diagram)
         results = np.array(self._evaluate(self._recorder, rows))
         for result in np.unique(results).tolist():
