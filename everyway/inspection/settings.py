@@ -21,9 +21,17 @@ Settings = dict[Query, object]
 
 _UNAUDITED = (
     (os, "getcwd"),
+    (os, "access"),
+    (os, "readlink"),
+    (os.path, "realpath"),
+    (os.path, "getsize"),
+    (os.path, "getmtime"),
     (os.path, "exists"),
+    (os.path, "lexists"),
+    (os.path, "islink"),
     (os.path, "isfile"),
     (os.path, "isdir"),
+    (Path, "stat"),
     (Path, "exists"),
     (Path, "is_file"),
     (Path, "is_dir"),
@@ -68,6 +76,12 @@ def recording_settings(settings: Settings) -> Iterator[None]:
     settings.update({query: _answer(query) for query in queries})
 
 
+def record_query(query: Query) -> None:
+    """Make the module that is being imported depend on the answer to a query."""
+    if _queries:
+        _queries[-1].append(query)
+
+
 def have_changed(settings: Settings) -> bool:
     """Return whether some query has another answer now."""
     return any(_answer(query) != answer for query, answer in settings.items())
@@ -76,7 +90,7 @@ def have_changed(settings: Settings) -> bool:
 def _answer(query: Query) -> object:
     try:
         return query()
-    except (OSError, TypeError):  # the module has caught the same error
+    except (OSError, TypeError, ValueError):  # the module has caught the same error
         return None
 
 

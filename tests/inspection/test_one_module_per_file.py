@@ -150,6 +150,8 @@ def with_limit(expression):
         "1 + Path('wide.flag').exists()",
         "1 + os.path.isfile('wide.flag')",
         "1 + len(list(Path().glob('*.flag')))",
+        "1 + os.access('wide.flag', os.F_OK)",
+        "1 + len(__import__('glob').glob('wide.flag'))",
         "runpy.run_path('limit.py')['N']",
         "Path('limit.py').read_text()[-1]",
         "__import__('dial_limit').N",
@@ -166,6 +168,30 @@ def test_a_model_runs_again_only_after_its_setting_has_changed(expression, monke
     for name, text in {"limit.txt": "2", "limit.py": "N = 2", "wide.flag": ""}.items():
         save(name, text)
     assert outcome() == "violated"
+
+
+def test_an_optional_module_that_is_created_later_is_noticed():
+    optional = "try:\n    from dial_local import LIMIT\nexcept ImportError:\n    LIMIT = 1"
+    save("dials.py", MODEL.replace("LIMIT = 2", optional))
+    assert outcome() == "holds"
+    save("dial_local.py", "LIMIT = 2")
+    assert outcome() == "violated"
+
+
+def test_a_helper_gets_the_setting_that_the_model_passes_to_it(monkeypatch):
+    monkeypatch.setenv("DIAL", "")
+    save("dial_limit.py", "import os\nLIMIT = int(os.environ['DIAL'])")
+    outcomes = []
+    for limit in "121":
+        save("dials.py", importing("dial_limit", f"import os\nos.environ['DIAL'] = '{limit}'"))
+        outcomes.append(outcome())
+    assert outcomes == ["holds", "violated", "holds"]
+
+
+def test_promises_that_import_themselves_get_the_remedy():
+    save("invariants/dials.py", RULES)
+    with pytest.raises(UsageError, match=r"(?s)dials.py imports itself.*from models.dials import"):
+        outcome(promises="invariants/dials.py")
 
 
 def test_a_default_that_the_model_sets_is_no_change(monkeypatch):
@@ -318,3 +344,13 @@ def test_a_twin_of_a_value_class_is_refused(model):
     assert outcome() == "violated"
     with pytest.raises(EverywayError, match="uses another class Mark"):
         outcome("dial_copy.py")
+
+
+def test_a_class_with_other_fields_is_no_twin():
+    save("dials.py", VALUE + MARKED.replace("Dial()", "Dial(mark=Mark(1))"))
+    rules = RULES.replace("dial.value < 2", "Mark(dial.value) != Mark(2)")
+    save("dial_rules.py", VALUE.replace("value", "height") + rules)
+    assert outcome() == "violated"
+    save("dial_rules.py", VALUE + rules)
+    with pytest.raises(UsageError, match="uses another class Mark"):
+        outcome()
