@@ -14,16 +14,20 @@ import attrs
 
 from everyway.counterexamples.abbreviations import Abbreviations
 from everyway.counterexamples.conditions.calls import Prober
-from everyway.counterexamples.expressions import format_value
+from everyway.counterexamples.expressions import format_in_full, format_value
 from everyway.counterexamples.labels import describe_changes, message_label, node_label
-from everyway.counterexamples.parts import parts_of
+from everyway.counterexamples.parts import parts_of, values_of
 from everyway.counterexamples.recording import caption, diagram_story, mark_tone
 from everyway.counterexamples.roles.machines import event_of
 from everyway.counterexamples.roles.phases import phase_of
 from everyway.counterexamples.story import calm, told
 from everyway.language.action import EFFECTS, Action, is_fault
+from everyway.language.boundary import boundary_of
 from everyway.language.transition_system import TransitionSystem
 from everyway.language.world import World
+
+ORDINARY_CHARS, MAX_LARGE_CHARS = 1_000, 500_000
+"""The length of a local state's values as text that is not counted, and the limit on the excess of all states."""
 
 Distances = Callable[[Sequence[Any]], Sequence[tuple[int, ...]]]
 """Returns, for each given state, its distance to a violation of each property."""
@@ -104,15 +108,28 @@ class Space:
         return self.edges[number]
 
     def explore(self, max_states: int, seconds: float) -> None:
-        """Expand states breadth-first from those already added, up to ``max_states`` or for ``seconds``."""
+        """Expand states breadth-first from those already added, up to ``max_states`` or for ``seconds``.
+
+        Like a search, this stops at the model's boundary. States with large values are slow to encode, so fewer of
+        them are added; see ``MAX_LARGE_CHARS``.
+        """
         until = time.monotonic() + seconds
+        is_within = boundary_of(self._system)
         waiting = deque(range(len(self.states)))
         seen = set(waiting)
-        while waiting and len(self.edges) < max_states and time.monotonic() < until:
-            for _, after in self.expand(waiting.popleft()):
+        measured: set[Any] = set()
+        chars_left = MAX_LARGE_CHARS
+        while waiting and len(self.edges) < max_states and chars_left > 0 and time.monotonic() < until:
+            number = waiting.popleft()
+            if is_within is not None and not is_within(self.states[number]):
+                continue
+            for _, after in self.expand(number):
                 if after not in seen:
                     seen.add(after)
                     waiting.append(after)
+                    new = set(_local_states(self.states[after])) - measured
+                    measured |= new
+                    chars_left -= sum(map(_excess_chars, new))
 
     # Encoding for the page.
 
@@ -144,7 +161,7 @@ class Space:
     def _row(self, number: int, with_steps: bool) -> list[Any]:
         state, distance = self.states[number], self._known_distances[number]
         is_world = isinstance(state, World)
-        places = [*state.states, *([state.cells] if state.cells else [])] if is_world else [state]
+        places = _local_states(state)
         while len(self.locals) < len(places):
             self.locals.append(Interned())
         edges = self.edges.get(number) if with_steps else None
@@ -235,3 +252,15 @@ class Space:
                 *([action.link] if action.link else []),
             )
         )
+
+
+def _local_states(state: Any) -> list[Any]:
+    """Return the nodes of a world and the tuple of its variables, if it has any. Any other state is a single part."""
+    if not isinstance(state, World):
+        return [state]
+    return [*state.states, state.cells] if state.cells else list(state.states)
+
+
+def _excess_chars(local_state: Any) -> int:
+    chars = sum(len(format_in_full(value)) for value in values_of(local_state).values())
+    return max(0, chars - ORDINARY_CHARS)
