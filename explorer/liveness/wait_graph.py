@@ -4,7 +4,7 @@ A late timeout fires once the other steps end or cycle. Numbered pings or retrie
 boundary ends the run. The search then lacks the timeout, and all that follows it.
 
 It is not enough that a timer runs when a run leaves the boundary. That is also true of a timer that the next heartbeat
-would reset. So the wait must last for a whole round of the steps that lead out of the boundary. The terms are:
+would reset. So the rounds within the boundary must show what a further round would do. The terms are:
 
 - The *future* of a state is all that it reaches by steps that make progress, without faults and repairs.
 - An *exit* is a step that leaves the boundary. Two steps are *alike* if they have the same node, handler and sender.
@@ -15,12 +15,23 @@ would reset. So the wait must last for a whole round of the steps that lead out 
 
 A timer is *kept waiting* if some state has a full round, and its future has an exit, but no end of the wait. Such a
 future is what a livelock or a retry cycle looks like once its rounds are numbered.
+
+A late timer may also begin to wait in the last round. That wait is judged by the other rounds:
+
+- A state is *busy* if ordinary steps go on throughout its future, and no timeout fires there.
+- A handler is *endless* if it has an exit in the future of a busy state that has a full round.
+- Take the handlers whose exits cut off a wait of the timer. One *helps* the timer if, in some state, its step lowers
+  the number of their steps that the wait needs to end. For a wait in a busy state, only busy states count: a ping that
+  a crash has made the last one says nothing about pings that go on.
+
+The timer is kept waiting too if it runs throughout a future in which its wait does not end and no exit helps it,
+provided that it is held there or an exit is endless.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
@@ -60,11 +71,15 @@ class WaitGraph:
         self._system, self._actions, self._time_limit = system, actions, time_limit
         self._is_within = np.asarray(is_within, np.bool_)
         rows = np.asarray(edges, np.int64).reshape(-1, 3)
-        self._sources, targets, self._labels = rows[np.argsort(rows[:, 1])].T
-        self._offsets = np.searchsorted(targets, np.arange(len(self._is_within) + 1))
+        self._sources, self._targets, self._labels = rows[np.argsort(rows[:, 1])].T
+        self._offsets = np.searchsorted(self._targets, np.arange(len(self._is_within) + 1))
         """The position of the first edge into each state, followed by the number of edges."""
-        self._is_exit = ~self._is_within[targets]
+        self._is_exit = ~self._is_within[self._targets]
         self._can_exit = self._reaching(self._sources[self._is_exit])
+        handlers: dict[Hashable, int] = {}
+        numbers = [handlers.setdefault(self._handler_of(action), len(handlers)) for action in actions]
+        self._handlers = np.array(numbers, np.int64)[self._labels]
+        """The number of each edge's handler."""
         self._has_full_round = self._find_full_rounds(actions_within)
 
     def waiting_states(self, running: ArrayLike, ends: ArrayLike) -> Mask:
@@ -84,6 +99,7 @@ class WaitGraph:
         start = next(self._system.initial())
         activities = [BottomComponent.of([start], [action]) for action in self._actions]
         found = set()
+        waits: dict[HeldTimeout, Mask] = {}
         for timeout, states in running.items():
             node = timeout.timer.node
             ends = self._mask(firing.get(timeout, []))
@@ -97,7 +113,54 @@ class WaitGraph:
                 )
             if self.waiting_states(states, np.flatnonzero(ends)).any():
                 found.add(timeout.timer)
-        return frozenset(found)
+            waits[timeout] = self._mask(states) & ~ends
+        return frozenset(found.union(self._waiting_in_last_round(waits, leads_to_timeout)))
+
+    def _waiting_in_last_round(
+        self, waits: Mapping[HeldTimeout, Mask], leads_to_timeout: Mask
+    ) -> Iterator[Timer]:
+        """Yield the timers that no further round would help, given where each runs and its wait does not end."""
+        is_quiet = self._is_within & ~self._mask(self._sources)
+        is_busy = ~leads_to_timeout & ~self._reaching(np.flatnonzero(is_quiet))
+        endless = [
+            handler
+            for handler in np.unique(self._handlers[self._is_exit]).tolist()
+            if (self._can_exit_by([handler]) & is_busy & self._has_full_round).any()
+        ]
+        goes_on = is_busy & self._can_exit_by(endless)
+        helping: defaultdict[Hashable, list[Numbers]] = defaultdict(list)
+        is_stuck = {}
+        for timeout, is_waiting in waits.items():
+            can_end, edges = self._ways_to(self._is_within & ~is_waiting)
+            is_stuck[timeout] = self._can_exit & ~can_end
+            helping[self._handler_of(timeout.timer)].append(edges)
+        for timeout in waits:
+            edges = np.concatenate(helping[self._handler_of(timeout.timer)])
+            busy_edges = edges[is_busy[self._sources[edges]]]
+            stays_held = leads_to_timeout & ~self._can_exit_by(self._handlers[edges])
+            stays_busy = goes_on & ~self._can_exit_by(self._handlers[busy_edges])
+            if (is_stuck[timeout] & (stays_held | stays_busy)).any():
+                yield timeout.timer
+
+    def _ways_to(self, is_end: Mask) -> tuple[Mask, Numbers]:
+        """Return which states reach an end, and the positions of the edges that help.
+
+        Each pass adds the states that need one more step by a handler whose exit cuts off a wait.
+        """
+        is_stuck = ~self._reaching(np.flatnonzero(is_end))
+        is_free = ~np.isin(self._handlers, self._handlers[self._is_exit & is_stuck[self._sources]])
+        can_end, helping = is_end, []
+        while True:
+            can_end = self._reaching(np.flatnonzero(can_end), along=is_free)
+            edges = np.flatnonzero(can_end[self._targets] & ~can_end[self._sources])
+            helping.append(edges)
+            if not len(edges):
+                return can_end, np.concatenate(helping)
+            can_end[self._sources[edges]] = True
+
+    def _can_exit_by(self, handlers: ArrayLike) -> Mask:
+        """Return which states have an exit by one of some handlers in their future."""
+        return self._reaching(self._sources[self._is_exit & np.isin(self._handlers, handlers)])
 
     def _find_full_rounds(self, actions_within: Iterable[Action]) -> Mask:
         """Return which states have a full round."""
@@ -124,7 +187,7 @@ class WaitGraph:
                 break
         return handlers
 
-    def _handler_of(self, action: Action) -> Hashable:
+    def _handler_of(self, action: Action | Timer) -> Hashable:
         """Interchangeable nodes count as one, because a search with symmetry may take a step for only one of them."""
         groups = (group for group in self._system.interchangeable if action.node in group)
         return tuple(next(groups, [action.node])), action.handler
@@ -138,13 +201,14 @@ class WaitGraph:
         """Return which states have a step with a chosen action, given for each action whether it is chosen."""
         return self._mask(self._sources[np.fromiter(is_chosen, np.bool_)[self._labels]])
 
-    def _reaching(self, states: ArrayLike) -> Mask:
-        """Return which states have one of the given states in their future, by a backward breadth-first search."""
+    def _reaching(self, states: ArrayLike, along: Mask | None = None) -> Mask:
+        """Return which states reach one of the given states, along all edges or the chosen ones."""
         is_found = self._mask(states)
         frontier = np.flatnonzero(is_found)
         while len(frontier):
             self._time_limit.check()
-            sources = self._sources[_ranges(self._offsets[frontier], self._offsets[frontier + 1])]
+            edges = _ranges(self._offsets[frontier], self._offsets[frontier + 1])
+            sources = self._sources[edges if along is None else edges[along[edges]]]
             frontier = np.unique(sources[~is_found[sources]])
             is_found[frontier] = True
         return is_found

@@ -67,7 +67,7 @@ class WaitFinder:
         """Return the states within the boundary whose ``onward`` pointers lead out of it, or into a cycle.
 
         Any other state reaches one without a pointer. There no ordinary step makes progress and no timeout is held, so
-        the wait of every timer ends.
+        the wait of every timer ends. If timers can be held, such states are included, as they show which handlers help.
         """
         search, store = self._search, self._search.store
         boundary = search.worker.property_tables.boundary
@@ -81,6 +81,8 @@ class WaitFinder:
             search.time_limit.check()
             last = last[last]
         is_candidate = is_within & (has_pointer | ~is_within)[last]
+        if any(awaited for awaited, _, _ in search.tables.awaited):
+            is_candidate = is_within
         states = RowSet(search.model.layout.words)
         for block in slices(store.count):
             rows = store.read("rows", block)[is_candidate[block]]

@@ -3,6 +3,7 @@
 No handler reads the count. So the same system without counting shows what the boundary has hidden.
 """
 
+import math
 import random
 from functools import cache
 
@@ -38,6 +39,7 @@ class Peer(Node):
     counted: str
     count: int = durable(0)
     is_waiting: bool = durable(False)
+    was_pinged: bool = durable(False)
     has_expired: bool = durable(False)
 
     def counting(self, event, **fields):
@@ -60,7 +62,7 @@ class Peer(Node):
         if self.reaction == "reply":
             return self.send(sender, Pong())
         if self.reaction == "hear":
-            return self.counting("receive").send(sender, Pong())
+            return self.counting("receive", was_pinged=self.timer_runs == "pinged").send(sender, Pong())
 
     @on(Pong)
     def settle(self):
@@ -69,6 +71,8 @@ class Peer(Node):
 
     @timeout(awaiting=lambda self: self.id if self.awaited == "id" else self.awaited)
     def expire(self):
+        if self.timer_runs == "pinged":
+            return self.become(has_expired=True) if self.was_pinged and not self.has_expired else None
         is_running = self.timer_runs == "always" or (self.timer_runs == "waiting" and self.is_waiting)
         if is_running and not self.has_expired:
             return self.become(has_expired=True)
@@ -89,7 +93,7 @@ class Peers(Protocol):
                 awaited=rng.choice([None, "id", *others, *others]),
                 sends_on=rng.choice(["choice", "timer", "expiry"] + ([] if name == "A" else [""] * 6)),
                 reaction=rng.choice(["reply", "hear", "hear", "ignore"]),
-                timer_runs=rng.choice(["always", "waiting", ""]),
+                timer_runs=rng.choice(["always", "waiting", "pinged", "pinged", ""]),
                 counted=counted if self.counts else "",
             )
         return nodes | {"D": nodes["C"]} if self.interchangeable() else nodes
@@ -181,6 +185,51 @@ class Definition:
             ends = {state for state in self.states if self.ends_wait(state, timer, awaited, rounds[state][1])}
             if any(all(rounds[state]) and ends.isdisjoint(self.futures[state]) for state in self.states):
                 found.add(timer)
+        return found | self.waiting_in_last_round(rounds)
+
+    def exits(self, states):
+        steps = [step for state in states for step in self.steps[state]]
+        return {self.handler(action) for action, after in steps if not self.is_within(after)}
+
+    def helping_steps(self, ends, stuck):
+        counted = self.exits(stuck)
+        steps = [
+            (state, self.handler(action), after)
+            for state in self.states
+            for action, after in self.steps[state]
+        ]
+        distance, previous = dict.fromkeys(ends, 0), None
+        while distance != previous:
+            previous = dict(distance)
+            for state, handler, after in steps:
+                if after in distance:
+                    distance[state] = min(
+                        distance.get(state, math.inf), distance[after] + (handler in counted)
+                    )
+        return {
+            (state, handler)
+            for state, handler, after in steps
+            if after in distance and distance[after] < distance[state]
+        }
+
+    def waiting_in_last_round(self, rounds):
+        pauses = {state for state in self.states if self.fired(state) or not self.steps[state]}
+        busy = {state for state in self.states if pauses.isdisjoint(self.futures[state])}
+        endless = self.exits({later for state in busy if rounds[state][1] for later in self.futures[state]})
+        found = set()
+        for timer, awaited in {pair for timers in self.timers.values() for pair in timers.items()}:
+            ends = {
+                state
+                for state in self.states
+                if timer not in self.timers[state] or self.ends_wait(state, timer, awaited, False)
+            }
+            stuck = {state for state in self.states if ends.isdisjoint(self.futures[state])}
+            steps = self.helping_steps(ends, stuck)
+            for state in stuck:
+                exits = self.exits(self.futures[state])
+                helping = {handler for source, handler in steps if source in busy or state not in busy}
+                if exits and exits.isdisjoint(helping) and (state not in busy or exits & endless):
+                    found.add(timer)
         return found
 
 
@@ -215,6 +264,6 @@ def test_every_engine_finds_the_timers_of_the_definition(seed):
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
 def test_counting_hides_no_timeout_unless_a_timer_is_reported(seed):
-    counting = complete_search(system_of(seed, bound=3), 10 * MAX_STATES)
+    counting = complete_search(system_of(seed, bound=1 + seed // 3 % 3), 10 * MAX_STATES)
     cyclic = complete_search(system_of(seed, bound=3, counts=False), 10 * MAX_STATES)
     assert counting.statistics.waiting_timers or expiries(cyclic) <= expiries(counting)

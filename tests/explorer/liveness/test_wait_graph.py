@@ -175,3 +175,50 @@ def test_a_wait_under_some_faults_puts_no_caveat_on_the_others():
     counts = always(lambda world: world["N0"].count >= 0, name="counts")
     standing = climb(Bounded((Counter(("alarm",)), Counter()), bound=1), [counts], max_work=0.2)["counts"]
     assert (standing.outcome, standing.boundary_note) == (Outcome.HOLDS, "")
+
+
+@frozen
+class LateAlarm(Alarm):
+    is_set: bool = durable(False)
+
+    @timeout(awaiting=lambda self: "N0")
+    def ring(self):
+        if self.is_set and not self.has_rung:
+            return self.become(has_rung=True)
+
+    @on(Beat)
+    def hear(self):
+        return self.become(is_set=True)
+
+
+@frozen
+class Starter(Counter):
+    """Sets the alarm in its second round."""
+
+    @choice
+    def tick(self):
+        return self.become(count=self.count + 1).send(["alarm"] if self.count == 1 else [], Beat())
+
+
+@frozen
+class PeriodicStarter(Starter):
+    @timeout
+    def tick(self):
+        return super().tick()
+
+
+class StartedLate(Bounded):
+    def nodes(self):
+        return super().nodes() | {"alarm": LateAlarm()}
+
+
+@pytest.mark.parametrize("options", ENGINES, ids=str)
+@pytest.mark.parametrize("starter", [Starter(), PeriodicStarter()], ids=["busy", "held"])
+def test_a_wait_that_begins_in_the_last_round_counts(starter, options):
+    assert_undecided(check(StartedLate((starter,)), silent, **options))
+
+
+@pytest.mark.parametrize("options", ENGINES, ids=str)
+@pytest.mark.parametrize("sender", [Counter, Metronome], ids=["busy", "held"])
+def test_one_round_that_resets_the_timer_excuses_the_last(sender, options):
+    assert check(StartedLate((sender(("alarm",)),)), silent, **options).outcome is Outcome.HOLDS
