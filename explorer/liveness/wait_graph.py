@@ -9,7 +9,7 @@ would reset. So the rounds within the boundary must show what a further round wo
 - The *future* of a state is all that it reaches by steps that make progress, without faults and repairs.
 - An *exit* is a step that leaves the boundary. Two steps are *alike* if they have the same node, handler and sender.
 - A state *has a full round* if each exit in its future is like a step of that future that stays within the boundary.
-  A handler that never stays within the boundary is exempt, as no state could show more of its round.
+  An exit is exempt if no step like it ever stays within the boundary, as no state could show more of its round.
 - A timer's wait *ends* in a state in which it fires or is reset. It also ends in a state that has a full round, and in
   whose future the timer never runs.
 
@@ -165,32 +165,41 @@ class WaitGraph:
     def _find_full_rounds(self, actions_within: Iterable[Action]) -> Mask:
         """Return which states have a full round."""
         exits = [self._actions[label] for label in np.unique(self._labels[self._is_exit]).tolist()]
-        exempt = self._handlers_never_within(exits, actions_within)
+        exempt = self._never_within(exits, actions_within)
         labels: defaultdict[Hashable, list[int]] = defaultdict(list)
         for label, action in enumerate(self._actions):
             labels[likeness(action)].append(label)
         has_full_round = self._is_within.copy()
-        for key in {likeness(action) for action in exits if self._handler_of(action) not in exempt}:
+        for key in {likeness(action) for action in exits if self._kind_of(action) not in exempt}:
             is_alike = np.isin(self._labels, labels[key])
             can_exit = self._reaching(self._sources[is_alike & self._is_exit])
             can_stay = self._reaching(self._sources[is_alike & ~self._is_exit])
             has_full_round &= can_stay | ~can_exit
         return has_full_round
 
-    def _handlers_never_within(self, exits: Iterable[Action], within: Iterable[Action]) -> set[Hashable]:
-        """Return the handlers of some exits that stay within the boundary in no step other than a fault."""
-        handlers = set(map(self._handler_of, exits))
+    def _never_within(self, exits: Iterable[Action], within: Iterable[Action]) -> set[Hashable]:
+        """Return the kinds of some exits that stay within the boundary in no step other than a fault."""
+        kinds = set(map(self._kind_of, exits))
         for action in within:
             if not action.is_fault:
-                handlers.discard(self._handler_of(action))
-            if not handlers:
+                kinds.discard(self._kind_of(action))
+            if not kinds:
                 break
-        return handlers
+        return kinds
+
+    def _kind_of(self, action: Action) -> Hashable:
+        """Return ``likeness`` up to symmetry."""
+        return self._handler_of(action), self._group_of(action.envelope.sender if action.envelope else None)
 
     def _handler_of(self, action: Action | Timer) -> Hashable:
+        return self._group_of(action.node), action.handler
+
+    def _group_of(self, node: str | None) -> Hashable:
         """Interchangeable nodes count as one, because a search with symmetry may take a step for only one of them."""
-        groups = (group for group in self._system.interchangeable if action.node in group)
-        return tuple(next(groups, [action.node])), action.handler
+        for group in self._system.interchangeable:
+            if node in group:
+                return tuple(group)
+        return node
 
     def _mask(self, states: ArrayLike) -> Mask:
         mask = np.zeros(len(self._is_within), np.bool_)

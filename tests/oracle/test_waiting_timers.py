@@ -119,8 +119,8 @@ class Definition:
         self.steps = {state: self.fault_free_steps(state) for state in self.states}
         self.timers = {state: self.running_timers(state) for state in self.states}
         self.futures = {state: self.future(state) for state in self.states}
-        self.handlers_within = {
-            self.handler(action)
+        self.kinds_within = {
+            self.kind(action)
             for state in filter(self.is_within, states)
             for action, after in self.fault_free_steps(state)
             if self.is_within(after)
@@ -153,6 +153,9 @@ class Definition:
     def handler(self, action):
         return action.node.replace("D", "C"), action.handler
 
+    def kind(self, action):
+        return self.handler(action), action.envelope and action.envelope.sender.replace("D", "C")
+
     def exits_and_full_round(self, start):
         def likeness(action):
             return action.node, action.handler, action.envelope and action.envelope.sender
@@ -160,7 +163,7 @@ class Definition:
         steps = [step for state in self.futures[start] for step in self.steps[state]]
         exits = [action for action, after in steps if not self.is_within(after)]
         staying = {likeness(action) for action, after in steps if self.is_within(after)}
-        required = {likeness(action) for action in exits if self.handler(action) in self.handlers_within}
+        required = {likeness(action) for action in exits if self.kind(action) in self.kinds_within}
         return bool(exits), required <= staying
 
     def fired(self, state):

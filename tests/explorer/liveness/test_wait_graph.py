@@ -4,6 +4,7 @@ import pytest
 from attrs import frozen
 
 from everyway import (
+    Envelope,
     Kind,
     Message,
     Node,
@@ -222,3 +223,20 @@ def test_a_wait_that_begins_in_the_last_round_counts(starter, options):
 @pytest.mark.parametrize("sender", [Counter, Metronome], ids=["busy", "held"])
 def test_one_round_that_resets_the_timer_excuses_the_last(sender, options):
     assert check(StartedLate((sender(("alarm",)),)), silent, **options).outcome is Outcome.HOLDS
+
+
+@frozen
+class Echo(Counter):
+    @on(Beat)
+    def tick(self):
+        return self.become(count=self.count + 1).send(self.id, Beat())
+
+
+class StartedByAlarm(Bounded):
+    def in_flight(self):
+        return [Envelope("alarm", "N0", Beat())]
+
+
+@pytest.mark.parametrize("options", ENGINES, ids=str)
+def test_the_only_round_may_have_another_sender_than_the_exit(options):
+    assert_undecided(check(StartedByAlarm((Echo(),), bound=1), silent, **options))
