@@ -78,7 +78,7 @@ def test_an_exception_that_prevents_a_proof_is_shown_with_its_run(tmp_path, monk
     path = tmp_path / "log.py"
     path.write_text(MODEL.format(index="len(self.log) // 35", segments=1, more=""))
     with pytest.raises(
-        ModelError, match=r"(?s)IndexError.*\n 35\. writer: write\n.* in a check of log, 36 entries"
+        ModelError, match=r"(?s)IndexError.* in a check of log, 36 entries.*\n 35\. writer: write"
     ):
         api.prove_protocol(find_target(str(path))(), settings=prover.Settings(work=work))
 
