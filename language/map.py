@@ -100,8 +100,8 @@ class Map(Mapping[K, V], Generic[K, V]):
         return len(self.entries)
 
     def __contains__(self, key: object) -> bool:
-        wanted: Any = key
-        return Map.get(self, wanted, _ABSENT) is not _ABSENT
+        untyped: Map[Any, Any] = self
+        return Map.get(untyped, key, _ABSENT) is not _ABSENT
 
     def put(self, key: K, value: V) -> Map[K, V]:
         """Return a copy in which ``key`` has this value."""
