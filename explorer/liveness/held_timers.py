@@ -77,7 +77,7 @@ def _is_timeout_of(timer: Timer, action: Action) -> bool:
 
 def _describe_waiting(timer: Timer, system: System) -> str:
     if system.has_late_timeouts:
-        advice = "cap the counter in its handler, as in min(n + 1, 3), so that it stays within the boundary"
+        advice = "cap the counter in its handler, as in min(n + 1, cap), with a cap within the boundary"
     else:
         advice = "widen the boundary until the timer can expire"
     return (
