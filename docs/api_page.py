@@ -61,8 +61,19 @@ GUIDES = {
     "Shared variables": "how-to/shared-variables.md",
     "Promises": "how-to/models.md#promises",
     "Production code": "applications/check-your-code.md",
+    "Real servers": "applications/live.md",
 }
 """The page that explains a section. Its entries here have only their summary, arguments and members."""
+
+EXPLAINED_ELSEWHERE = {
+    "Process": "../how-to/calls.md#methods-and-faults",
+    "Network": "../how-to/models.md#networks",
+    "Timeouts": "../how-to/models.md#timeouts",
+    "Shared": "../how-to/shared-variables.md",
+    "Faults": "options.md#check",
+    "Run": "../applications/live.md#actors-and-the-check",
+}
+"""For these classes, the page only names the members, and links to the section that explains them."""
 
 LISTED_MEMBERS = {
     "Envelope": "sender to message",
@@ -98,7 +109,10 @@ itself, or another entry or page explains them."""
 
 OMITTED_ARGUMENTS = {
     "timeout": "method",
-    "action": "method",
+    "action": "method ranges",
+    "each": "keys first",
+    "always": "when",
+    "implements": "specification mapping",
     "parameter": "default help",
     "recoverable": "predicate name",
     "System": "protocol network fairness copies",
@@ -106,7 +120,7 @@ OMITTED_ARGUMENTS = {
     "compare": "first second within workers on_progress",
     "simulate": "subject walks fault_rate max_seconds on_progress",
     "probability": "subject",
-    "role_diagram": "subject options",
+    "role_diagram": "subject options state_field max_states",
     "assert_holds": "subject properties",
     "assert_violated": "subject",
     "assert_survives": "subject within strict",
@@ -115,9 +129,10 @@ OMITTED_ARGUMENTS = {
     "conforms.to": "protocol",
     "client": "functions given",
     "worker": "functions given",
-    "postgres": "adapter",
+    "sqlite": "schema",
+    "postgres": "adapter schema url connect",
 }
-"""For these entries, the arguments whose description would repeat an earlier one, or only their name."""
+"""For these entries, the arguments whose description would repeat an earlier one, a guide or an option."""
 
 INTRODUCTION = """\
 # Python API
@@ -132,11 +147,11 @@ assert report["non-blocking"].length == 2
 
 **This page defines the public API**, together with the commands, the [JSON schemas](json.md), the library's protocols
 and the names that this manual imports. Every other module is internal and may change. The page omits members that
-mainly serve everyway itself. [Upgrading](../upgrading.md) lists deprecated names.
+mainly serve everyway itself.
 
 Any function may raise `UsageError` for an invalid argument, and `ModelError` for an invalid model. The page is
-generated from the docstrings; `help(everyway.check)` prints a whole one, with its examples. An argument
-without a description is as in an earlier entry, or like the [option](options.md) of that name."""
+generated from the docstrings; `help(everyway.check)` prints a whole one, with its examples. An argument without a
+description is explained by an earlier entry, by the section's guide, or by the [option](options.md) of that name."""
 
 OTHER_MODULES = """\
 ## Other public modules
@@ -217,14 +232,17 @@ def _member_lists(class_name: str, members: dict[str, Any]) -> Iterator[str]:
     listed = LISTED_MEMBERS.get(class_name, " ".join(members)).split()
     items, others = [], []
     for name, member in members.items():
-        if name in listed and member.docstring:
+        if name in listed and member.docstring and class_name not in EXPLAINED_ELSEWHERE:
             items.append(_wrap(f"- {_spelling(member)}: {_summary(member)}", indent="  "))
         elif name in listed or name.isupper():
             others.append(f"`{name}`")
     if items:
         yield "\n".join(items)
     if others:
-        yield _wrap(f"{'Also' if items else 'Members'}: {', '.join(others)}.")
+        label = "Also" if items else "Members"
+        if class_name in EXPLAINED_ELSEWHERE:
+            label = f"[{label}]({EXPLAINED_ELSEWHERE[class_name]})"
+        yield _wrap(f"{label}: {', '.join(others)}.")
 
 
 def _members(kind: Any, documented: set[str]) -> dict[str, Any]:

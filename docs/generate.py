@@ -40,19 +40,19 @@ def claims_page() -> str:
         "```console\neveryway claims 3pc.delayed-abort --diagram run.svg\n```",
         "This checks one claim, prints the reason for its ruling and the bounds of each check, and draws its first\n"
         "run. `everyway claims paxos` checks the claims about one system, and `--report claims.html` draws all runs.\n"
-        '"It depends" means true under an assumption that the claim omits. This page is generated.',
+        "This page is generated. It lists the claims that are false, and those that are true only under an\n"
+        'assumption that they omit ("it depends"). `everyway claims --quick` also shows the other claims.',
     ]
-    for system in dict.fromkeys(claim.system for claim in CLAIMS):
-        rows = [_claim_row(claim) for claim in CLAIMS if claim.system == system]
+    disputed = [claim for claim in CLAIMS if claim.ruling in (Ruling.FALSE, Ruling.CONDITIONAL)]
+    for system in dict.fromkeys(claim.system for claim in disputed):
+        rows = [_claim_row(claim) for claim in disputed if claim.system == system]
         blocks += [f"## {SYSTEMS[system]}", table(("claim", "ruling", "`everyway claims ...`"), rows)]
     references = "\n".join(f"- {citation}: {title}" for citation, title in REFERENCES.items())
     return "\n\n".join([*blocks, "## References", "The command cites these papers.", references]) + "\n"
 
 
 def _claim_row(claim: Claim) -> tuple[str, str, str]:
-    is_disputed = claim.ruling in (Ruling.FALSE, Ruling.CONDITIONAL)
-    ruling = f"**{claim.ruling.value}**: {claim.why}" if is_disputed else claim.ruling.value
-    return claim.sentence, ruling, f"`{claim.id}`"
+    return claim.sentence, f"**{claim.ruling.value}**: {claim.why}", f"`{claim.id}`"
 
 
 def _pictures_of_lessons() -> dict[str, str]:

@@ -39,16 +39,15 @@ def library_page() -> str:
     """Return the text of the page."""
     blocks = [INTRODUCTION]
     for title, names in GROUPS.items():
-        blocks += [f"## {title}", table(("model", "summary", "promises", "variants"), map(_row, names))]
+        blocks += [f"## {title}", table(("model", "summary", "variants"), map(_row, names))]
     return "\n\n".join(blocks) + "\n"
 
 
-def _row(name: str) -> tuple[str, str, str, str]:
+def _row(name: str) -> tuple[str, str, str]:
     kind = model(name)
     path = PLACES[name].removeprefix("everyway.models.").replace(":", ".")
-    promises = ", ".join(promise.name for promise in kind().promises())
     variants = ", ".join(_variant_label(variant) for variant in kind.variants().values())
-    return f"**{name}** `{path}`", first_sentence(kind), promises, variants
+    return f"**{name}** `{path}`", first_sentence(kind), variants
 
 
 def _variant_label(kind: type[Model]) -> str:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Any
 
 from everyway.cli.program import COMMANDS, load
-from everyway.language.faults import FAULT_KINDS
 
 from .tables import table
 
@@ -18,8 +17,10 @@ everyway check 2pc --participants 3 --crashes 1:C -p agreement
 
 A model's parameters, such as `--participants`, are options too; `everyway show MODEL` lists them.
 [Commands](commands.md) has the purpose of each command, quantities, files and exit codes.
-[Upgrading](../upgrading.md#old-names) lists deprecated options. Every command takes `--debug`, which shows tracebacks.
-This page is generated from the program's help."""
+Every command takes `--debug`, which shows tracebacks.
+
+An option that several commands share is listed only under `check`. `everyway COMMAND --help` lists the options that
+one command takes. This page is generated from that help."""
 
 
 def options_page() -> str:
@@ -28,7 +29,7 @@ def options_page() -> str:
     blocks = [INTRODUCTION]
     for name, place in COMMANDS.items():
         command = load(place)
-        own, shared = [], []
+        own = []
         for parameter in command.params:
             if (
                 parameter.hidden
@@ -37,25 +38,11 @@ def options_page() -> str:
             ):
                 continue
             row = _describe(parameter)
-            if name != "check" and row in of_check:
-                shared.append(f"`{_names(parameter)[0]}`")
-            else:
+            if name == "check" or row not in of_check:
                 own.append(row)
-        if own or shared:
-            blocks.append(f"## {name}")
         if own:
-            blocks.append(table(("option", "meaning"), own))
-        if shared:
-            blocks.append(f"As for [check](#check): {', '.join(_abbreviate_faults(shared))}.")
+            blocks += [f"## {name}", table(("option", "meaning"), own)]
     return "\n\n".join(blocks) + "\n"
-
-
-def _abbreviate_faults(options: list[str]) -> list[str]:
-    """Replace the fault budgets by one phrase, if all of them are among the options."""
-    faults = {f"`--{kind}`" for kind in FAULT_KINDS}
-    if not faults <= set(options):
-        return options
-    return [*(option for option in options if option not in faults), "and all fault budgets"]
 
 
 def _names(parameter: Any) -> list[str]:
