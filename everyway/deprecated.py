@@ -1,6 +1,6 @@
 """Deprecated names from release 0.1. Each still works, with a ``DeprecationWarning``.
 
-``docs/upgrading.md`` lists them. This module has those of reports. The others are defined in their packages:
+Each warning names the replacement. This module has those of reports. The others are defined in their packages:
 ``explorer/deprecated.py``, ``models/language/``, ``told`` in ``proofs/language/``, and a few in
 ``counterexamples/trace.py`` and ``counterexamples/terminal.py``. ``Protocol.has_room`` and ``Action.told_unsent`` are
 in ``language/``.

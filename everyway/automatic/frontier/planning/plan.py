@@ -1,4 +1,4 @@
-"""The plan of the automatic search: a fixed list of stages. ``docs/internals/planner.md`` has it as a table.
+"""The plan of the automatic search: a fixed list of stages. ``docs/internals/planner.md`` has an overview.
 
 A stage is a generator of batches. The requests of a batch may run in parallel, and the generator continues when all
 their results are in the evidence. Stages ask freely, because ``requests.History`` skips what is known or too large.
