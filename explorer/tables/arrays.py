@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from array import array
 from collections.abc import Iterator
 from typing import Any
 
@@ -15,6 +16,7 @@ from .layout import LayoutChange
 
 MAX_LOAD_FACTOR = 0.7
 """Maximum load of a hash table; above it, probe sequences become long."""
+MIN_SLOTS = 1 << 9
 MAX_ROWS = 2**31 - 1
 """Row numbers in memory have 32 bits."""
 SLICE_SIZE = 1 << 16
@@ -92,6 +94,13 @@ class GrowingArray:
             self.count += more
             self.write(slice(self.count - more, None), items)
 
+    def add_uninitialized(self, more: int) -> Array:
+        """Append ``more`` items in memory, and return a view through which the caller must set them."""
+        first = self.count
+        self.make_room(more)
+        self.count += more
+        return self.items[first:]
+
     def make_room(self, more: int, memory: MemoryBudget | None = None, width: int = 0) -> None:
         """Reserve space for ``more`` items, and for widening all items to ``width``.
 
@@ -131,9 +140,12 @@ class RowSet:
         words: the number of integers in a row.
     """
 
+    slots: Array
+    _slots_address: int
+
     def __init__(self, words: int) -> None:
         self.column = GrowingArray(np.int64, words)
-        self.slots = np.zeros(1 << 9, np.uint32)
+        self._fill_slots(MIN_SLOTS)
 
     @property
     def count(self) -> int:
@@ -150,10 +162,12 @@ class RowSet:
         """All rows."""
         return self.column.items
 
-    @property
-    def address(self) -> int:
-        """The address of the rows, for the kernel."""
-        return self.column.address
+    def as_struct(self) -> array[int]:
+        """Return the kernel's ``RowSet``, which is valid until this set changes."""
+        column = self.column
+        return kernel.struct(
+            column.address, self._slots_address, len(self.slots) - 1, column.width, column.count
+        )
 
     @property
     def nbytes(self) -> int:
@@ -163,18 +177,19 @@ class RowSet:
     def add(self, rows: Rows) -> tuple[Numbers, Numbers]:
         """Add rows; return the number of each row, and the positions of those that were new."""
         self.make_room(len(rows))
-        numbers, fresh = kernel.add(self, rows)
+        numbers, fresh = kernel.add(self.as_struct(), rows)
         self.column.count += len(fresh)
         return numbers, fresh
 
     def find(self, rows: Rows) -> Numbers:
         """Return the number of each row; ``NONE`` for rows that are not in the set."""
-        return kernel.find(self, rows)
+        return kernel.find(self.as_struct(), rows)
 
     def rewrite(self, rewritten: LayoutChange) -> None:
         """Convert all rows to another layout."""
         self.column.rewrite(rewritten)
-        self._fill_slots(len(self.slots))
+        if self.count:
+            self._fill_slots(len(self.slots))
 
     def make_room(self, more: int, memory: MemoryBudget | None = None, words: int = 0) -> None:
         """Reserve space for ``more`` rows, and for widening all rows to ``words``. May raise ``MemoryError``."""
@@ -190,10 +205,12 @@ class RowSet:
             self._fill_slots(size)
 
     def _fill_slots(self, size: int) -> None:
-        self.slots = np.zeros(size, np.uint32)  # the old table is freed before the new pages are touched
+        slots = np.zeros(size, np.uint32)  # the old table is freed before the new pages are touched
+        self.slots, self._slots_address = slots, kernel.address_of(slots)
         if size > 16 * SLICE_SIZE:
             release_freed_memory()
-        kernel.fill(self)
+        if self.count:
+            kernel.fill(self.as_struct())
 
 
 def distinct(rows: Rows) -> tuple[Numbers, Numbers]:

@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import ctypes
 import zlib
-from collections.abc import Callable, Sequence
-from functools import cache
+from array import array
+from collections.abc import Sequence
 from importlib.machinery import EXTENSION_SUFFIXES
+from itertools import compress
 from pathlib import Path
-from struct import Struct
-from typing import Any, Protocol, TypeAlias
+from typing import Any, TypeAlias
 
 import numpy as np
 
@@ -53,89 +53,63 @@ def _checksum(source: Path) -> int:
 library = load_library(Path(__file__).parent)
 library.everyway_add.restype = ctypes.c_int64
 _view, _address = (ctypes.c_char * 0).from_buffer, ctypes.addressof
+NULL = 0
 _WORD = ctypes.c_void_p if ctypes.sizeof(ctypes.c_void_p) == 8 else ctypes.c_int64
 """The type of every argument. ctypes converts an integer to a pointer faster than to any type of integer."""
 
 
-def address_of(value: Any) -> int:
-    """Return the address of a contiguous array, or of a struct."""
-    return _address(_view(value))
+def address_of(values: Array) -> int:
+    """Return the address of a contiguous array. This takes about as long as a kernel loop over a small batch."""
+    return _address(_view(values))
 
 
-def _integers(values: Sequence[Any]) -> list[int]:
-    """Convert arguments: an integer stays, None becomes a null pointer, an array or struct becomes its address."""
-    return [one if type(one) is int else 0 if one is None else _address(_view(one)) for one in values]
+def struct(*fields: int) -> array[int]:
+    """Return a C struct of integers and addresses. The caller keeps it alive, and also all that it points to."""
+    return array("q", fields)
 
 
-@cache
-def _struct_type(fields: int) -> tuple[Any, Callable[..., bytes]]:
-    """Return the type of a struct, and a function that packs its fields.
-
-    ctypes refers to array types only weakly, and would create them again after each garbage collection.
-    """
-    return ctypes.c_int64 * fields, Struct(f"{fields}q").pack
+def address_of_struct(fields: array[int]) -> int:
+    """Return the address of a result of ``struct``."""
+    return fields.buffer_info()[0]
 
 
-def struct(*fields: Any) -> Any:
-    """Return a C struct of integers and pointers. It keeps the objects that it points to alive."""
-    kind, pack = _struct_type(len(fields))
-    made = kind.from_buffer_copy(pack(*_integers(fields)))
-    made.fields = fields
-    return made
-
-
-def call(function: Any, *arguments: Any) -> Any:
-    """Call a function of the kernel with integers, arrays and structs."""
+def call(function: Any, *arguments: int | Array | array[int] | None) -> Any:
+    """Call a function of the kernel. Arrays and structs become pointers, and None becomes a null pointer."""
     if function.argtypes is None:
         function.argtypes = [_WORD] * len(arguments)
-    return function(*_integers(arguments))
+    words = []
+    for argument in arguments:
+        if isinstance(argument, int):
+            words.append(argument)
+        elif argument is None:
+            words.append(NULL)
+        elif isinstance(argument, array):
+            words.append(address_of_struct(argument))
+        else:
+            words.append(address_of(argument))
+    return function(*words)
 
 
 # Sets of rows.
 
 
-class HashedRows(Protocol):
-    """What the kernel needs of a ``RowSet``."""
-
-    slots: Array
-
-    @property
-    def address(self) -> int:
-        """The address of the rows."""
-
-    @property
-    def words(self) -> int:
-        """The number of words in a row."""
-
-    @property
-    def count(self) -> int:
-        """The number of rows."""
-
-
-def row_set_struct(row_set: HashedRows) -> Any:
-    """Return the kernel's view of a set of rows."""
-    return struct(row_set.address, row_set.slots, len(row_set.slots) - 1, row_set.words, row_set.count)
-
-
-def find(row_set: HashedRows, rows: Rows) -> Numbers:
-    """Return the number of each row; -1 for rows that are not in the set."""
+def find(row_set: array[int], rows: Rows) -> Numbers:
+    """Return the number of each row; -1 for rows that are not in the set. ``row_set`` is from ``RowSet.as_struct``."""
     numbers = np.empty(len(rows), np.int64)
-    call(library.everyway_find, row_set_struct(row_set), np.ascontiguousarray(rows), len(rows), numbers)
+    call(library.everyway_find, row_set, np.ascontiguousarray(rows), len(rows), numbers)
     return numbers
 
 
-def add(row_set: HashedRows, rows: Rows) -> tuple[Numbers, Numbers]:
+def add(row_set: array[int], rows: Rows) -> tuple[Numbers, Numbers]:
     """Add rows to a set that has space for them; return the number of each row, and the positions of the new ones."""
     numbers, fresh = np.empty(len(rows), np.int64), np.empty(len(rows), np.int64)
-    added = call(
-        library.everyway_add, row_set_struct(row_set), np.ascontiguousarray(rows), len(rows), numbers, fresh
-    )
+    added = call(library.everyway_add, row_set, np.ascontiguousarray(rows), len(rows), numbers, fresh)
     return numbers, fresh[:added]
 
 
-def fill(row_set: HashedRows) -> None:
+def fill(row_set: array[int]) -> None:
     """Insert all rows into the empty hash table."""
-    call(library.everyway_fill, row_set_struct(row_set))
+    call(library.everyway_fill, row_set)
 
 
 # Symmetry.
@@ -171,9 +145,9 @@ def keys(key_fields: list[int], count: int, columns: int) -> tuple[Rows, list[in
     ``key_fields`` holds the words of one ``KeyField`` of the kernel after another.
     """
     fields = len(key_fields) // KEY_FIELD_WORDS
-    found, is_missing = np.zeros((count, columns), np.int64), np.zeros(fields, np.bool_)
-    call(library.everyway_keys, np.array(key_fields, np.int64), fields, found, count, columns, is_missing)
-    return found, is_missing.nonzero()[0].tolist()
+    found, is_missing = np.zeros((count, columns), np.int64), array("b", bytes(fields))
+    call(library.everyway_keys, struct(*key_fields), fields, found, count, columns, is_missing)
+    return found, list(compress(range(fields), is_missing))
 
 
 # MPI searches.

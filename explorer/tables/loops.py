@@ -7,13 +7,15 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from .kernel import Array, Mask, Numbers, Rows, call, library, row_set_struct, struct
+from .kernel import NULL, Array, Mask, Numbers, Rows, address_of, address_of_struct, call, library, struct
 from .transitions import TransitionTables
 
 MAX_MISSES = 1 << 14
 """Number of missing entries, counting duplicates, that one kernel call can report."""
 MAX_FAN_OUT = 32
 """Upper limit on the steps per state for which output buffers are allocated in advance."""
+MAX_REPEATED_ROWS = 1 << 10
+"""A batch with up to this many states and steps is repeated whole if it misses entries; merging would take longer."""
 TRANSFER_WORDS = 5
 """The size of the kernel's ``Transfer``."""
 UNCHECKED_STEPS, COPIES = 1 << 14, 4
@@ -23,10 +25,19 @@ UNCHECKED_STEPS, COPIES = 1 << 14, 4
 def _run_loop(function: Any, model: TransitionTables, rows: Rows, *arguments: Any) -> Numbers:
     """Run a kernel loop and evaluate the entries that it missed; return the positions of the rows to redo."""
     queries, is_missing = np.empty(MAX_MISSES, np.int64), np.zeros(len(rows), np.bool_)
-    missing = struct(MAX_MISSES, 0, queries, is_missing)
-    arrays = model.lookups, model.moves, model.puts, model.entries, model.deltas
-    sparse = row_set_struct(model.sparse_keys), model.sparse_entries.address
-    tables = struct(*[one.address for one in arrays], model.layout.words, *sparse, missing)
+    missing = struct(MAX_MISSES, 0, address_of(queries), address_of(is_missing))
+    sparse_keys = model.sparse_keys.as_struct()
+    tables = struct(
+        model.lookups.address,
+        model.moves.address,
+        model.puts.address,
+        model.entries.address,
+        model.deltas.address,
+        model.layout.words,
+        address_of_struct(sparse_keys),
+        model.sparse_entries.address,
+        address_of_struct(missing),
+    )
     call(function, tables, rows, len(rows), *arguments)
     if count := missing[1]:
         model.evaluate([divmod(query, 1 << 32) for query in sorted(set(queries[:count].tolist()))])
@@ -69,6 +80,8 @@ def steps(
     if not len(rows) and by is None:  # in most small batches, no state is ready for a late timeout
         return _empty_columns(0, model.layout.words), None
     columns, skipped, missing = _known_steps(model, np.ascontiguousarray(rows), lookups, by, sleeps)
+    if not len(missing):
+        return columns, skipped
     found = [columns]
     while len(missing):  # a new entry may lead to another missing one, usually in few states
         (at, *others), more, left = _known_steps(
@@ -92,7 +105,7 @@ def merged(lists: Sequence[Sequence[Array]]) -> Sequence[Array]:
         last = _empty_columns(count, words)
         call(
             library.everyway_merge,
-            *[struct(0, len(some[0]), *some, None, None) for some in (*both, last)],
+            *[struct(0, len(some[0]), *map(address_of, some), NULL, NULL) for some in (*both, last)],
             words,
         )
     return last
@@ -107,17 +120,23 @@ def _known_steps(
 ) -> tuple[list[Array], Skipped | None, Numbers]:
     """Like ``steps``, for the states that miss no entry; also return the positions of the other states."""
     room = model.fan_out * len(rows) + 64
+    columns = _empty_columns(room, model.layout.words)
+    addresses = list(map(address_of, columns))
     while True:
-        columns, skipped = _empty_columns(room, model.layout.words), None
-        if by is not None:
+        if by is None:
+            skipped, made = None, struct(room, 0, *addresses, NULL, NULL)
+        else:
             skipped = Skipped(np.zeros(model.moves.count, np.int64), np.zeros(len(rows), np.bool_))
-        made = struct(room, 0, *columns, *(skipped or (None, None)))
+            made = struct(room, 0, *addresses, *map(address_of, skipped))
         missing = _run_loop(library.everyway_steps, model, rows, made, lookups, len(lookups), by, sleeps)
         if (count := made[1]) > UNCHECKED_STEPS:
             model.memory.claim(count * COPIES * 8 * (3 + model.layout.words))
-        if count <= room:
+        if count > room:
+            room, model.fan_out = count, min(1 + count // len(rows), MAX_FAN_OUT)
+            columns = _empty_columns(room, model.layout.words)
+            addresses = list(map(address_of, columns))
+        elif not len(missing) or len(rows) + count > MAX_REPEATED_ROWS:
             return [column[:count] for column in columns], skipped, missing
-        room, model.fan_out = count, min(1 + count // len(rows), MAX_FAN_OUT)
 
 
 def sort(model: TransitionTables, rows: Rows, keys: Numbers, swaps: Numbers) -> tuple[Rows, Mask]:

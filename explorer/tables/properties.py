@@ -81,10 +81,10 @@ class PropertyTables:
         return [] if cached is None else list(cached.recorder.reads)
 
     def _cache_of(self, prop: Property) -> PropertyCache:
-        if prop not in self._caches:
-            self._caches[prop] = PropertyCache(prop, self._tables, self._projections)
-        self._caches[prop].refresh()
-        return self._caches[prop]
+        if (cached := self._caches.get(prop)) is None:
+            cached = self._caches[prop] = PropertyCache(prop, self._tables, self._projections)
+        cached.refresh()
+        return cached
 
     def _keys(self, cached: PropertyCache, cases: Cases) -> Rows:
         return cached.keys(self._tables.model.layout.place, (cached.shown, cases))
@@ -95,13 +95,18 @@ class PropertyTables:
         missing = (found < 0).nonzero()[0]
         keys = keys.take(missing, 0)
         while len(missing):
-            unique = missing[distinct(keys)[1]]
+            unique, layout = distinct(keys)[1], cached.key_layout
             if self.evaluate_together is not None and not alone:
-                self.evaluate_together(prop, only(cases, unique))
+                self.evaluate_together(prop, only(cases, missing[unique]))
+            elif cached.is_expensive or len(unique) > EVALUATIONS_AT_ONCE:
+                self._resolve(cached, only(cases, missing[unique[:MISSES_PER_PASS]]))
             else:
-                self._resolve(cached, only(cases, unique[:MISSES_PER_PASS]))
-            found[missing] = results = cached.known(keys := self._keys(cached, only(cases, missing)))
-            missing, keys = missing[results < 0], keys[results < 0]
+                self._evaluate(cached, only(cases, missing[unique]), keys.take(unique, 0))
+            if cached.key_layout is not layout:
+                keys = self._keys(cached, only(cases, missing))
+            found[missing] = results = cached.known(keys)
+            left = (results < 0).nonzero()[0]
+            missing, keys = missing.take(left), keys.take(left, 0)
         return found
 
     def _resolve(self, cached: PropertyCache, cases: Cases) -> None:

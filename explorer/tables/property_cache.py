@@ -154,6 +154,11 @@ class PropertyCache:
         self._known.rewrite(LayoutChange(self._layout, wider))
         self._layout, self._places = wider, [wider.place(at) for at in range(len(self.shown))]
 
+    @property
+    def key_layout(self) -> RowLayout:
+        """The layout of the keys. They stay valid as long as this is the same object."""
+        return self._layout
+
     def keys(self, place: Place, *seen: tuple[KeyFields, Cases]) -> Rows:
         """Return the cache key of each state or step.
 
