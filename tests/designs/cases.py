@@ -57,14 +57,31 @@ def pairwise_cases():
     return chosen
 
 
-def campaign_cases():
-    """Return each version of each design by each route with each change. The other factors are random."""
+def campaign_cases(covered):
+    """Return each version of each design by each route with each change. The other factors are random.
+
+    A case is left out if it repeats the search of an earlier case, or of one in ``covered``.
+    """
     generator = random.Random(1)
-    return [
+    candidates = [
         _draw(domains._replace(version=[version], change=[change]), generator)
         for domains in _all_domains()
         for version, change in product(domains.version, domains.change)
     ]
+    searches = set(map(_search_of, covered))
+    chosen = []
+    for case in candidates:
+        if _search_of(case) not in searches:
+            searches.add(_search_of(case))
+            chosen.append(case)
+    return chosen
+
+
+def _search_of(case):
+    """Return the factors that select the model and the engine. The others only affect how the files are loaded."""
+    writes_no_test = case.route == "as_test" and case.version == RIGHT
+    route = "check" if writes_no_test else case.route
+    return case.design, case.version, route, case.change
 
 
 def _applies(route, design):

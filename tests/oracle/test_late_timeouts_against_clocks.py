@@ -5,6 +5,7 @@ They must reach the same node states, apart from the limits in ``docs/reference/
 
 import pytest
 from attrs import evolve, frozen
+from testkit.random_cases import CAMPAIGN
 from waiting_systems import Waiters
 
 from everyway import Kind, Observer, System, Timing
@@ -75,9 +76,7 @@ def reached_with_clocks(model):
     return within, set(map(histories, search.worlds))
 
 
-SEEDS = [
-    pytest.param(seed, marks=pytest.mark.slow if seed < 3 else pytest.mark.campaign) for seed in range(40)
-]
+SEEDS = [pytest.param(seed, marks=pytest.mark.slow if seed < 3 else CAMPAIGN) for seed in range(40)]
 
 
 @pytest.mark.parametrize("seed", SEEDS)
