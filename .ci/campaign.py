@@ -10,6 +10,7 @@ import time
 from collections import Counter
 
 import pytest
+from xdist.workermanage import WorkerController
 
 DEADLINE = pytest.StashKey[float]()
 """The value of ``time.monotonic()`` after which no test starts."""
@@ -24,8 +25,17 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Start the clock."""
-    config.stash[DEADLINE] = time.monotonic() + config.getoption("campaign_seconds")
+    """Start the clock, or take the deadline from the process that started this worker."""
+    if hasattr(config, "workerinput"):
+        config.stash[DEADLINE] = config.workerinput["campaign_deadline"]
+    else:
+        config.stash[DEADLINE] = time.monotonic() + config.getoption("campaign_seconds")
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_configure_node(node: WorkerController) -> None:
+    """Pass the deadline to a worker, so that the replacement of a crashed worker does not start the clock again."""
+    node.workerinput["campaign_deadline"] = node.config.stash[DEADLINE]
 
 
 def function_of(test_id: str) -> str:

@@ -46,6 +46,15 @@ def test_two(case): ...
 
 def test_one(): ...
 """
+CRASHING = """
+import campaign, os, pytest
+
+@pytest.mark.parametrize("case", range(2))
+def test_it(case, pytestconfig):
+    with open("deadlines", "a") as file:
+        print(pytestconfig.stash[campaign.DEADLINE], file=file)
+    os._exit(1)
+"""
 
 
 @pytest.fixture
@@ -111,3 +120,11 @@ def test_no_worker_starts_a_test_after_the_time_of_the_campaign(run):
     assert "ran 0 of 10 cases (0%), 0 of 3 test functions" in run(
         {"test_classics.py": UNEVEN}, *options.split()
     )
+
+
+def test_the_replacement_of_a_crashed_worker_keeps_the_deadline(run, tmp_path):
+    options = "-p xdist.plugin -n 1 --dist load --maxschedchunk 1 -p campaign --campaign-seconds=1000"
+    with pytest.raises(subprocess.CalledProcessError):
+        run({"test_classics.py": CRASHING}, *options.split())
+    first, second = (tmp_path / "deadlines").read_text(encoding="utf-8").split()
+    assert first == second
