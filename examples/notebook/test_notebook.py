@@ -4,12 +4,15 @@ import ast
 import json
 from pathlib import Path
 
+import pytest
+
 from everyway import Report, Simulation, Verdict
 from everyway.counterexamples.trace import Trace
 
 NOTEBOOK = Path(__file__).with_name("blocking.ipynb")
 
 
+@pytest.mark.slow
 def test_the_notebook_runs_from_top_to_bottom() -> None:
     cells = json.loads(NOTEBOOK.read_text(encoding="utf-8"))["cells"]
     names: dict[str, object] = {}

@@ -10,6 +10,7 @@ from everyway import at_most
 from everyway.testing import assert_explained, assert_holds, assert_violated
 
 
+@pytest.mark.slow
 def test_all_promises_hold_without_faults():
     assert_holds(Payment())
 

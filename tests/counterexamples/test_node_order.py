@@ -5,6 +5,7 @@ import importlib
 import attrs
 import pytest
 from testkit.causes import counterexample
+from testkit.marks import slow_except
 from testkit.outside_cases import CASES
 
 from everyway import Protocol, System
@@ -39,7 +40,7 @@ def is_same(action, wanted):
 
 
 @pytest.mark.parametrize("order", ORDERS)
-@pytest.mark.parametrize("name", PROTOCOLS)
+@pytest.mark.parametrize("name", slow_except(PROTOCOLS, "lost_update"))
 def test_one_run_has_the_same_explanation_in_any_order(name, order):
     protocol, faults = PROTOCOLS[name]
     trace = counterexample(protocol, **faults)
@@ -64,7 +65,7 @@ def named_code(trace):
 
 
 @pytest.mark.parametrize("order", ORDERS)
-@pytest.mark.parametrize("name", PROTOCOLS)
+@pytest.mark.parametrize("name", slow_except(PROTOCOLS, "lost_update"))
 def test_a_search_in_any_order_names_the_same_code(name, order):
     protocol, faults = PROTOCOLS[name]
     expected = named_code(counterexample(protocol, **faults))

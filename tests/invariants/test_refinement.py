@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 from attrs import evolve, frozen
 from hypothesis import strategies as st
+from testkit.marks import slow_except
 from testkit.random_cases import tried
 
 from everyway import Faults, ModelError, Outcome, check
@@ -34,7 +35,7 @@ def names(count):
     return [f"P{number}" for number in range(1, count + 1)]
 
 
-@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize("engine", slow_except(ENGINES, "auto"))
 def test_two_phase_commit_implements_transaction_commit(engine):
     claim = implements(TransactionCommit(["R1", "R2", "R3"]), gray_lamport.as_transaction_commit)
     report = check(gray_lamport.TwoPhase(managers=3), claim, engine=engine)

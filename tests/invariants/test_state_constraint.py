@@ -4,6 +4,7 @@ from functools import partialmethod
 
 import pytest
 from attrs import frozen
+from testkit.marks import slow_cases
 
 from everyway import (
     Node,
@@ -170,7 +171,9 @@ def with_has_room(method, place):
     return kind
 
 
-@pytest.mark.parametrize("place", ["body", "mixin", "later", "later in a base", "over a constraint"])
+@pytest.mark.parametrize(
+    "place", ["body", "later in a base", "over a constraint", *slow_cases("mixin", "later")]
+)
 @pytest.mark.parametrize("form", ROOM_METHODS)
 def test_has_room_counts_however_it_is_defined(form, place):
     with pytest.warns(DeprecationWarning, match="has_room is deprecated: call it state_constraint"):

@@ -184,6 +184,7 @@ for predicate in (lambda state: state < 5, few):
 REFUSAL = "<string>, line 5, has an assert, which Python skips under -O or PYTHONOPTIMIZE.\nRun without that option."
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("option", "answer"), [("-c", "holds"), ("-Oc", REFUSAL)], ids=["plain", "optimized"]
 )

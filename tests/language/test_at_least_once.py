@@ -2,6 +2,7 @@
 
 import pytest
 from attrs import frozen
+from testkit.marks import slow_except
 
 from everyway import (
     Message,
@@ -126,11 +127,11 @@ async def atomic_claim(event, ledger):
         await ledger.credit()
 
 
-@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize("engine", slow_except(ENGINES, "auto"))
 @pytest.mark.parametrize(
     ("receiver", "outcome"),
     [
-        (without_deduplication, Outcome.VIOLATED),
+        pytest.param(without_deduplication, Outcome.VIOLATED, marks=pytest.mark.slow),
         (check_then_act, Outcome.VIOLATED),
         (atomic_claim, Outcome.HOLDS),
     ],

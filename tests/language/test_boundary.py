@@ -2,6 +2,7 @@
 
 import pytest
 from attrs import evolve, frozen
+from testkit.marks import slow_cases
 
 from everyway import (
     Message,
@@ -152,7 +153,7 @@ GOALS = {
 
 
 @pytest.mark.parametrize(
-    "options", [{}, {"engine": "reference"}, {"engine": "diagrams"}, {"reduce": True}], ids=str
+    "options", [{}, {"engine": "reference"}, *slow_cases({"engine": "diagrams"}, {"reduce": True})], ids=str
 )
 def test_a_verdict_says_whether_it_rests_on_the_boundary(options):
     report = check(Nodes(), list(GOALS), deadlock=False, **options)

@@ -136,7 +136,8 @@ def test_an_answer_travels_on_the_link_from_the_callee():
     ]
 
 
-@pytest.mark.parametrize("engine", ["auto", pytest.param("reference", marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize("engine", ["auto", "reference"])
 def test_two_lasting_cuts_leave_a_leader_that_commits_nothing_and_is_never_replaced(engine):
     assert check(Cluster(), cuts=1, heals=0, engine=engine).outcome is Outcome.HOLDS
     verdict = check(Cluster(), cuts=2, heals=0, engine=engine)["something commits"]

@@ -2,11 +2,17 @@
 
 import pytest
 from attrs import frozen
+from testkit.marks import slow_cases
 
 from everyway import Message, Node, Outcome, Protocol, always, check, durable, on, timeout
 from everyway.reports.wording import describe_scope
 
-ROUTES = [{}, {"symmetry": False}, {"engine": "reference"}, {"engine": "diagrams"}, {"reduce": True}]
+ROUTES = [
+    {},
+    {"symmetry": False},
+    {"engine": "reference"},
+    *slow_cases({"engine": "diagrams"}, {"reduce": True}),
+]
 
 
 class Leading(Message): ...

@@ -4,6 +4,7 @@ import math
 
 import pytest
 from attrs import frozen
+from testkit.marks import slow_cases
 
 from everyway import (
     LATER,
@@ -33,7 +34,7 @@ from everyway.proofs.timing.parameters import parameters_of
 from everyway.proofs.timing.region import region
 from everyway.testing import AssumptionWarning, assert_holds
 
-ENGINES = [{"engine": "reference"}, {}, {"engine": "diagrams"}, {"reduce": True}]
+ENGINES = [{"engine": "reference"}, {}, *slow_cases({"engine": "diagrams"}, {"reduce": True})]
 WITHHELD = ["copy-withheld"]
 
 
@@ -229,6 +230,7 @@ def test_a_step_shows_that_it_withheld_a_copy():
     assert [finding.code for finding in report.assumptions] == WITHHELD
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::everyway.testing.NoticeWarning")
 def test_assertions_and_the_automatic_search_state_the_rule():
     protocol = service(Proxy(), a=Poller())
@@ -238,6 +240,7 @@ def test_assertions_and_the_automatic_search_state_the_rule():
     assert [finding.code for finding in found.findings if finding.is_assumption] == WITHHELD
 
 
+@pytest.mark.slow
 def test_walks_probabilities_and_regions_of_timings_state_the_rule():
     def polling():
         return System(service(Proxy(), a=Poller()), timeouts="early")

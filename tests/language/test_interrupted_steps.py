@@ -2,6 +2,7 @@
 
 import pytest
 from attrs import frozen
+from testkit.marks import slow_cases
 
 from everyway import (
     Kind,
@@ -79,7 +80,7 @@ def observed_by(observer):
 @pytest.mark.parametrize("observer", [Writers(), EverSeen(writers)], ids=["own", "ever seen"])
 @pytest.mark.parametrize(
     "options",
-    [{}, {"symmetry": False}, {"engine": "reference"}, {"engine": "diagrams"}, {"reduce": True}],
+    [{}, {"engine": "reference"}, *slow_cases({"symmetry": False}, {"engine": "diagrams"}, {"reduce": True})],
     ids=str,
 )
 def test_every_engine_shows_the_written_value(observer, options):
@@ -141,7 +142,7 @@ def crashes_are_seen(world):
 
 @pytest.mark.parametrize("sends_first", [False, True])
 @pytest.mark.parametrize(
-    "options", [{}, {"engine": "reference"}, {"engine": "diagrams"}, {"reduce": True}], ids=str
+    "options", [{}, {"engine": "reference"}, *slow_cases({"engine": "diagrams"}, {"reduce": True})], ids=str
 )
 def test_a_crash_that_resets_nothing_is_an_event_too(sends_first, options):
     assert check(DurableWrite(sends_first), crashes_are_seen, crashes=1, **options).outcome is Outcome.HOLDS

@@ -2,6 +2,7 @@
 
 import pytest
 from attrs import frozen
+from testkit.marks import slow_cases
 
 from everyway import (
     Faults,
@@ -343,7 +344,7 @@ def test_a_timeout_is_due_in_a_livelock_longer_than_the_depth_limit(engine):
     assert (report["waits"].outcome, report["waits"].length) == (Outcome.VIOLATED, 1)
 
 
-@pytest.mark.parametrize("path_steps", [1, 3])
+@pytest.mark.parametrize("path_steps", [1, *slow_cases(3)])
 def test_the_length_of_the_first_path_does_not_change_the_states(monkeypatch, path_steps):
     def count_states():
         return check(Jobs(), faults=Faults(crashes=1), engine="reference").statistics.states

@@ -97,6 +97,7 @@ def test_the_automatic_search_wipes_to_the_start_of_the_run():
     assert [visit.state.start for visit in found.verdict.path] == [1, 1, 1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "promise", "length"), [(Paxos, "agreement", 15), (Raft, "election safety", 7)]
 )

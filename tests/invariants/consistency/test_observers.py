@@ -3,6 +3,7 @@
 import pytest
 from attrs import frozen
 from hypothesis import strategies as st
+from testkit.marks import slow_cases
 from testkit.random_cases import tried
 
 from everyway import (
@@ -220,13 +221,13 @@ class Store(Protocol):
         return [is_linearizable("history"), is_sequentially_consistent(Register(0), "whole")]
 
 
-@pytest.mark.parametrize("engine", ["reference", "auto"])
+@pytest.mark.parametrize("engine", ["auto", *slow_cases("reference")])
 def test_one_server_is_linearizable(engine):
     report = check(Store(has_replica=False, writes=2), engine=engine)
     assert report.outcome is Outcome.HOLDS
 
 
-@pytest.mark.parametrize("engine", ["reference", "auto"])
+@pytest.mark.parametrize("engine", ["auto", *slow_cases("reference")])
 def test_a_replica_that_lags_is_sequentially_consistent_but_not_linearizable(engine):
     report = check(Store(), engine=engine)
     verdict = report["linearizable"]
