@@ -474,22 +474,25 @@ void everyway_by_owner(const uint8_t *rows, int64_t count, int64_t words, const 
 
 /* For each state, write how often the rarest pair of its facts has been seen; then count its pairs.
 
-   `facts` has `columns` hashes for each state, 0 for none. `counts` is a table of `mask + 1` saturating counters
-   without keys, so a collision only makes a state look less rare. */
-void everyway_count_pairs(const uint64_t *facts, int64_t states, int64_t columns, uint8_t *counts, int64_t mask,
+   `facts` has `lines` lines, each with a hash for each state; 0 stands for no fact. `counts` is a table of `mask + 1`
+   saturating counters without keys, so a collision only makes a state look less rare. */
+void everyway_count_pairs(const uint64_t *facts, int64_t lines, int64_t states, uint8_t *counts, int64_t mask,
                           int64_t *rarest) {
-  for (int64_t state = 0; state < states; state++, facts += columns) {
-    uint64_t own[MAX_FACTS] = {1}; /* A fact that is always true, so that single facts count as pairs too. */
+  uint64_t own[MAX_FACTS] = {1}; /* A fact that is always true, so that single facts count as pairs too. */
+  for (int64_t state = 0; state < states; state++) {
     int size = 1, least = UINT8_MAX;
-    for (int64_t at = 0; at < columns && size < MAX_FACTS; at++)
-      if (facts[at]) own[size++] = facts[at];
+    for (int64_t line = 0; line < lines && size < MAX_FACTS; line++) {
+      own[size] = facts[line * states + state];
+      size += own[size] != 0; /* A branch would be mispredicted often. */
+    }
     for (int i = 1; i < size; i++)
       for (int j = 0; j < i; j++) {
         uint64_t key = own[i] + own[j];
         key ^= key >> 31, key *= 0x9E3779B97F4A7C15u, key ^= key >> 29;
         uint8_t *count = counts + (key & mask);
+        if (*count == UINT8_MAX) continue; /* The usual case, in which a store would double the time. */
         if (*count < least) least = *count;
-        *count += *count < UINT8_MAX;
+        ++*count;
       }
     rarest[state] = least;
   }

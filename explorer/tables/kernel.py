@@ -169,10 +169,10 @@ def count_pairs(facts: Array, counts: Array) -> Numbers:
     """Return for each state how often the rarest pair of its facts has been seen, and count its pairs.
 
     Args:
-        facts: a line of ``int64`` hashes for each state; 0 stands for no fact.
+        facts: a column of ``int64`` hashes for each state; 0 stands for no fact.
         counts: ``uint8`` counters, indexed by hash. Their number is a power of 2.
     """
-    rarest = np.empty(len(facts), np.int64)
+    rarest = np.empty(facts.shape[1], np.int64)
     call(
         library.everyway_count_pairs,
         np.ascontiguousarray(facts),

@@ -59,7 +59,7 @@ class _PartFacts:
 
     def __init__(self, values: list[Any], describe: Callable[[Any], list[int]]) -> None:
         self._values, self._describe = values, describe
-        self._facts = np.zeros((0, 1), np.int64)
+        self._facts = np.zeros((1, 0), np.int64)
         self._is_known = np.zeros(0, np.bool_)
 
     @property
@@ -68,18 +68,19 @@ class _PartFacts:
         return int(np.count_nonzero(self._is_known))
 
     def of(self, numbers: Numbers) -> Array:
-        """Return a line of facts for each value, padded with 0."""
-        if len(self._facts) < (count := len(self._values)):
+        """Return a column of facts for each value, padded with 0."""
+        if len(self._is_known) < (count := len(self._values)):
             self._facts, self._is_known = (
-                np.pad(self._facts, ((0, count), (0, 0))),
+                np.pad(self._facts, ((0, 0), (0, count))),
                 np.pad(self._is_known, (0, count)),
             )
         for number in set(numbers[~self._is_known.take(numbers)].tolist()):
             facts = sorted(self._describe(self._values[number]))[:MAX_FACTS_PER_PART]
-            if len(facts) > self._facts.shape[1]:
-                self._facts = np.pad(self._facts, ((0, 0), (0, len(facts) - self._facts.shape[1])))
-            self._facts[number, : len(facts)], self._is_known[number] = facts, True
-        return self._facts.take(numbers, 0)
+            if len(facts) > len(self._facts):
+                self._facts = np.pad(self._facts, ((0, len(facts) - len(self._facts)), (0, 0)))
+            self._facts[: len(facts), number] = facts
+            self._is_known[number] = True
+        return self._facts.take(numbers, 1)
 
 
 class Facts:
@@ -108,17 +109,17 @@ class Facts:
         return sum(part.count for part in self._parts.values())
 
     def of(self, rows: Rows) -> tuple[Array, Array]:
-        """Return the field facts and the node facts of some states: a line for each state, padded with 0."""
-        model, columns = self._tables.model, {}
+        """Return the field facts and the node facts of some states: a column for each state, padded with 0."""
+        model, by_part = self._tables.model, {}
         for part, describe in self._described_parts():
             if part not in self._parts:
                 self._parts[part] = _PartFacts(model.parts[part].values, describe)
-            columns[part] = self._parts[part].of(model.layout.column(rows, part))
-        field_facts = np.hstack(list(columns.values()))
-        wholes = [_mix(columns.pop(part).sum(1)) for part in self._tables.nodes or self._tables.cells]
+            by_part[part] = self._parts[part].of(model.layout.column(rows, part))
+        field_facts = np.vstack(list(by_part.values()))
+        wholes = [_mix(by_part.pop(part).sum(0)) for part in self._tables.nodes or self._tables.cells]
         if len(wholes) <= MAX_PAIRED_PARTS:
             wholes += [_mix(one + other) for one, other in combinations(wholes, 2)]
-        return field_facts, np.column_stack([*wholes, *columns.values()])
+        return field_facts, np.vstack([*wholes, *by_part.values()])
 
     def _described_parts(self) -> Iterator[tuple[int, Callable[[Any], list[int]]]]:
         tables = self._tables

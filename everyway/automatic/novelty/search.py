@@ -95,10 +95,15 @@ class _BucketQueue:
         self._keys: list[int] = []
 
     def add(self, keys: Numbers, numbers: Numbers) -> None:
-        for key in np.flatnonzero(np.bincount(keys)).tolist():
+        ordered = numbers.take(np.argsort(keys.astype(np.uint16), kind="stable"))  # a radix sort
+        sizes = np.bincount(keys)
+        begin = 0
+        for key in np.flatnonzero(sizes).tolist():
             if not self._buckets[key]:
                 heapq.heappush(self._keys, key)
-            self._buckets[key].append(numbers[keys == key])
+            end = begin + sizes.item(key)
+            self._buckets[key].append(ordered[begin:end].copy())  # a view would keep all of them in memory
+            begin = end
 
     def take(self, count: int) -> Numbers:
         taken = [np.zeros(0, np.int64)]
@@ -275,7 +280,7 @@ class NoveltySearch(BoundedSearch):
         for weight, facts, counts in zip(
             RANK_WEIGHTS, self._facts.of(steps.rows), self._pair_counts, strict=True
         ):
-            self._search_work += WORK_PER_PAIR * int((np.count_nonzero(facts, 1) ** 2).sum() // 2)
+            self._search_work += WORK_PER_PAIR * int((np.count_nonzero(facts, 0) ** 2).sum() // 2)
             keys += TIE_BREAKERS * weight * np.frexp(1 + kernel.count_pairs(facts, counts))[1]
         self._search_work += WORK_PER_VALUE * (self._facts.value_count - values_before)
         self._queue.add(keys, np.arange(self._seen.count - len(steps), self._seen.count))
