@@ -119,25 +119,40 @@ def imports_in(code: CodeType, package: str | None) -> Iterator[str]:
                 yield from accumulate(name.split("."), "{}.{}".format)
 
 
+def walk_statements(tree: ast.AST) -> Iterator[ast.AST]:
+    """Yield the same nodes as ``ast.walk``, except those inside expressions, which are most of a file."""
+    nodes = [tree]
+    for node in nodes:
+        yield node
+        if not isinstance(node, ast.expr):
+            nodes.extend(ast.iter_child_nodes(node))
+
+
 def imports_in_source(
     source: bytes, package: str | None, *, only_in_functions: bool = False
 ) -> Iterator[str]:
     """Yield the names of the modules that a file may import, also inside functions; none if it cannot be parsed."""
-    try:
-        tree = ast.parse(source)
-    except (SyntaxError, ValueError):
-        return
+    tree = _parse(source)
     if only_in_functions:
-        tree.body = [
-            node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)
+        functions: list[ast.stmt] = [
+            node for node in walk_statements(tree) if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)
         ]
-    for node in ast.walk(tree):
+        tree = ast.Module(functions, [])
+    for node in walk_statements(tree):
         if isinstance(node, ast.Import):
             yield from (alias.name for alias in node.names)
         elif isinstance(node, ast.ImportFrom):
             yield from resolve_import(
                 package, node.level, node.module or "", [alias.name for alias in node.names]
             )
+
+
+@lru_cache(maxsize=1)  # loading a file asks for its imports twice
+def _parse(source: bytes) -> ast.Module:
+    try:
+        return ast.parse(source)
+    except (SyntaxError, ValueError):
+        return ast.Module([], [])
 
 
 @cache

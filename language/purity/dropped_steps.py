@@ -19,6 +19,7 @@ from pathlib import Path
 from types import FunctionType, GeneratorType
 from typing import Any, NoReturn
 
+from everyway.inspection.references import walk_statements
 from everyway.inspection.source import source_of
 from everyway.language.node import Node, Process
 from everyway.language.step import LATER, Step
@@ -32,7 +33,7 @@ _REMOVING = frozenset({"pop", "popleft", "popitem", "setdefault", "next", "heapp
 
 def discarded_expressions(tree: ast.AST) -> Iterator[ast.expr]:
     """Yield the expressions in functions whose value is never used; assigning to ``_`` counts as a use."""
-    for function in ast.walk(tree):
+    for function in walk_statements(tree):
         if isinstance(function, ast.FunctionDef):
             for value in discarded_in(function):
                 if _may_be_a_step(value):
