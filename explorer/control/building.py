@@ -20,8 +20,9 @@ FREE_BYTES = 64 << 20
 """Building may always use this much. Under a tiny limit, an ordinary model then gets a report, and not an error."""
 MAX_OVERTIME_SECONDS = 10.0
 """Code that mostly sleeps never uses up its CPU time, and is aborted this long after the limit."""
-UNMEASURED_CPU_SECONDS = 0.02
-"""Memory is measured only after this time, because the first measurement takes longer than building most systems."""
+UNMEASURED_CPU_SECONDS = 0.1
+"""Without an explicit limit, memory is measured only after this time. The first measurement takes about as long as
+loading and building most models."""
 
 
 class BuildLimitError(UsageError):
@@ -48,6 +49,7 @@ class _Meter:
     def __init__(self, limits: Limits) -> None:
         self._max_seconds = math.inf if limits.max_seconds is None else limits.max_seconds
         self._memory = MemoryBudget(limits.max_memory)
+        self._unmeasured_seconds = UNMEASURED_CPU_SECONDS if limits.max_memory is None else 0.0
         self._started, self._cpu_started = time.monotonic(), time.process_time()
         self._max_bytes: int | None = None
         self.exceeded = ""
@@ -59,7 +61,7 @@ class _Meter:
         overtime = time.monotonic() - self._started - self._max_seconds
         if overtime > (0 if cpu_seconds > FREE_CPU_SECONDS else MAX_OVERTIME_SECONDS):
             self.exceeded = "the time limit"
-        elif cpu_seconds > UNMEASURED_CPU_SECONDS:
+        elif cpu_seconds > self._unmeasured_seconds:
             if self._max_bytes is None:
                 self._max_bytes = max(self._memory.limit, in_use() + FREE_BYTES)
             if in_use() > self._max_bytes:
