@@ -127,7 +127,7 @@ def _holds(part: Callable[[World], Any], world: World) -> bool:
 _Argument = tuple[Any, Origin | None]
 
 
-@frozen
+@frozen(eq=False, repr=False)
 class _Analysis:
     """Takes apart the expressions of one function."""
 

@@ -6,9 +6,11 @@ from collections.abc import Iterator
 
 from attrs import evolve, frozen
 
+from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.support.naming import counted, enumerated
 
 from .labels import describe_observed
+from .narration import describe_variant
 from .story import UNCHANGED, describe_write
 from .trace import Cause, Trace
 
@@ -186,3 +188,8 @@ def _until(trace: Trace, cause: Cause) -> str:
         if any((one.where, one.field) == (cause.node, cause.field) for one in step.changes):
             return f" (until step {step.number})"
     return ""
+
+
+def explain_variant(system: TransitionSystem) -> Explanation:
+    """Return the part of an explanation that needs no further checks: how the variant differs from its protocol."""
+    return Explanation(*describe_variant(model_of(system)))

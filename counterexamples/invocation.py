@@ -8,9 +8,7 @@ import traceback
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from types import CodeType, FrameType
-from typing import Any
-
-from attrs import frozen
+from typing import Any, NamedTuple
 
 from everyway.inspection.source import definition_of
 from everyway.language.node import Node
@@ -18,8 +16,7 @@ from everyway.language.node import Node
 from .scope import Origin, Scope, UnknownValue, stored_names
 
 
-@frozen
-class Query:
+class Query(NamedTuple):
     """A query that a predicate ran on a database node."""
 
     node: str
@@ -28,8 +25,7 @@ class Query:
     rows: Sequence[tuple[Any, ...]]
 
 
-@frozen
-class Invocation:
+class Invocation(NamedTuple):
     """One finished call of a function."""
 
     code: CodeType
@@ -40,8 +36,7 @@ class Invocation:
     queries: Sequence[Query]
 
 
-@frozen
-class Decision:
+class Decision(NamedTuple):
     """The expression that decided the result of a call."""
 
     expression: ast.expr

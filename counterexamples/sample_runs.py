@@ -9,12 +9,9 @@ from fractions import Fraction
 from itertools import islice
 from typing import Any, NamedTuple
 
-from attrs import frozen
-
 from everyway.language.action import is_fault
 from everyway.language.semantics.livelocks import LookaheadLimitError
 from everyway.language.system import System
-from everyway.language.time.timed_system import TimedSystem, TimedWorld
 from everyway.language.time.timing import Timing
 from everyway.language.transition_system import SearchedSystem, TransitionSystem, initial_nodes
 from everyway.language.world import is_progress
@@ -30,8 +27,7 @@ FAULT_PROBABILITY = 0.2
 """In every other run, a step is a fault with this probability."""
 
 
-@frozen
-class SampleRun:
+class SampleRun(NamedTuple):
     """A run up to where it stops or circles."""
 
     schedule: tuple[tuple[Any, Any], ...]
@@ -77,14 +73,14 @@ def short_runs(system: TransitionSystem) -> list[SampleRun]:
     return runs
 
 
-def _untimed(state: Any) -> Any:
-    return state.world if isinstance(state, TimedWorld) else state
-
-
 class _Walker:
     def __init__(self, system: TransitionSystem, timing: Timing | None) -> None:
         self._searched = SearchedSystem(system)
-        self._timed = TimedSystem(system, timing) if timing and isinstance(system, System) else None
+        self._timed = None
+        if timing and isinstance(system, System):
+            from everyway.language.time.timed_system import TimedSystem
+
+            self._timed = TimedSystem(system, timing)
         self._starts = list((self._timed or self._searched).initial())
         self._random = random.Random(0)
         self._known_moves: dict[Any, list[_Move]] = {}
@@ -93,14 +89,18 @@ class _Walker:
     def walk(self, max_steps: int, fault_probability: float, *, prefers_messages: bool) -> SampleRun:
         """Take steps to new states for as long as there are any."""
         state = self._random.choice(self._starts)
-        schedule, times = [(None, _untimed(state))], [Fraction(0)]
+        schedule, times = [(None, self._untimed(state))], [Fraction(0)]
         positions = {state: 0}
         loop = None
-        while loop is None and len(schedule) <= max_steps and not self._searched.is_pruned(_untimed(state)):
+        while (
+            loop is None and len(schedule) <= max_steps and not self._searched.is_pruned(self._untimed(state))
+        ):
             moves = self._moves(state)
             faults = [move for move in moves if is_fault(move.action)]
             options = [
-                move for move in moves if is_progress(_untimed(state), move.action, _untimed(move.state))
+                move
+                for move in moves
+                if is_progress(self._untimed(state), move.action, self._untimed(move.state))
             ]
             if faults and self._random.random() < fault_probability:
                 options = faults
@@ -113,9 +113,12 @@ class _Walker:
             action, state, wait = self._random.choice(options)
             loop = positions.get(state)
             positions[state] = len(schedule)
-            schedule.append((action, _untimed(state)))
+            schedule.append((action, self._untimed(state)))
             times.append(times[-1] + wait)
         return SampleRun(tuple(schedule), loop, tuple(times) if self._timed else None)
+
+    def _untimed(self, state: Any) -> Any:
+        return state if self._timed is None else state.world
 
     def _moves(self, state: Any) -> list[_Move]:
         if state not in self._known_moves:

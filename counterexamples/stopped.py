@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-
-from attrs import evolve, frozen
+from typing import NamedTuple
 
 from everyway.language.action import Action
 from everyway.support.naming import enumerated
@@ -12,8 +11,7 @@ from everyway.support.naming import enumerated
 from .trace import Fate, Kind, Trace, TraceMessage
 
 
-@frozen
-class Stopped:
+class Stopped(NamedTuple):
     """Equal messages from one step that are still in flight at the end of the run, or were never sent."""
 
     step: int
@@ -64,7 +62,7 @@ def dangling_messages(trace: Trace) -> tuple[Stopped, ...]:
     if not endings and all(message.fate is Fate.IN_FLIGHT for message in trace.messages):
         # Without any arrow, it would seem that the nodes do not communicate.
         endings = [(message, message.sent_by, _IN_FLIGHT) for message in trace.messages]
-    others = (evolve(group, is_incidental=True) for group in _group(_invisible_messages(trace, endings)))
+    others = (group._replace(is_incidental=True) for group in _group(_invisible_messages(trace, endings)))
     return (*_unsent_messages(trace), *_group(endings), *others)
 
 

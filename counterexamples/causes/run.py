@@ -19,7 +19,7 @@ from .dataflow import Dataflow
 from .experiments import Experiments
 
 
-@frozen(eq=False, slots=False)
+@frozen(eq=False, slots=False, repr=False)
 class Run:
     """What the searches for causes share. Steps count from 1."""
 

@@ -99,7 +99,7 @@ class _Group:
     evaluations: Sequence[Evaluation]
 
 
-@define
+@define(eq=False, repr=False)
 class Log:
     """What one call has evaluated so far."""
 
@@ -278,7 +278,7 @@ def ordered(items: Any) -> Any:
     return sorted(items, key=order_key) if isinstance(items, (set, frozenset)) else items
 
 
-@define
+@define(eq=False, repr=False)
 class Match:
     """One execution of a ``match`` statement."""
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from everyway.counterexamples.continuation import continued
 from everyway.counterexamples.modelled_network import split_notes
 from everyway.counterexamples.narration import format_steps
@@ -9,7 +11,9 @@ from everyway.counterexamples.story import capitalized
 from everyway.counterexamples.trace import Trace
 from everyway.support.naming import enumerated
 
-from .frame import Frame
+if TYPE_CHECKING:
+    from .frame import Frame
+
 
 CONTINUATION_HEADING = "What happens next, for example:"
 
@@ -36,6 +40,8 @@ def step_notes(trace: Trace) -> dict[int, str]:
 
 def frame_of(trace: Trace) -> Frame:
     """Return the texts around a picture of a run. The name of the promise appears once."""
+    from .frame import Frame  # the terminal uses this module too, and needs no SVG
+
     name = capitalized(trace.property)
     # The summary begins with the number of steps, which does not count a continuation.
     scope = f"{trace.subject} · {'stuck after ' if trace.continuation else ''}{trace.summary}"

@@ -12,8 +12,6 @@ from everyway.support.printable import printable, with_ordered_arrows
 from .metrics import pinned_width, text_width
 from .theme import AUTO_CLASS, Theme, ThemeName, style_sheet
 
-PAD = 24.0
-"""The margin around a picture, in pixels."""
 MAX_PIXELS = 4000
 """The width and height within which a picture is readable."""
 

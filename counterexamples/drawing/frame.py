@@ -6,12 +6,10 @@ from collections.abc import Iterable
 
 from attrs import frozen
 
-from .canvas import PAD, Canvas
-from .metrics import clipped
+from .canvas import Canvas
+from .metrics import MIN_WIDTH, PAD, clipped
 from .theme import ThemeName
 
-MIN_WIDTH = 560.0
-"""The minimum width of a picture in pixels, which leaves room for its headline."""
 _MAX_TEXT_WIDTH = 1100
 _HEADLINE_SIZE, _TEXT_SIZE, _SCOPE_SIZE = 19, 12.5, 10.5
 _LEADING, _GAP, _SYMBOL_WIDTH = 4.5, 10, 28

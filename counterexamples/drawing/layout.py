@@ -13,7 +13,7 @@ from __future__ import annotations
 import itertools
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
-from typing import Literal
+from typing import Literal, NamedTuple
 
 from attrs import evolve, field, frozen
 
@@ -29,9 +29,8 @@ from everyway.support.duration import fitting_unit, format_time
 from everyway.support.naming import enumerated
 
 from .annotations import step_notes
-from .canvas import PAD as PAD
-from .frame import MIN_WIDTH
-from .metrics import clipped, common_prefix, shorten, text_width, without_fields, wrapped
+from .metrics import MIN_WIDTH, clipped, common_prefix, shorten, text_width, without_fields, wrapped
+from .metrics import PAD as PAD
 
 ROW_HEIGHT = 44.0
 """The height of a row, unless its text needs more."""
@@ -66,8 +65,7 @@ _MAX_UNDELIVERED = 6
 """The maximum number of undelivered messages that are listed; the rest are counted."""
 
 
-@frozen
-class Mark:
+class Mark(NamedTuple):
     """The symbol of a step on its node's lifeline: a chip with the new state, or a dot."""
 
     row: int
@@ -88,8 +86,7 @@ class Mark:
         return width / 2 + ring
 
 
-@frozen
-class Route:
+class Route(NamedTuple):
     """The path of a message: down a track beside its sender's lifeline, then across to its receiver."""
 
     message: TraceMessage
@@ -112,8 +109,7 @@ class Route:
         return self.message.fate in (Fate.LOST, Fate.TOO_LATE)
 
 
-@frozen
-class Segment:
+class Segment(NamedTuple):
     """A piece of a lifeline between two changes of state."""
 
     node: str
@@ -124,8 +120,7 @@ class Segment:
     is_up: bool
 
 
-@frozen
-class PartitionSide:
+class PartitionSide(NamedTuple):
     """Neighbouring nodes that are on the same side of a partition."""
 
     nodes: tuple[str, ...]
@@ -137,7 +132,7 @@ class PartitionSide:
     """All nodes on this side, including those in other columns."""
 
 
-@frozen
+@frozen(eq=False, repr=False)
 class Layout:
     """The positions and texts of all elements of a diagram."""
 
@@ -314,7 +309,7 @@ def lay_out_picture(trace: Trace) -> Layout:
     layout = lay_out(whole, dangling=dangling_messages(whole))
     # Without nodes, leave room at the edge for a renderer that ignores textLength and substitutes a wider font.
     note_width = STORY_WIDTH - 56 if trace.lifelines else STORY_WIDTH + CHANGES_WIDTH / 2
-    marks = (evolve(mark, is_blamed=mark.row in notes) for mark in layout.marks)
+    marks = (mark._replace(is_blamed=mark.row in notes) for mark in layout.marks)
     return evolve(
         layout,
         marks=tuple(marks),
@@ -341,7 +336,7 @@ def _conditions(trace: Trace, step: TraceStep) -> tuple[str, ...]:
 
 def dangling_label(group: Stopped) -> str:
     """Return the text above messages that never arrive. A long one loses fields of the message, not its fate."""
-    return evolve(group, label=shorten(group.label, LABEL_SIZE, MAX_LABEL_WIDTH)).text
+    return group._replace(label=shorten(group.label, LABEL_SIZE, MAX_LABEL_WIDTH)).text
 
 
 def write_lines(text: str) -> list[str]:
@@ -394,7 +389,7 @@ def _with_labels(found: Sequence[Route]) -> Iterator[Route]:
             words += f" {route.message.fate.value}"
         elif route.message.copy_of is not None:
             words += " (again)"
-        yield evolve(route, label=words, shared_prefix=shared_prefix)
+        yield route._replace(label=words, shared_prefix=shared_prefix)
 
 
 def _shared_prefixes(labels: set[str]) -> dict[str, str]:

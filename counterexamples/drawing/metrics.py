@@ -8,6 +8,11 @@ from collections.abc import Callable
 
 from everyway.support.printable import printable, printable_lines
 
+PAD = 24.0
+"""The margin around a picture, in pixels."""
+MIN_WIDTH = 560.0
+"""The minimum width of a picture in pixels, which leaves room for its headline."""
+
 # Advance widths of the characters 32 to 126 in thousandths of the font size (Adobe's published metrics).
 _WIDTHS = (
     278, 278, 355, 556, 556, 889, 667, 191, 333, 333, 389, 584, 278, 333, 278, 278, 556, 556, 556, 556, 556, 556,

@@ -15,9 +15,9 @@ from everyway.counterexamples.roles.machines import RoleMachine, Transition
 from everyway.language.protocol import Tone
 
 from . import digraph
-from .canvas import PAD, Anchor, Canvas, escaped
+from .canvas import Anchor, Canvas, escaped
 from .frame import Frame
-from .metrics import shorten, text_width, wrapped
+from .metrics import PAD, shorten, text_width, wrapped
 from .role_graph import (
     LINE_HEIGHT,
     NAME_HEIGHT,

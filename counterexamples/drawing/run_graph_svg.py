@@ -16,9 +16,9 @@ from everyway.counterexamples.trace import Trace, TraceStep
 from everyway.support.naming import enumerated
 
 from .annotations import CONTINUATION_HEADING, frame_of, step_notes
-from .canvas import MAX_PIXELS, PAD, Canvas, size_of
+from .canvas import MAX_PIXELS, Canvas, size_of
 from .layout import format_times
-from .metrics import clipped, text_width, wrapped
+from .metrics import PAD, clipped, text_width, wrapped
 from .run_graph import (
     SAFE_TEXT,
     Column,

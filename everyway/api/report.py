@@ -138,12 +138,13 @@ class Report(OldReportAttributes):
         return []
 
     def _replay(self, verdict: Verdict) -> Trace:
-        from everyway.counterexamples.closest_run import closest_run
         from everyway.counterexamples.replay import replayed
 
         if not verdict.has_run:
             raise UsageError(f"there is no schedule to show for '{verdict.property.name}'.")
         if verdict.path is None:
+            from everyway.counterexamples.closest_run import closest_run
+
             return closest_run(self.system, verdict.property, self.check.timing)
         return replayed(
             self.system,
@@ -285,12 +286,14 @@ class Report(OldReportAttributes):
             verdict: a verdict with a counterexample.
             trace: that counterexample, if it has already been replayed.
         """
-        from .explanation import explain, explain_variant, further_limits
+        from everyway.counterexamples.explanation import explain_variant
+
+        from .explanation import explain, further_limits
 
         if (
             verdict.has_run and verdict.path is None
         ):  # no run reaches the goal, so no step or fault is to blame
-            return explain_variant(self.check)
+            return explain_variant(self.check.system)
         name = verdict.property.name
         if name not in self._explained:
             runs = {one.path for one in self.verdicts if one.outcome is Outcome.VIOLATED}

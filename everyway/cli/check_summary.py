@@ -122,12 +122,14 @@ def _runs(report: Report, *, is_verbose: bool) -> Iterator[ShownRun]:
     reached = [verdict for verdict in report.verdicts if verdict.outcome is Outcome.HOLDS and verdict.length]
     shows_goals = is_verbose or len(report.verdicts) == 1
     for verdict in [*_failures(report), *reached] if shows_goals else _failures(report)[:1]:
-        from everyway.api.explanation import explain_variant  # a passing check does not load this
+        from everyway.counterexamples.explanation import explain_variant  # only needed for a run
 
         trace = report.trace(verdict)
         explanation = None
         if trace.is_violation:
-            explanation = report.explanation(verdict, trace) if is_verbose else explain_variant(report.check)
+            explanation = (
+                report.explanation(verdict, trace) if is_verbose else explain_variant(report.check.system)
+            )
         yield ShownRun(verdict, trace, explanation)
     if not _failures(report):
         goals = _undecided_goals(report) if report.is_complete else ()

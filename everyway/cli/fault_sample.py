@@ -31,7 +31,7 @@ MAX_SECONDS = 30.0
 """A safety limit for slow models. ``--max-seconds`` may leave less."""
 
 
-@frozen
+@frozen(eq=False, repr=False)
 class FaultSample:
     """What the sample adds to a report."""
 
@@ -46,11 +46,13 @@ class FaultSample:
         """Return the run of the first violation, if there is one."""
         if not self.breaks or (trace := trace_of(first := self.breaks[0])) is None:
             return []
-        from everyway.api.explanation import explain_variant
+        from everyway.counterexamples.explanation import explain_variant
         from everyway.reports.frontier_wording import needs
 
         return [
-            ShownRun(first.verdict, trace, explain_variant(first.check), needs(first), not first.is_mistake)
+            ShownRun(
+                first.verdict, trace, explain_variant(first.check.system), needs(first), not first.is_mistake
+            )
         ]
 
     def describe_first_break(self) -> str:

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import Factory, define, evolve
 
-from everyway.api.explanation import explain_variant
 from everyway.api.frontier import run_of
 from everyway.automatic.frontier.frontier import Break, Frontier, Standing
 from everyway.automatic.frontier.space.inference import REPAIRABLE
+from everyway.counterexamples.explanation import explain_variant
 from everyway.explorer import Outcome
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import System, World
@@ -323,5 +323,9 @@ def _runs(frontier: Frontier, drawn: Sequence[Break], explanation: Explanation |
         if (trace := run_of(found)) is not None:
             own = explanation if found is frontier.main_break else None
             yield ShownRun(
-                found.verdict, trace, own or explain_variant(found.check), needs(found), not found.is_mistake
+                found.verdict,
+                trace,
+                own or explain_variant(found.check.system),
+                needs(found),
+                not found.is_mistake,
             )

@@ -20,7 +20,6 @@ from everyway.language.fairness import declared_fairness
 from everyway.language.faults import FAULTS
 from everyway.support.quantity import parse_count, parse_duration, parse_size
 
-from .description import print_parameters
 from .options import SEARCH, EnvironmentOptions, FaultOptions, ModelOptions, Role, option
 from .parameters import build, faults
 from .target import find_target, may_be_target
@@ -62,6 +61,8 @@ class ModelCommand(TyperCommand):
         """Print the parameters of the model on the command line, if there is one."""
         for word in ctx.meta.get(WORDS, []):
             if may_be_target(word):
+                from .description import print_parameters
+
                 try:
                     print_parameters(console(), find_target(word), options_of(self), f"of {word}")
                 except EverywayError:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from attrs import field, frozen
 
@@ -37,8 +37,7 @@ Sections = Mapping[str, Iterable[str]]
 _SECTION_STYLES = {"assumes": "yellow", "notice": "yellow", "so far": "yellow", "more": "dim"}
 
 
-@frozen
-class ShownRun:
+class ShownRun(NamedTuple):
     """A counterexample to draw."""
 
     verdict: Verdict
@@ -49,8 +48,7 @@ class ShownRun:
     is_known_limit: bool = False
 
 
-@frozen
-class ResultLine:
+class ResultLine(NamedTuple):
     """A fact about one promise. Promises with equal facts are printed together."""
 
     mark: str
@@ -59,7 +57,7 @@ class ResultLine:
     text: str = ""
 
 
-@frozen
+@frozen(eq=False, repr=False)
 class Summary:
     """What a search reports, in the order in which it is printed."""
 

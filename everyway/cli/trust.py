@@ -25,7 +25,7 @@ from everyway.support.shell import command_line
 from everyway.support.spelling import is_python_file
 
 
-@frozen
+@frozen(eq=False, repr=False)
 class Resumption:
     """What ``everyway resume`` passes to ``everyway check``."""
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Container, Iterator
+from typing import TYPE_CHECKING
 
 from everyway.explorer.sample import Sample
 from everyway.language.action import Action, Kind, is_fault, is_repair
@@ -14,13 +15,15 @@ from everyway.language.node import role_of
 from everyway.language.semantics.livelocks import BottomComponent
 from everyway.language.semantics.retry_cycles import HeldTimeout
 from everyway.language.system import System
-from everyway.language.time.clocks import Clocks
-from everyway.language.time.timed_system import TICK, TimedSystem
+from everyway.language.transition_system import has_parts
 from everyway.language.world import World
 from everyway.support.components import components_of
 from everyway.support.naming import hyphenated
 
 from .awaited_choices import TIMEOUT_WAITED
+
+if TYPE_CHECKING:
+    from everyway.language.time.clocks import Clocks
 
 Transition = tuple[World, Action, World]
 
@@ -30,7 +33,7 @@ def reset_timers(sample: Sample, ignored: Container[tuple[NodeId | None, str]]) 
 
     A timeout is left out if its handler is ``ignored`` at some node of the same role.
     """
-    clocks = sample.system.clocks if isinstance(sample.system, TimedSystem) else None
+    clocks = _clocks_of(sample)
     system = sample.system if clocks is None else clocks.system
     if not isinstance(system, System) or not (clocks or system.has_late_timeouts):
         return
@@ -51,6 +54,15 @@ def reset_timers(sample: Sample, ignored: Container[tuple[NodeId | None, str]]) 
                 return
 
 
+def _clocks_of(sample: Sample) -> Clocks | None:
+    """Return the clocks of a sample under time bounds. An ordinary model does not load their semantics."""
+    if has_parts(sample.system):
+        return None
+    from everyway.language.time.timed_system import TimedSystem
+
+    return sample.system.clocks if isinstance(sample.system, TimedSystem) else None
+
+
 def _timeouts_except(system: System, ignored: Container[tuple[NodeId | None, str]]) -> set[tuple[str, str]]:
     """Return the role and the name of each timeout handler that is ignored at no node. Nothing resets those of code."""
     found, excluded = set(), set()
@@ -65,7 +77,9 @@ def _timeouts_except(system: System, ignored: Container[tuple[NodeId | None, str
 def _transitions(sample: Sample) -> list[Transition]:
     """Return the steps of a sample other than faults and repairs, without clock values."""
     steps = [(before, action, after) for before, own in sample.with_steps() for action, after in own]
-    if isinstance(sample.system, TimedSystem):
+    if _clocks_of(sample) is not None:
+        from everyway.language.time.timed_system import TICK
+
         steps = [(before.world, action, after.world) for before, action, after in steps if action is not TICK]
     return [
         (before, action, after)

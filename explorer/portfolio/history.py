@@ -69,7 +69,7 @@ def _without_trapped_states(verdict: Verdict) -> Verdict:
     return evolve(verdict, trapped=frozenset({verdict.path[-1].state}))
 
 
-@define(eq=False)
+@define(eq=False, repr=False)
 class StageResult:
     """The result of one stage of a route."""
 
@@ -122,7 +122,7 @@ class StageResult:
         )
 
 
-@define
+@define(eq=False, repr=False)
 class History:
     """The stages that have run for a check. There is at least one."""
 

@@ -159,7 +159,8 @@ def _observer_modules(subject: Subject) -> set[str]:
 
 
 def _observes_histories(subject: Subject) -> bool:
-    return "everyway.invariants.consistency.observers" in _observer_modules(subject)
+    shipped = {"everyway.invariants.consistency.observers", "everyway.invariants.machinery.ever_seen"}
+    return not shipped.isdisjoint(_observer_modules(subject))
 
 
 def _has_own_observers(subject: Subject) -> bool:

@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable
-from typing import Any
-
-from attrs import frozen
+from typing import Any, NamedTuple
 
 NOBODY = -1
 
 
-@frozen
-class Source:
+class Source(NamedTuple):
     """A source of steps: all steps that begin with the same lookup."""
 
     lookup: int

@@ -18,6 +18,7 @@ from typing import Any
 
 from attrs import evolve, field, frozen
 
+from everyway.invariants.machinery.ever_seen import EverSeen as EverSeen  # stored files have this path
 from everyway.invariants.machinery.needs import needs, vacuous_if
 from everyway.invariants.machinery.property import Property, always, never
 from everyway.language.observer import Event, Observer
@@ -234,20 +235,6 @@ def _write_the_same_key(call: Call | None, other: Call | None) -> bool:
 
 def _client_of(happening: Happening) -> str:
     return happening.call.client if isinstance(happening, Invoked) else happening.client
-
-
-@frozen
-class EverSeen(Observer):
-    """Records every value ever seen, such as all committed entries: a history variable."""
-
-    of: Callable[[Event], Iterable[Hashable]] = field(eq=False, repr=False)
-    """Returns the values to record from a step."""
-    values: frozenset[Hashable] = frozenset()
-
-    def observe(self, event: Event) -> EverSeen:
-        """Return the values seen after a step."""
-        seen = frozenset(self.of(event))
-        return self if not seen or seen <= self.values else evolve(self, values=self.values | seen)
 
 
 def _read(world: World, name: str, kind: type[Observer], member: str) -> Any:

@@ -4,4 +4,5 @@
 ``automaton.py`` translates a temporal formula into a Büchi automaton, ``progression.py`` evaluates it along a run, and
 ``fair_runs.py`` checks whether a lasso is fair and satisfies it. ``traps.py`` confirms that a goal is unreachable.
 ``state_constraint.py`` restricts promises to a model's bounds, and ``unused.py`` finds promises that nothing uses.
+``ever_seen.py`` has the history variable that the invariant modules share.
 """

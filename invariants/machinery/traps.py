@@ -9,9 +9,7 @@ from __future__ import annotations
 import random
 from collections import deque
 from collections.abc import Callable, Iterator
-from typing import Any
-
-from attrs import frozen
+from typing import Any, NamedTuple
 
 from everyway.language.transition_system import SearchedSystem, TransitionSystem
 
@@ -24,8 +22,7 @@ STATES_PER_WALK_STEP, MAX_WALK_STEPS = 10, 200
 MAX_LATER_STATES = 200
 
 
-@frozen
-class Trap:
+class Trap(NamedTuple):
     """A state from which no goal was reached."""
 
     violation: Broken

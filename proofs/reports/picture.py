@@ -10,10 +10,10 @@ from pathlib import Path
 
 from attrs import frozen
 
-from everyway.counterexamples.drawing.canvas import PAD, Canvas
+from everyway.counterexamples.drawing.canvas import Canvas
 from everyway.counterexamples.drawing.converters import svg_to_png
 from everyway.counterexamples.drawing.frame import Frame
-from everyway.counterexamples.drawing.metrics import text_width, wrapped
+from everyway.counterexamples.drawing.metrics import PAD, text_width, wrapped
 from everyway.counterexamples.drawing.theme import THEMES, ThemeName
 from everyway.counterexamples.render import UnknownFormat
 from everyway.proofs.induction.counterexample import CounterexampleToInduction

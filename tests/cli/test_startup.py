@@ -1,9 +1,12 @@
 """A small check loads only the modules that it needs, because imports take most of its time."""
 
+import shutil
 import subprocess
 import sys
 
 import pytest
+
+from everyway.models import two_phase_commit
 
 NEVER_NEEDED = (
     "scipy",
@@ -11,36 +14,58 @@ NEVER_NEEDED = (
     "graphviz",
     "pygments",
     "asyncio",
+    "html",
     "logging",
     "multiprocessing",
     "numpy.ma",
     "numpy.random",
+    "everyway.api.explanation",
     "everyway.api.simulate",
     "everyway.automatic.frontier.climb",
     "everyway.automatic.frontier.space",
     "everyway.automatic.mutation",
     "everyway.automatic.novelty",
+    "everyway.cli.automatic_search",
+    "everyway.cli.description",
+    "everyway.counterexamples.closest_run",
+    "everyway.counterexamples.comparison",
+    "everyway.counterexamples.divergence",
+    "everyway.counterexamples.drawing.canvas",
+    "everyway.counterexamples.drawing.theme",
+    "everyway.counterexamples.invocation",
     "everyway.counterexamples.page",
     "everyway.explorer.diagrams",
+    "everyway.explorer.distance",
     "everyway.explorer.large",
     "everyway.explorer.provenance",
     "everyway.explorer.reduction",
-    "everyway.explorer.mistakes.slips.detection",
     "everyway.explorer.tables.shared",
     "everyway.explorer.tables.waiting_timers",
     "everyway.explorer.timed",
+    "everyway.invariants.consistency",
+    "everyway.language.time.clocks",
     "everyway.models.raft",
 )
 FOR_COUNTEREXAMPLES = ("everyway.counterexamples.replay", "everyway.counterexamples.terminal")
+FOR_USERS_CODE = ("everyway.counterexamples.sample_runs", "everyway.explorer.mistakes.slips.detection")
 
 
-@pytest.mark.parametrize(("crashes", "expected"), [(0, ()), (1, FOR_COUNTEREXAMPLES)])
-def test_a_small_check_loads_only_what_it_needs(crashes, expected):
+@pytest.mark.parametrize(
+    ("arguments", "expected"),
+    [
+        ("2pc --crashes 0", ()),
+        ("2pc --crashes 1", FOR_COUNTEREXAMPLES),
+        ("own.py:TwoPhaseCommit --crashes 1", (*FOR_COUNTEREXAMPLES, *FOR_USERS_CODE)),
+    ],
+)
+def test_a_small_check_loads_only_what_it_needs(arguments, expected, tmp_path):
+    shutil.copy(two_phase_commit.__file__, tmp_path / "own.py")
     script = (
         "import sys; from everyway.cli.program import app;"
-        f"app('check 2pc --crashes {crashes}'.split(), standalone_mode=False);"
+        f"app('check {arguments}'.split(), standalone_mode=False);"
         "print(*sys.modules, file=sys.stderr)"
     )
-    done = subprocess.run([sys.executable, "-P", "-c", script], capture_output=True, text=True, check=True)
+    command = [sys.executable, "-P", "-c", script]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True)
     assert "agreement" in done.stdout
-    assert set(done.stderr.split()) & {*NEVER_NEEDED, *FOR_COUNTEREXAMPLES} == set(expected)
+    assert set(done.stderr.split()) & {*NEVER_NEEDED, *FOR_COUNTEREXAMPLES, *FOR_USERS_CODE} == set(expected)

@@ -11,7 +11,7 @@ import typer
 from everyway.claims import CLAIMS, SYSTEMS, Claim, claims_of
 from everyway.claims.deciding import Decision, Judgement, check_case, judge
 from everyway.claims.page import as_html, as_json
-from everyway.cli.automatic_search import parse_workers
+from everyway.cli.automatic_options import parse_workers
 from everyway.cli.command import command
 from everyway.cli.options import FormatOptions, PictureOptions, option
 from everyway.cli.pictures import validate_picture_paths

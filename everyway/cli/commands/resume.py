@@ -9,7 +9,7 @@ import attrs
 import typer
 
 from everyway.automatic.frontier.storage import journal
-from everyway.cli.automatic_search import MaxWorkOption, OnOption, WithinOption
+from everyway.cli.automatic_options import MaxWorkOption, OnOption, WithinOption
 from everyway.cli.command import command
 from everyway.cli.options import (
     DiagramOption,
@@ -17,11 +17,11 @@ from everyway.cli.options import (
     MaxSecondsOption,
     MaxStatesOption,
     MemoryOption,
+    OptionalThemeOption,
     PageOption,
     ReportOptions,
     SpillOption,
     TestOption,
-    ThemeOption,
 )
 from everyway.cli.preparation import ThreadsOption, warn_of_threads
 from everyway.cli.trust import Resumption
@@ -83,7 +83,7 @@ def resume(
     threads: ThreadsOption = "",
     diagram: DiagramOption = None,
     graph: GraphOption = None,
-    theme: ThemeOption | None = None,
+    theme: OptionalThemeOption = None,
     page: PageOption = None,
     as_test: TestOption = None,
     report: ReportOptions,

@@ -12,7 +12,7 @@ import typer
 from everyway.api.frontier import ClimbOptions
 from everyway.api.frontier import strength as run
 from everyway.automatic.mutation.strength import MutantResult, Strength
-from everyway.cli.automatic_search import RunOptions, parse_workers
+from everyway.cli.automatic_options import RunOptions, parse_workers
 from everyway.cli.command import command
 from everyway.cli.options import (
     EnvironmentOptions,
