@@ -59,6 +59,8 @@ def _without_bug(frontier: Frontier) -> Iterator[str]:
     limits = "; ".join(_known_limits(frontier))
     if limits:
         yield f"{limits}, as the model declares"
+    if any(len(one.known_limits) > len(_smallest_limits(one)[:MAX_NAMED]) for one in frontier.standings):
+        yield "The search also reached further declared limits"
     if frontier.is_interrupted:
         yield f"Interrupted: no {'other violation' if limits else 'bug'} found so far{assuming}"
     elif not undecided:
@@ -89,16 +91,22 @@ def _known_limits(frontier: Frontier) -> Iterator[str]:
     groups: dict[tuple[str, ...], tuple[list[Break], list[Standing]]] = {}
     for first in frontier.known_limits:
         standing = frontier[first.verdict.property.name]
-        fewest = [
-            found
-            for found in standing.known_limits
-            if found.combination.size == first.combination.size
-            if found.combination.fault_count == first.combination.fault_count
-        ]
+        fewest = _smallest_limits(standing)
         key = tuple(sorted(found.combination.describe() for found in fewest))
         groups.setdefault(key, (fewest, []))[1].append(standing)
     for breaks, standings in groups.values():
         yield what_breaks(breaks, _names(standings))
+
+
+def _smallest_limits(standing: Standing) -> list[Break]:
+    """Return the known limits of a promise that need no more than its first one."""
+    limits = standing.known_limits
+    return [
+        found
+        for found in limits
+        if found.combination.size == limits[0].combination.size
+        if found.combination.fault_count == limits[0].combination.fault_count
+    ]
 
 
 def _undecided_faults(frontier: Frontier) -> Iterator[str]:

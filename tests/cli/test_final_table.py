@@ -69,3 +69,21 @@ def test_a_known_limit_has_no_run_if_most_nodes_are_down(everyway, promise, is_d
     assert " ".join(text.split()).endswith(
         f'{limit} "{promise}", as the model declares. No other violation found.'
     )
+
+
+class Fragile(Protocol):
+    assumes = (assume(crashes=1, partitions=0),)
+
+    def nodes(self):
+        return {"A": Member(), "B": Member()}
+
+    def promises(self):
+        return [always(lambda world: any(world.up) and not world.is_partitioned, name="whole")]
+
+
+def test_the_ending_mentions_the_limits_that_it_does_not_name(everyway):
+    text = everyway("check", f"{__file__}:Fragile", "--on", 1, "--quick").stdout
+    assert " ".join(text.split()).endswith(
+        '1 partition breaks "whole", as the model declares. '
+        "The search also reached further declared limits. No other violation found."
+    )
