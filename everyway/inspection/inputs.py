@@ -111,6 +111,8 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
     caller, target = sys._getframe(1), arguments[0]
     if caller.f_globals is globals():
         return
+    if target is None:  # as in os.listdir()
+        target = os.curdir
     if event == "exec":  # a module that is imported by a computed name, or run by its path
         file = getattr(target, "co_filename", "")
         is_module = file.endswith(".py") and owner_of_file(file) is Owner.USER

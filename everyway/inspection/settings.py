@@ -72,6 +72,7 @@ def recording_settings(settings: Settings) -> Iterator[None]:
         stack.callback(_queries.pop)
         yield
     queries += [partial(digest_input, name) for name in inputs]
+    queries += [partial(_subfolders, name) for name in inputs if os.path.isdir(name)]
     # The answers are taken afterwards, so that the module's own writes, as by os.environ.setdefault, are no change.
     settings.update({query: _answer(query) for query in queries})
 
@@ -85,6 +86,11 @@ def record_query(query: Query) -> None:
 def have_changed(settings: Settings) -> bool:
     """Return whether some query has another answer now."""
     return any(_answer(query) != answer for query, answer in settings.items())
+
+
+def _subfolders(folder: str) -> set[str]:
+    """Return the names of a folder's subfolders, which its digest omits."""
+    return {entry.name for entry in Path(folder).iterdir() if entry.is_dir()} - {"__pycache__"}
 
 
 def _answer(query: Query) -> object:

@@ -170,6 +170,24 @@ def test_a_model_runs_again_only_after_its_setting_has_changed(expression, monke
     assert outcome() == "violated"
 
 
+@pytest.mark.parametrize("expression", ["'wide' in os.listdir()", "any(Path().glob('*/on.flag'))"])
+def test_a_new_subfolder_is_noticed(expression):
+    save("dials.py", with_limit(f"1 + ({expression})"))
+    assert outcome() == "holds"
+    save("wide/on.flag", "")
+    assert outcome() == "violated"
+
+
+def test_each_model_gets_its_own_namesake_of_a_standard_module(monkeypatch):
+    monkeypatch.setattr("everyway.inspection.ownership._shadowing_modules", {})
+    monkeypatch.delitem(sys.modules, "sched", raising=False)
+    for folder in "abc":
+        save(f"{folder}/dials.py", "import sched\nLIMIT = getattr(sched, 'LIMIT', None)")
+    save("a/sched.py", "LIMIT = 1")
+    save("b/sched.py", "LIMIT = 2")
+    assert [file_module(f"{folder}/dials.py").LIMIT for folder in "abac"] == [1, 2, 1, None]
+
+
 def test_an_optional_module_that_is_created_later_is_noticed():
     optional = "try:\n    from dial_local import LIMIT\nexcept ImportError:\n    LIMIT = 1"
     save("dials.py", MODEL.replace("LIMIT = 2", optional))
