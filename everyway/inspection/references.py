@@ -129,15 +129,15 @@ def walk_statements(tree: ast.AST) -> Iterator[ast.AST]:
 
 
 def imports_in_source(
-    source: bytes, package: str | None, *, only_in_functions: bool = False
+    source: bytes, package: str | None, *, only_in: tuple[type[ast.stmt], ...] = ()
 ) -> Iterator[str]:
-    """Yield the names of the modules that a file may import, also inside functions; none if it cannot be parsed."""
+    """Yield the names of the modules that a file may import, also inside functions; none if it cannot be parsed.
+
+    ``only_in`` selects the imports inside some kinds of statements.
+    """
     tree = _parse(source)
-    if only_in_functions:
-        functions: list[ast.stmt] = [
-            node for node in walk_statements(tree) if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)
-        ]
-        tree = ast.Module(functions, [])
+    if only_in:
+        tree = ast.Module([node for node in walk_statements(tree) if isinstance(node, only_in)], [])
     for node in walk_statements(tree):
         if isinstance(node, ast.Import):
             yield from (alias.name for alias in node.names)

@@ -36,6 +36,11 @@ def searching(folders: Sequence[Path]) -> Iterator[list[str]]:
             _appended.add(place)
 
 
+def earlier_folders() -> list[str]:
+    """Return the entries that are on ``sys.path`` only because models were loaded from them."""
+    return [entry for entry in sys.path if entry in _appended and sys.path.count(entry) == 1]
+
+
 def file_named(name: str, search_path: Sequence[str]) -> Path | None:
     """Return the resolved file that the first import of a module would execute, without importing its packages."""
     origin = None

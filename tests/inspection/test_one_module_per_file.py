@@ -196,6 +196,17 @@ def test_an_optional_module_that_is_created_later_is_noticed():
     assert outcome() == "violated"
 
 
+def test_the_optional_module_of_an_earlier_model_is_refused():
+    optional = "try:\n    from dial_override import LIMIT\nexcept ImportError:\n    LIMIT = 2"
+    save("a/dials.py", optional)
+    save("a/dial_override.py", "LIMIT = 1")
+    save("b/dials.py", optional)
+    assert file_module("a/dials.py").LIMIT == 1
+    with pytest.raises(UsageError, match=r"optional import of 'dial_override'.*an earlier model"):
+        file_module("b/dials.py")
+    assert file_module("a/dials.py").LIMIT == 1
+
+
 def test_a_helper_gets_the_setting_that_the_model_passes_to_it(monkeypatch):
     monkeypatch.setenv("DIAL", "")
     save("dial_limit.py", "import os\nLIMIT = int(os.environ['DIAL'])")
