@@ -92,6 +92,7 @@ def comparison_as_json(comparison: Comparison) -> dict[str, Any]:
             {
                 "property": one.promise,
                 "broken_in": comparison.names[one.breaker],
+                "breaker": one.breaker,
                 "broken_by": _break(one.broken),
                 "states_of_other": one.states,
                 "parting": one.parting and {"step": one.parting.step, "instead": one.parting.instead},

@@ -24,6 +24,19 @@ def test_a_variant_can_be_named_without_its_model(everyway):
     assert told["schema"] == "everyway-comparison/1"
     assert told["models"] == ["alternating-bit", "alternating-bit (no-bit)"]
     assert {one["broken_in"] for one in told["differences"]} == {"alternating-bit (no-bit)"}
+    assert {one["breaker"] for one in told["differences"]} == {1}
+
+
+def test_a_promise_that_was_not_checked_is_not_called_alike(everyway):
+    result = everyway("compare", "2pc", "3pc", "-p", "agreement", "--on", 1, "--within", "0s")
+    assert result.exit_code == 0
+    assert " ? agreement\n     not compared" in result.stdout
+    assert "no difference found" not in result.stdout
+
+
+def test_protocols_with_the_same_title_are_told_apart(everyway):
+    result = everyway("compare", "2pc", "2pc", "--on", 1, "--within", "0s")
+    assert result.stdout.startswith("2pc (first) compared with 2pc (second)\n")
 
 
 def test_protocols_without_a_shared_promise_are_refused(everyway):

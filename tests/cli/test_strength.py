@@ -22,7 +22,7 @@ def test_the_assumptions_stand_above_the_score(everyway, monkeypatch):
     monkeypatch.setattr("everyway.automatic.mutation.strength.mutants_of", lambda model: [])
     text = everyway("strength", "2pc", "-p", "agreement", "--on", "1").stdout
     assert "in flight" in " ".join(text.partition("\nassumes")[2].split())
-    assert text.endswith("its promises detect 0 of 0 injected bugs\n")
+    assert text.endswith("nothing was decided: no change that alters the behaviour was tested\n")
 
 
 def test_mutants_that_were_not_tested_are_counted(everyway):

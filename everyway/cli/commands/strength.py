@@ -107,6 +107,8 @@ def _headline(found: Strength) -> str:
     """Return how many mutants are detected, counting only the promises that the unchanged model keeps."""
     if found.breaks_all_promises:
         return "the unchanged model violates all of its promises: fix that first"
+    if not (found.noticed or found.unnoticed):
+        return "nothing was decided: no change that alters the behaviour was tested"
     bugs = counted(len(found.noticed) + len(found.unnoticed), "injected bug")
     others = "the promises that it keeps" if found.broken else "its promises"
     return f"{others} detect {len(found.noticed)} of {bugs}"
