@@ -5,12 +5,13 @@ from __future__ import annotations
 import inspect
 import sys
 from collections.abc import Iterable, Mapping
+from functools import cached_property
 from itertools import islice
 from types import FunctionType
 
 from everyway.inspection.ownership import Owner, owner_of, owner_of_class
 from everyway.inspection.places import member_place
-from everyway.inspection.references import closure_of, references_of
+from everyway.inspection.references import closure_of, names_in, references_of
 from everyway.invariants.machinery.property import Property
 from everyway.language import Model, ModelError
 
@@ -26,7 +27,7 @@ def refuse_misnamed_promises(model: object) -> None:
             continue
         for name, member in vars(kind).items():
             # Other methods are not called, because they may be slow or have effects.
-            is_candidate = name in LIKELY_NAMES or _refers_to_promises(member, set())
+            is_candidate = name in LIKELY_NAMES or _refers_to_promises(member, model, set())
             if is_candidate and not name.startswith("__") and _provides_promises(model, name):
                 raise ModelError(
                     f"{kind.__name__}.{name} has promises, but only those that the method promises() returns are "
@@ -35,12 +36,16 @@ def refuse_misnamed_promises(model: object) -> None:
                 )
 
 
-def _refers_to_promises(value: object, seen: set[FunctionType]) -> bool:
+def _refers_to_promises(value: object, model: object, seen: set[FunctionType]) -> bool:
     """Return whether a value has promises, or is a function that uses one or a way to create one."""
     if isinstance(value, property):
         value = value.fget
+    elif isinstance(value, cached_property):
+        value = value.func
     elif isinstance(value, staticmethod | classmethod):
         value = value.__func__
+    if not isinstance(value, FunctionType):
+        value = inspect.getattr_static(value, "__wrapped__", value)  # as with functools.cache
     if not isinstance(value, FunctionType):
         return isinstance(value, Property | list | tuple | set | dict) and _has_promises(value)
     if owner_of(value.__globals__) is not Owner.USER:
@@ -48,9 +53,13 @@ def _refers_to_promises(value: object, seen: set[FunctionType]) -> bool:
     if value in seen:
         return False
     seen.add(value)
+    names = names_in(value.__code__)
+    if "promises" in names:  # those of another model
+        return True
     references = references_of(value, _may_follow_import)
     used = [reference.space.get(reference.name) for reference in references]
-    return any(_refers_to_promises(one, seen) for one in (*used, *closure_of(value).values()))
+    used += [inspect.getattr_static(model, name, None) for name in names]  # as in self.limit_for(node)
+    return any(_refers_to_promises(one, model, seen) for one in (*used, *closure_of(value).values()))
 
 
 def _may_follow_import(module: str, _file: str) -> bool:

@@ -1,5 +1,7 @@
 """A model whose promises are under another name than ``promises`` is refused, instead of passing with none."""
 
+import functools
+
 import pytest
 from attrs import frozen
 
@@ -26,6 +28,14 @@ class Room(ew.Protocol):
     def nodes(self):
         return {"lamp": Lamp()}
 
+    def dark(self, name):
+        return ew.never(lambda world: world[name].is_on, name="dark")
+
+
+class DarkRoom(Room):
+    def promises(self):
+        return [stays_dark]
+
 
 def import_late(self):
     from everyway.invariants import consensus
@@ -49,6 +59,10 @@ def generate(self):
         property(generate),
         staticmethod(lambda: stays_dark),
         (stays_dark,),
+        functools.cache(lambda self: [stays_dark]),
+        functools.cached_property(lambda self: [stays_dark]),
+        lambda self: [self.dark("lamp")],
+        lambda self: DarkRoom().promises(),
     ],
 )
 def test_any_member_with_promises_is_named(member):
