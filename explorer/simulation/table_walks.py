@@ -6,6 +6,7 @@ They take the same steps as ``ReferenceWalks``, because a walk's random choices 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from typing import Any
 
 import numpy as np
@@ -17,7 +18,10 @@ from everyway.explorer.tables.protocol import ProtocolTables
 from everyway.explorer.tables.steps import Steps
 from everyway.explorer.tables.worker import Tally
 from everyway.invariants.machinery.property import Property, PropertyKind
+from everyway.language.action import Action
+from everyway.language.semantics.livelocks import LookaheadLimitError
 from everyway.language.system import System
+from everyway.language.world import World
 
 from .rng import choose_steps, random_indices, step_kind
 from .run_ends import EndCondition, MonitoredProperty
@@ -25,6 +29,8 @@ from .walks import MAX_DISTINCT_STATES, WalkPosition, Walks
 
 FIRST_WIDTH, MAX_WIDTH = 64, 1 << 14
 """The number of simultaneous walkers starts at the first value and doubles with every step, up to the second."""
+REPLAY_LOOKAHEAD_STATES = 200
+"""Beyond this look-ahead for late timeouts, a replay asks the tables whether it is needed. It affects only speed."""
 
 
 class _MoveCache:
@@ -45,6 +51,8 @@ class _MoveCache:
 
 class TableWalks(Walks):
     """Random walks through a protocol, many at a time. The arguments are those of ``Walks``."""
+
+    system: System
 
     def __init__(self, system: System, properties: Sequence[Property] = (), **options: Any) -> None:
         super().__init__(system, properties, **options)
@@ -133,13 +141,32 @@ class TableWalks(Walks):
             try:
                 steps = self._expander.steps(self._rows[going])
             except RowOverflowError:
-                self._model.change_layout(rewritten := self._model.wider())
-                self._rows, self._start_rows = rewritten(self._rows), rewritten(self._start_rows)
+                self._widen_rows()
                 continue
             steps.at = going[steps.at]
             self._tally.count(np.bincount(steps.moves))
             self.statistics.transitions += len(steps)
             return steps
+
+    def _widen_rows(self) -> None:
+        self._model.change_layout(rewritten := self._model.wider())
+        self._rows, self._start_rows = rewritten(self._rows), rewritten(self._start_rows)
+
+    def _steps_to_replay(self, state: World) -> list[tuple[Action, World]]:
+        """Skip a long look-ahead if the tables show that it adds no step. In an infinite space it takes minutes."""
+        with suppress(LookaheadLimitError), self.system.bottom_components.limited_to(REPLAY_LOOKAHEAD_STATES):
+            return list(self.system.steps(state))
+        steps = list(self.system.steps_without_lookahead(state))
+        return steps if len(steps) == self._count_steps(state) else list(self.system.steps(state))
+
+    def _count_steps(self, state: World) -> int:
+        numbers = self._tables.numbers_of(state)
+        while True:
+            try:
+                self._model.sync()
+                return len(self._expander.steps(self._model.layout.packed([numbers])))
+            except RowOverflowError:
+                self._widen_rows()
 
     def _visit(self) -> None:
         """Evaluate the state properties on the walkers' states, and count the new states."""

@@ -4,7 +4,7 @@ A walk depends only on its *key* (``rng.py``), which selects the initial state a
 need not be stored: one that finds a violation is replayed under the Python semantics. They are also the same on every
 machine and engine, and for any number of walks. A walk that terminates is judged as a complete run (``run_ends.py``).
 
-This module runs walks one at a time. ``tables/walks.py`` runs many at once.
+This module runs walks one at a time. ``table_walks.py`` runs many at once.
 """
 
 from __future__ import annotations
@@ -191,7 +191,7 @@ class Walks(BoundedSearch):
         state = self.starts[random_index(key, 0, len(self.starts))]
         path = [Visit(None, state)]
         for at in range(1, position.length + 1):
-            steps = list(self.system.steps(state))
+            steps = self._steps_to_replay(state)
             if position.ordinal >= 0 and at == position.length:
                 action, state = steps[position.ordinal]
             else:
@@ -199,6 +199,10 @@ class Walks(BoundedSearch):
                 action, state = moving[self._taken(key, at, [action for action, _ in moving])]
             path.append(Visit(action, state))
         return tuple(path)
+
+    def _steps_to_replay(self, state: Any) -> list[tuple[Any, Any]]:
+        """Return the steps of the Python semantics from a state that a walk has visited."""
+        return list(self.system.steps(state))
 
 
 class ReferenceWalks(Walks):
