@@ -18,24 +18,24 @@ from everyway.explorer.check import promised
 from everyway.explorer.control.deadline import try_until
 from everyway.explorer.mistakes.saw_nothing import random_steps
 from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
-from everyway.language import System, World
+from everyway.language import Action, Kind, ModelError, System, World
 from everyway.language.arguments import with_parameters
 from everyway.language.model import zero_sizes
-from everyway.language.reads import value_of
+from everyway.language.reads import Read, value_of
 from everyway.language.recording import Recorder
 from everyway.language.transition_system import TransitionSystem, has_parts, model_of
 from everyway.support.naming import enumerated
 
 MAX_STATES, MAX_SECONDS = 50_000, 5.0
 """The limit of each search, and a safety limit for all of them."""
-_STATE_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.RECOVERABLE)
+_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.RECOVERABLE, PropertyKind.EVERY_STEP)
 
 
 def describe_empty_promises(
     check: Check, holding: Iterable[Property], seconds: float = MAX_SECONDS
 ) -> list[str]:
     """Return a line for each size of 0 that leaves some of the promises empty."""
-    promises = [promise for promise in holding if promise.kind in _STATE_KINDS]
+    promises = [promise for promise in holding if promise.kind in _KINDS and promise.refines is None]
     if not (promises and has_parts(check.system) and zero_sizes(model_of(check.system))):
         return []
     lines: list[str] = []
@@ -89,11 +89,10 @@ def _constancy(system: TransitionSystem, promise: Property) -> Property:
 
     A promise is pure, so it then reads nothing else in any state.
     """
-    start, recorder = next(iter(system.initial())), Recorder()
-    watched = recorder.watch(0, start)
-    if promise.is_premise_met(watched):
-        promise.judge(watched)
-    reads = tuple(recorder.reads)
+    start = next(iter(system.initial()))
+    reads = _reads_in(start, promise)
+    if reads is None:
+        return Property(promise.name, PropertyKind.ALWAYS, lambda _: False)
 
     def values_in(state: Any) -> tuple[Hashable, ...]:
         if isinstance(state, World):
@@ -102,3 +101,26 @@ def _constancy(system: TransitionSystem, promise: Property) -> Property:
 
     initial = values_in(start)
     return Property(promise.name, PropertyKind.ALWAYS, lambda state: values_in(state) == initial)
+
+
+def _reads_in(state: Any, promise: Property) -> tuple[Read, ...] | None:
+    """Return what a promise reads in a state, or in each node's step from that state to itself.
+
+    Return None if a promise about steps reads more of the action than its node, as that changes from step to step.
+    """
+    recorder = Recorder()
+    watched = recorder.watch(0, state)
+    cases: list[tuple[Any, ...]] = [(watched,)]
+    if promise.kind is PropertyKind.EVERY_STEP:
+        nodes = state.roster.names if isinstance(state, World) else ()
+        actions = [Action(Kind.CHOICE, node=node) for node in (*nodes, None)]
+        cases = [(watched, recorder.copy(0, "action", 0, action), watched) for action in actions]
+    try:
+        for arguments in cases:
+            if promise.is_premise_met(*arguments):
+                promise.judge(*arguments)
+    except ModelError:  # the model has no such step
+        return None
+    if any(read.part == "action" and read.field != "node" for read in recorder.reads):
+        return None
+    return tuple(read for read in recorder.reads if read.part != "action")

@@ -3,7 +3,7 @@
 import pytest
 from attrs import frozen
 
-from everyway import Node, Protocol, always, choice, durable, parameter
+from everyway import Node, Protocol, always, choice, durable, every_step, parameter
 
 
 @frozen
@@ -46,6 +46,22 @@ def test_the_size_that_gives_a_promise_content_is_named(everyway, options):
         in text
     )
     assert "--spares" not in text
+
+
+class SteppedJournal(Journal):
+    def promises(self):
+        def grows(before, action, after):
+            return action.node is None or before[action.node].log <= after[action.node].log
+
+        def only_work_writes(before, action, after):
+            return action.handler == "work" or before["W"].log == after["W"].log
+
+        return [every_step(grows), every_step(only_work_writes)]
+
+
+def test_a_promise_about_steps_is_empty_unless_it_reads_what_the_action_does(everyway):
+    result = everyway("check", f"{__file__}:SteppedJournal", "--crashes", 0)
+    assert 'with 0 log entries, "grows" reads nothing that changes' in " ".join(result.stdout.split())
 
 
 def test_a_size_of_zero_that_empties_no_promise_gets_no_remark(everyway):
