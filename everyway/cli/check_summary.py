@@ -69,7 +69,7 @@ def printing_report(
         coverage: the sections that replace "visited" and "covered".
         advice: further sections.
         caveat: an addition to the verdict.
-        sample: what further faults break. That replaces the ticks of these promises, and the verdict.
+        sample: what further faults break. That replaces the results of these promises, and the verdict.
     """
     if options.brief or options.json:
         from everyway.reports.brief_json import report_in_brief
@@ -86,7 +86,7 @@ def printing_report(
         coverage = _coverage(report, is_verbose=options.verbose)
     results = [_result(report, verdict, out, is_verbose=options.verbose) for verdict in others]
     under_faults = () if sample is None else sample.results
-    replaced = {result.name for result in under_faults if report.outcome is Outcome.HOLDS}
+    replaced = {result.name for result in under_faults}
     summary = Summary(
         scope=describe_scope(report.check, report.assumptions, describe_faults(report.system)),
         runs=runs,

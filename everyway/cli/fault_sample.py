@@ -131,6 +131,6 @@ def _result(found: Break, *, has_passed: bool) -> ResultLine:
     if found.combination.copies is not None:
         options.append(f"--copies {found.combination.copies}")
     doubt = " in an unconfirmed run" if found.verdict.outcome is Outcome.UNKNOWN else ""
-    contrast = "holds without faults, but " if has_passed else ""
+    contrast = "holds without faults, but " if has_passed else "undecided without faults, but "
     text = f"{contrast}{what_breaks([found], 'it')}{doubt}: add {' '.join(options)}"
     return ResultLine(KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE, claim_of(found.verdict.property), text)

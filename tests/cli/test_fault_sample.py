@@ -88,10 +88,8 @@ def test_the_run_is_printed_and_the_ending_has_the_command_that_draws_it(everywa
 def test_a_search_that_its_depth_has_cut_is_sampled_too(everyway):
     result = everyway("check", f"{__file__}:Payment", "--max-depth", 0)
     assert result.exit_code == 3
-    assert (
-        "? once: no violation within 0 steps\n! once: 1 duplicate breaks it: add --duplicates 1\n"
-        in result.stdout
-    )
+    assert "! once: undecided without faults, but 1 duplicate breaks it: add --duplicates 1" in result.stdout
+    assert "? once" not in result.stdout
 
 
 def test_the_diagram_and_the_written_test_have_the_printed_run(everyway, tmp_path):
