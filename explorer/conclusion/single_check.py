@@ -53,7 +53,9 @@ def search_and_conclude(
     if decision.search.stopped_by == StopReason.DECIDED:
         findings = established(findings, is_complete=False)
     probe = _probe_check(check, decision.search, time.monotonic() - began)
-    conclusion = conclude(check, decision.verdicts, findings, doubts=searches.doubts, probe=probe)
+    conclusion = conclude(
+        check, decision.verdicts, findings, doubts=searches.doubts, probe=probe, search=decision.search
+    )
     decision.search.statistics.peak = peak()
     return check, decision, conclusion
 

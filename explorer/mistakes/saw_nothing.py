@@ -1,13 +1,14 @@
 """Vacuity detection for reusable promises: a notice for a promise that holds because it saw nothing.
 
 Each probe (``invariants/machinery/needs.py``) is a property. They are decided after the check, so that they change
-neither its counts nor its checkpoints. Usually a random walk refutes at once that nothing happens; only the remaining
-probes need a search.
+neither its counts nor its checkpoints. Usually a random walk refutes at once that nothing happens, and the check's
+own states confirm what promises rely on. Only the remaining probes need a search.
 """
 
 from __future__ import annotations
 
 import random
+import time
 from collections.abc import Iterable, Iterator
 from typing import Any
 
@@ -16,6 +17,7 @@ from attrs import evolve
 from everyway.explorer.check import Check
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import AuditLevel, decide
+from everyway.explorer.engine import Explored
 from everyway.explorer.portfolio import PORTFOLIO
 from everyway.explorer.verdict import Outcome
 from everyway.invariants.machinery.needs import Probe, needs_of
@@ -33,14 +35,35 @@ SAW_NOTHING = "promise-saw-nothing"
 WALKS, MAX_WALK_STEPS = 5, 60
 
 
-def probe_promises(check: Check, holding: Iterable[Property]) -> tuple[Finding, ...]:
-    """Return the notices about promises that hold in a check. A search obeys the limits of the check."""
+def probe_promises(
+    check: Check, holding: Iterable[Property], search: Explored | None = None
+) -> tuple[Finding, ...]:
+    """Return the notices about promises that hold in a check. A further search obeys the limits of the check.
+
+    ``search`` is the finished search of this check, if there is one.
+    """
     readers = _probes_of(check.system, holding)
+    if search is not None:
+        began = time.monotonic()
+        readers = {probe: names for probe, names in readers.items() if not _is_dismissed(probe, search)}
+        if (seconds := check.limits.max_seconds) is not None:
+            seconds_left = max(0, seconds - (time.monotonic() - began))
+            check = evolve(check, limits=evolve(check.limits, max_seconds=seconds_left))
     try:
         return _decide_probes(check, readers) if readers else ()
     except ModelError as error:  # a probe may read values, or reach states, that the check did not
         problem = str(error).partition("\n")[0]
         return (Finding(SAW_NOTHING, f"could not tell whether the promises saw anything: {problem}"),)
+
+
+def _is_dismissed(probe: Probe, search: Explored) -> bool:
+    """Return whether the finished search shows that a property on which promises rely is true."""
+    if probe.is_vacuous_if_holds:
+        return False
+    try:
+        return bool(search.time_limit.try_call(lambda: search.also_proves(probe.property)))
+    except (ModelError, MemoryError):  # the probe's own search deals with these
+        return False
 
 
 def _decide_probes(check: Check, readers: dict[Probe, dict[str, None]]) -> tuple[Finding, ...]:
