@@ -120,6 +120,7 @@ def audit(
 
             sample = TimedSample(system, timing, claims, max_depth, search.time_limit).draw(work)
         result = compare(sample, verdicts, search)
+        sample.close()
         return evolve(result, findings=(*purity.findings(), *result.findings))
 
     unfinished = (*purity.findings(), UNCONFIRMED, *([UNAUDITED] if claims else []))

@@ -157,8 +157,8 @@ class Exploration(ReferenceGraph, Visitor):
         state, depth = self.states[number], self._states.depths[number]
         self.statistics.states += 1
         self.statistics.depth = max(self.statistics.depth, depth)
-        self.statistics.spent.update(self._searched.spent(state))
-        self.time_limit.check()
+        for kind in self._searched.spent(state):
+            self.statistics.spent[kind] += 1
         with self.time_limit:
             self._judge_state(number)
             self.statistics.pruned += self._searched.is_pruned(state)

@@ -71,6 +71,7 @@ class Sample(Exploration):
         super().__init__(own, properties, limits=Limits(max_depth=max_depth, max_states=None))
         self.time_limit = time_limit or self.time_limit
         self._searched.spent = lambda _: ()  # the statistics of a sample are not reported
+        self._seeks_deadlocks = bool(self._by_kind[PropertyKind.NO_DEADLOCK])
         self.work = 0
         """The work done so far."""
         self._max_work = math.inf
@@ -118,6 +119,10 @@ class Sample(Exploration):
         if verdict.outcome is not (Outcome.HOLDS if prop.kind is PropertyKind.POSSIBLE else Outcome.VIOLATED):
             return self._violating_walk(prop) if prop.kind is PropertyKind.TEMPORAL else None
         return evolve(verdict, is_shortest=False, why="")
+
+    def close(self) -> None:
+        """Drop the states. The search refers back to its visitor, and collecting so large a cycle would be slow."""
+        del self._states
 
     def _within(self, work: float, explore: Callable[[], None]) -> None:
         self._max_work = work
@@ -219,10 +224,10 @@ class Sample(Exploration):
         return reached
 
     def _steps(self, state: Any) -> list[Step]:
-        if state not in self._steps_of:
+        if (steps := self._steps_of.get(state)) is None:
             self._steps_of[state] = steps = self._steps_with_lookahead(state)
             self.work += 1 + len(steps)
-        return self._steps_of[state]
+        return steps
 
     def _steps_with_lookahead(self, state: Any) -> list[Step]:
         if not isinstance(self.system, System):
@@ -236,6 +241,11 @@ class Sample(Exploration):
         finally:
             self.work += WORK_PER_LOOKAHEAD * int(allowed - lookahead.expansions_left)
             lookahead.expansions_left = math.inf
+
+    def on_expanded(self, number: int, steps: Sequence[Step]) -> None:
+        """Look for a deadlock, if a property asks for that. Nothing else needs the terminal states of a sample."""
+        if self._seeks_deadlocks:
+            super().on_expanded(number, steps)
 
     def _count(self, action: Any) -> None:
         """Count nothing: the statistics of a sample are not reported."""

@@ -343,7 +343,9 @@ def _inserted(items: tuple[T, ...], place: int, item: T) -> tuple[T, ...]:
 
 def replace_at(items: tuple[T, ...], place: int, item: T) -> tuple[T, ...]:
     """Return a tuple with one item replaced."""
-    return (*items[:place], item, *items[place + 1 :])
+    copy = list(items)
+    copy[place] = item
+    return tuple(copy)
 
 
 def _without(items: tuple[T, ...], place: int) -> tuple[T, ...]:

@@ -71,8 +71,10 @@ class Product:
             found = []
             for first in range(0, len(frontier), BLOCK_SIZE):
                 for source, place in self._successors(frontier[first : first + BLOCK_SIZE]):
-                    is_new = self.distance[place] < 0
-                    place, source = place[is_new], source[is_new]
+                    new = (self.distance[place] < 0).nonzero()[0]
+                    if not len(new):
+                        continue
+                    place, source = place[new], source[new]
                     # NumPy keeps the last assignment, so reverse the order to keep the first step to each place.
                     number = np.arange(len(place), dtype=np.int32)
                     stamp[place[::-1]] = number[::-1]
@@ -104,5 +106,6 @@ class Product:
                 mask = self.allowed[after]
                 fits = mask[target]
                 yield source[fits], after * self.graph.states + target[fits]
-                stays = resting[mask[s[resting]]]
-                yield places[stays], after * self.graph.states + s[stays]
+                if len(resting):
+                    stays = resting[mask[s[resting]]]
+                    yield places[stays], after * self.graph.states + s[stays]

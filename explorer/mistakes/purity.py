@@ -11,6 +11,7 @@ import gc
 import itertools
 from collections import Counter
 from collections.abc import Sequence
+from functools import cached_property
 from typing import Any
 
 from attrs import define, field, fields_dict
@@ -79,9 +80,9 @@ class _StateCopier:
         copies = []
         for position, part in enumerate(parts):
             key = position, id(part)
-            if key not in self._copies:
-                self._copies[key] = rebuild(part)
-            copies.append(self._copies[key])
+            if (copy := self._copies.get(key)) is None:
+                copy = self._copies[key] = rebuild(part)
+            copies.append(copy)
         return tuple(copies)
 
 
@@ -141,7 +142,7 @@ class Purity:
             make(nodes) for make in dict.fromkeys(type(node)._verifier for node in nodes.values())
         ]
 
-    @property
+    @cached_property
     def _has_step_properties(self) -> bool:
         return any(prop.kind is PropertyKind.EVERY_STEP for prop in self._properties)
 

@@ -64,13 +64,14 @@ def _false_suspicions(system: Configuration, world: World) -> Iterator[tuple[Act
 
 
 def _message_faults(system: Configuration, world: World) -> Iterator[tuple[Action, World]]:
-    if not (has_left(world, "losses") or has_left(world, "duplicates")):
+    may_lose, may_duplicate = has_left(world, "losses"), has_left(world, "duplicates")
+    if not (may_lose or may_duplicate):
         return
     for mailbox in world.mailboxes:
         for envelope in dict.fromkeys(mailbox.content()):
-            if has_left(world, "losses") and system.may_strike("losses", envelope):
+            if may_lose and system.may_strike("losses", envelope):
                 yield from losses(system, world, envelope)
-            if has_left(world, "duplicates") and system.may_strike("duplicates", envelope):
+            if may_duplicate and system.may_strike("duplicates", envelope):
                 for number, more in enumerate(system.link(world, *envelope.ends).repeated(envelope)):
                     copied = spend_fault(with_link(system, world, *envelope.ends, more), "duplicates")
                     action = Action(Kind.DUPLICATION, envelope=envelope, outcome=number)
@@ -127,7 +128,8 @@ def repairs(system: Configuration, world: World) -> Iterator[tuple[Action, World
         for name, _, is_up in nodes_with_status(world):
             if not is_up and system.may_strike("restarts", name):
                 yield from restarts(system, world, name)
-    if system.faults.heals is None or has_left(world, "heals"):
+    is_cut = world.is_partitioned or world.cut_links
+    if is_cut and (system.faults.heals is None or has_left(world, "heals")):
         yield from _heals(system, world)
 
 

@@ -66,6 +66,10 @@ class LocalExploration:
             self._add_states(start.values())
         self._add_messages(messages)
         self._add_entries(entries)
+        with self._behaviour.postponed_confirmation():
+            return self._run_queries()
+
+    def _run_queries(self) -> list[LocalStep]:
         steps: list[LocalStep] = []
         for _ in range(MAX_QUERIES):
             if not self._queue:
@@ -87,8 +91,7 @@ class LocalExploration:
     def _ask(self, query: _Query, seen: Seen) -> Answer:
         """Call handlers. An error is left to the search, which meets it if it is reachable."""
         try:
-            with self._behaviour.postponed_confirmation():
-                return query(seen)
+            return query(seen)
         except EverywayError as error:
             if error.code == "assignment":  # the handler may have changed a value that the search also uses
                 raise

@@ -35,7 +35,8 @@ def ordinary_steps(
     for outcome in node_outcomes(system, world):
         steps = apply_outcome(system, world, outcome)
         yield from steps if with_interrupted else islice(steps, 1)  # the complete step comes first
-    yield from _drops(system, world)
+    if not all(world.up):
+        yield from _drops(system, world)
 
 
 def node_outcomes(system: Configuration, world: World) -> Iterator[HandlerOutcome]:
@@ -43,7 +44,7 @@ def node_outcomes(system: Configuration, world: World) -> Iterator[HandlerOutcom
     for name, state, is_up in nodes_with_status(world):
         if is_up and name in system.clocked:
             yield from query(world, system.behaviour.on_untriggered_choice, state)
-        elif is_up:
+        elif is_up and name in system.nodes_with_choices:
             yield from outcomes_on(system, world, Occasion.CHOICE, state)
     is_connected = not world.is_partitioned and not world.cut_links
     for mailbox in world.mailboxes:

@@ -15,7 +15,7 @@ from everyway.language.faults import FAULT_KINDS
 from everyway.language.finding import REQUESTS_MERGED
 from everyway.language.message import Call, Envelope, NodeId
 from everyway.language.network import Link, Mailbox, replace_at
-from everyway.language.node import Node, after_crash
+from everyway.language.node import Node, Process, after_crash
 from everyway.language.observer import events_of
 from everyway.language.world import World
 
@@ -63,7 +63,8 @@ def apply_outcome(
         )
         if action.crashed:
             after = apply_crash(system, after, name)
-        after = with_changes(system, after, changes(outcome, action, after.states[position]))
+        if isinstance(outcome.before, Process):
+            after = with_changes(system, after, changes(outcome, action, after.states[position]))
         yield with_observation(system, before or world, action, after, name, outcome.state)
 
 
@@ -140,10 +141,16 @@ def with_messages(system: Configuration, world: World, envelopes: Iterable[Envel
 
 def apply_crash(system: Configuration, world: World, name: NodeId) -> World:
     """Return a world in which a node is down, and has lost its volatile fields and its timers."""
-    left = after_crash(world[name], system.starts[world.start][name])
+    position = world.roster.position[name]
+    remains = after_crash(world.states[position], system.starts[world.start][name])
     if world.clock is not None:
         world = _replace(world, clock=advance(world.clock, name, TimerUpdate()))
-    return spend_fault(with_node(world, name, state=left, is_up=False), "crashes")
+    return _replace(
+        world,
+        states=replace_at(world.states, position, remains),
+        up=replace_at(world.up, position, False),
+        left=_left_after(world, "crashes"),
+    )
 
 
 def with_observation(
@@ -178,8 +185,12 @@ def has_left(world: World, kind: str) -> bool:
 
 def spend_fault(world: World, kind: str) -> World:
     """Return a world with one fault less in the budget."""
+    return _replace(world, left=_left_after(world, kind))
+
+
+def _left_after(world: World, kind: str) -> tuple[int, ...]:
     position = _FAULT_POSITIONS[kind]
-    return _replace(world, left=replace_at(world.left, position, world.left[position] - 1))
+    return replace_at(world.left, position, world.left[position] - 1)
 
 
 def with_node(world: World, name: NodeId, state: Node | None = None, is_up: bool | None = None) -> World:

@@ -50,17 +50,18 @@ def find_slips(
     with probed(functions):
         for prop in properties:
             record, remaining = Record(), iter(shuffled)
+            parts = properties_to_evaluate([prop])
             stored = StoredValues(system, functions, [state for state, _ in sample], record)
             with recording(record):
                 for state, steps in remaining:
-                    _evaluate(prop, state, steps)
+                    _evaluate(parts, state, steps)
                     if len(record) > MAX_VALUES:
                         break
             if not any(slips_in(record, stored)):
                 continue
             with recording(record):  # any other state may refute the slip
                 for state, steps in remaining:
-                    _evaluate(prop, state, steps)
+                    _evaluate(parts, state, steps)
             for file, node, text in slips_in(record, stored):
                 place = f"{Path(file).name}, line {node.lineno}, in the promise '{claim_of(prop)}'"
                 found.setdefault(
@@ -74,8 +75,8 @@ def find_slips(
     return tuple(found.values())
 
 
-def _evaluate(prop: Property, state: Any, steps: Sequence[tuple[Any, Any]]) -> None:
-    for part in properties_to_evaluate([prop]):
+def _evaluate(parts: Iterable[Property], state: Any, steps: Sequence[tuple[Any, Any]]) -> None:
+    for part in parts:
         is_on_steps = part.kind is PropertyKind.EVERY_STEP
         for arguments in [(state, *step) for step in steps] if is_on_steps else [(state,)]:
             with suppress(ModelError):  # the search and the purity check report errors
