@@ -9,7 +9,7 @@ from __future__ import annotations
 import ctypes
 import zlib
 from array import array
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from importlib.machinery import EXTENSION_SUFFIXES
 from itertools import compress
 from pathlib import Path
@@ -52,7 +52,7 @@ def _checksum(source: Path) -> int:
 
 library = load_library(Path(__file__).parent)
 library.everyway_add.restype = ctypes.c_int64
-_view, _address = (ctypes.c_char * 0).from_buffer, ctypes.addressof
+_view: Callable[..., ctypes.Array[ctypes.c_char]] = (ctypes.c_char * 0).from_buffer
 NULL = 0
 _WORD = ctypes.c_void_p if ctypes.sizeof(ctypes.c_void_p) == 8 else ctypes.c_int64
 """The type of every argument. ctypes converts an integer to a pointer faster than to any type of integer."""
@@ -60,7 +60,7 @@ _WORD = ctypes.c_void_p if ctypes.sizeof(ctypes.c_void_p) == 8 else ctypes.c_int
 
 def address_of(values: Array) -> int:
     """Return the address of a contiguous array. This takes about as long as a kernel loop over a small batch."""
-    return _address(_view(values))
+    return ctypes.addressof(_view(values))
 
 
 def struct(*fields: int) -> array[int]:
