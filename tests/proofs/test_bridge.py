@@ -110,7 +110,7 @@ FAULTY_VARIANTS = [
     ("2pc", TwoPhaseCommit, "coordinator-log-lost", {}, FAILING, 3),
     ("2pc", TwoPhaseCommit, "participant-log-lost", {}, FAILING, 2),
     ("raft", Raft, "as-noted", {"terms": 1, "entries": 0}, {}, 2),
-    ("raft", Raft, "volatile-vote", {"terms": 1, "entries": 0}, FAILING, 1),
+    ("raft", Raft, "volatile-vote", {"terms": 1, "entries": 0}, FAILING, 4),
     ("raft", Raft, "vote-twice", {}, {}, 3),
     ("raft", Raft, "count-old-votes", {}, {}, 4),
     ("raft", Raft, "no-step-down", {}, {}, 5),
