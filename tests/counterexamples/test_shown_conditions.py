@@ -105,3 +105,27 @@ def test_a_comparison_of_state_takes_the_place_of_a_setting():
             return {"gate": Gate(), "shard": WaitingShard(pool=0)}
 
     assert shown(counterexample(Waiting(), ack_is_true))[0] == (False, "self.pool > 0 is false: 0 > 0")
+
+
+@frozen
+class SwitchedGate(Gate):
+    fixed: bool = False
+
+    @on(Done)
+    def count(self):
+        limit = 0 if self.fixed else 1
+        if self.acks >= limit:
+            return self.send("shard", Commit())
+        return self.become(acks=1).send("shard", Commit())
+
+
+def test_a_setting_does_not_hide_the_comparison_that_decides_a_marked_step():
+    class Switched(Protocol):
+        def nodes(self):
+            return {"gate": SwitchedGate(), "shard": Shard(pool=0)}
+
+    assert shown(counterexample(Switched(), ack_is_true)) == [
+        (False, "self.pool > 0 is false: 0 > 0"),
+        (True, "self.fixed is false"),
+        (True, "self.acks >= limit is false: 0 >= 1"),
+    ]
