@@ -16,8 +16,8 @@ from everyway.cli.program import app
 from everyway.testing import CounterexampleFound, assert_holds, assert_survives
 
 OUTCOMES = {0: "holds", 1: "violated", 2: "refused", 3: "undecided"}
-MAX_WORK = 1
-"""The work budget of the automatic search, which covers the faults of each design."""
+WORK_BUDGETS = (1, 3)
+"""The automatic search gets the second budget if the first, which suffices for nearly all cases, decides nothing."""
 
 
 def _refer_to(file, naming):
@@ -68,8 +68,12 @@ def check_once(project, *options):
 
 
 def check_automatically(processes, project, *switches):
-    options = [f"--on={processes}", f"--max-work={MAX_WORK}", *switches]
-    return _run("check", _model(project), *_promise_options(project), *options)
+    for work in WORK_BUDGETS:
+        options = [f"--on={processes}", f"--max-work={work}", *switches]
+        outcome, text = _run("check", _model(project), *_promise_options(project), *options)
+        if outcome != "undecided":
+            break
+    return outcome, text
 
 
 def call_assertion(assertion, project):
