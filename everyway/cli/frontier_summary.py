@@ -20,6 +20,7 @@ from everyway.reports.dead_nodes import (
     advise_on_dead_nodes,
     advise_on_ignored_repairs,
     advise_on_lasting_partition,
+    advise_on_optional_restart,
 )
 from everyway.reports.empty_promises import describe_empty_promises
 from everyway.reports.frontier_brief_json import frontier_in_brief
@@ -181,11 +182,7 @@ def printing_frontier(
         "notice": _notices(frontier, drawn),
         "try": [
             *advise_on_ignored_repairs(frontier.check.system, [bug.verdict for bug in frontier.mistakes]),
-            *(
-                advise_on_lasting_partition(frontier.check.system, frontier.mistakes[0].verdict)
-                if frontier.mistakes
-                else ()
-            ),
+            *_advise_on_fairness(frontier),
             *advise_on_dead_nodes(bug.verdict for bug in frontier.mistakes),
             *advise_on_switches(frontier),
             *deciding_commands(frontier, words),
@@ -272,6 +269,14 @@ def _hints(frontier: Frontier, *, has_pictures: bool) -> list[str]:
 
 def _scope(frontier: Frontier) -> list[str]:
     return [*describe_scope(frontier.check, frontier.findings), *describe_design(frontier)]
+
+
+def _advise_on_fairness(frontier: Frontier) -> list[str]:
+    """Return the declarations that would exclude the printed run, in which a fault is never repaired."""
+    if not frontier.mistakes:
+        return []
+    system, verdict = frontier.check.system, frontier.mistakes[0].verdict
+    return [*advise_on_lasting_partition(system, verdict), *advise_on_optional_restart(system, verdict)]
 
 
 def _notices(frontier: Frontier, drawn: Sequence[Break]) -> list[str]:

@@ -36,6 +36,15 @@ def advise_on_dead_nodes(violations: Iterable[Verdict]) -> list[str]:
     return list(lines.values())
 
 
+def advise_on_optional_restart(system: TransitionSystem, verdict: Verdict) -> list[str]:
+    """Return a line if a liveness promise fails because its nodes stay down, and the model allows that."""
+    if not isinstance(system, System) or system.fairness.restarts is not Strength.NONE:
+        return []
+    if verdict.property.kind is not PropertyKind.TEMPORAL or not _dead_nodes(verdict):
+        return []
+    return ['if crashed nodes come back, set fairness = Fairness(restarts="weak")']
+
+
 def advise_on_lasting_partition(system: TransitionSystem, verdict: Verdict) -> list[str]:
     """Return a line if a run makes no progress while the network stays split, and the model allows that."""
     promise = verdict.property

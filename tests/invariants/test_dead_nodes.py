@@ -22,6 +22,7 @@ from everyway.reports.dead_nodes import (
     advise_on_dead_nodes,
     advise_on_ignored_repairs,
     advise_on_lasting_partition,
+    advise_on_optional_restart,
 )
 
 pytestmark = pytest.mark.slow
@@ -104,6 +105,19 @@ def test_the_promise_need_not_read_the_dead_nodes(kind, workers, dead):
     [advice] = advise_on_dead_nodes(check(Office, promise, crashes=len(workers)).verdicts)
     assert advice.startswith(f"{dead} down.")
     assert advice.endswith(f'assume("done", crashes={len(workers) - 1}),)')
+
+
+def test_fair_restarts_are_advised_where_they_exclude_the_run():
+    def advice(kind, **options):
+        report = check(Pair, kind(job_is_done), crashes=2, **options)
+        assert report.outcome.value == "violated"
+        return advise_on_optional_restart(report.system, report["job is done"])
+
+    fair = "weak,restarts=weak"
+    [line] = advice(eventually)
+    assert line.endswith('Fairness(restarts="weak")')
+    assert advice(recoverable) == advice(eventually, fairness=fair) == []
+    assert check(Pair, eventually(job_is_done), crashes=2, restarts=2, fairness=fair).outcome.value == "holds"
 
 
 def test_the_advice_says_which_run_it_is_about():
