@@ -153,7 +153,8 @@ def untried_faults(frontier: Frontier) -> Iterator[str]:
     if skipped := [plural(kind) for kind in frontier.skipped_faults]:
         yield f"{enumerated(skipped)}: the search ended first"
     if frontier.is_quick:
-        yield "larger sizes, deep runs, more mixed faults: leave out --quick"
+        mixed = ", more mixed faults" if frontier.kinds else ""
+        yield f"larger sizes, deep runs{mixed}: leave out --quick"
     if names:
         options = " ".join(f"--{kind} 1" for kind in frontier.not_tried)
         yield f"{', '.join(names)}: add --climb {options}"
