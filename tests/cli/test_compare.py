@@ -10,7 +10,7 @@ import pytest
 @pytest.mark.campaign
 @pytest.mark.slow
 def test_a_third_phase_helps_against_crashes(everyway):
-    result = everyway("compare", "2pc", "3pc", "-p", "non-blocking", "--within", "60s")
+    result = everyway("compare", "2pc", "3pc", "-p", "non-blocking", "--within", "20s")
     assert result.exit_code == 1
     assert "2pc: broken by 1 crash, 2 steps: P1 waits for ever while C is down" in result.stdout
     assert "3pc: holds there, in all" in result.stdout

@@ -16,8 +16,8 @@ from everyway.cli.program import app
 from everyway.testing import CounterexampleFound, assert_holds, assert_survives
 
 OUTCOMES = {0: "holds", 1: "violated", 2: "refused", 3: "undecided"}
-WORK_BUDGETS = (1, 3)
-"""The automatic search gets the second budget if the first, which suffices for nearly all cases, decides nothing."""
+MAX_WORK = 1
+"""The work budget of the automatic search, which covers the faults of each design."""
 
 
 def _refer_to(file, naming):
@@ -68,12 +68,8 @@ def check_once(project, *options):
 
 
 def check_automatically(processes, project, *switches):
-    for work in WORK_BUDGETS:
-        options = [f"--on={processes}", f"--max-work={work}", *switches]
-        outcome, text = _run("check", _model(project), *_promise_options(project), *options)
-        if outcome != "undecided":
-            break
-    return outcome, text
+    options = [f"--on={processes}", f"--max-work={MAX_WORK}", *switches]
+    return _run("check", _model(project), *_promise_options(project), *options)
 
 
 def call_assertion(assertion, project):
@@ -129,7 +125,7 @@ ROUTES = {
     "reduce": lambda project: check_once(project, "--reduce"),
     "plain": partial(check_automatically, 1),
     "parallel": partial(check_automatically, 2),
-    "quick": lambda project: check_automatically(1, project, "--quick"),
+    "quick": lambda project, *options: check_automatically(1, project, "--quick", *options),
     "assert_holds": partial(call_assertion, assert_holds),
     "assert_survives": partial(call_assertion, assert_survives),
     "prove": prove,
