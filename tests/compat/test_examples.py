@@ -42,7 +42,8 @@ def is_unchanged(example):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "commit", ["0c5600c", "ed677c3", "29bda4e", "4098ef5", "e6212a4", "bf8e7b3", "ee5b30e", "bd70248"]
+    "commit",
+    ["0c5600c", "ed677c3", "29bda4e", "4098ef5", "e6212a4", "bf8e7b3", "ee5b30e", "bd70248", "9e4deb8"],
 )
 def test_the_examples_of_a_release_pass(commit, tmp_path):
     extract_examples(commit, tmp_path)

@@ -101,19 +101,19 @@ def test_a_checkpoint_of_29bda4e_continues(everyway, stored, name, model, words)
         ("counters", ["counters.py"], "counters.py"),
     ],
 )
-@pytest.mark.parametrize("release", ["4098ef5", "e6212a4", "bf8e7b3", "ee5b30e", "bd70248"])
+@pytest.mark.parametrize("release", ["4098ef5", "e6212a4", "bf8e7b3", "ee5b30e", "bd70248", "9e4deb8"])
 def test_a_checkpoint_of_a_later_release_continues(everyway, stored, release, name, model, words):
     report = run(everyway, "resume", stored(f"{release}/{name}"), *model)
     assert report["statistics"]["checkpoint_error"] is None
-    fresh = (
-        run(everyway, "check", *words.split()) if release == "bd70248" else run_as_released(everyway, words)
-    )
+    is_staggered = release not in ("bd70248", "9e4deb8")
+    fresh = run_as_released(everyway, words) if is_staggered else run(everyway, "check", *words.split())
     assert result(report) == result(fresh)
 
 
 @pytest.mark.parametrize(("name", "words"), [("bully", "bully"), ("timers", "3pc --losses 2 -p agreement")])
-def test_a_checkpoint_with_copies_or_simultaneous_timeouts_continues(everyway, stored, name, words):
-    report = run(everyway, "resume", stored(f"bd70248/{name}"))
+@pytest.mark.parametrize("release", ["bd70248", "9e4deb8"])
+def test_a_checkpoint_with_copies_or_simultaneous_timeouts_continues(everyway, stored, release, name, words):
+    report = run(everyway, "resume", stored(f"{release}/{name}"))
     assert report["statistics"]["checkpoint_error"] is None
     assert result(report) == result(run(everyway, "check", *words.split()))
 
@@ -145,7 +145,8 @@ def test_an_outdated_checkpoint_is_kept_and_its_check_starts_again(
 
 
 @pytest.mark.parametrize(
-    "release", ["0c5600c", "ed677c3", "29bda4e", "4098ef5", "e6212a4", "bf8e7b3", "ee5b30e", "bd70248"]
+    "release",
+    ["0c5600c", "ed677c3", "29bda4e", "4098ef5", "e6212a4", "bf8e7b3", "ee5b30e", "bd70248", "9e4deb8"],
 )
 def test_the_api_ends_with_the_verdicts_that_the_release_reported(stored, release):
     released = json.loads((STORED / release / "2pc.json").read_text(encoding="utf-8"))
@@ -194,7 +195,8 @@ def recalled(folder, asked):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "release", ["ed677c3", "c4f9a64", "29bda4e", "4098ef5", "e6212a4", "bf8e7b3", "ee5b30e", "bd70248"]
+    "release",
+    ["ed677c3", "c4f9a64", "29bda4e", "4098ef5", "e6212a4", "bf8e7b3", "ee5b30e", "bd70248", "9e4deb8"],
 )
 def test_a_journal_of_a_release_continues(everyway, stored, caplog, release):
     folder = stored(f"{release}/counters-climb")
@@ -205,7 +207,9 @@ def test_a_journal_of_a_release_continues(everyway, stored, caplog, release):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", ["29bda4e", "4098ef5", "e6212a4", "bf8e7b3", "ee5b30e", "bd70248"])
+@pytest.mark.parametrize(
+    "release", ["29bda4e", "4098ef5", "e6212a4", "bf8e7b3", "ee5b30e", "bd70248", "9e4deb8"]
+)
 def test_a_journal_keeps_its_results_under_faults(stored, release):
     folder, asked = stored(f"{release}/2pc-climb"), Check.of(TwoPhaseCommit, "agreement", deadlock=False)
     keys = stored_keys(folder)

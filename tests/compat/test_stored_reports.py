@@ -21,9 +21,9 @@ def beside_the_models(tmp_path, monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", REPORTS["bd70248"])
+@pytest.mark.parametrize("name", REPORTS["9e4deb8"])
 def test_a_report_has_the_schema_the_keys_and_the_exit_code_of_each_release(name):
-    current = json.loads(CliRunner().invoke(app, REPORTS["bd70248"][name].split()).stdout)
+    current = json.loads(CliRunner().invoke(app, REPORTS["9e4deb8"][name].split()).stdout)
     for release in (release for release, reports in REPORTS.items() if name in reports):
         released = json.loads((STORED / release / "reports" / f"{name}.json").read_text(encoding="utf-8"))
         assert json_breaks(released, current) == []

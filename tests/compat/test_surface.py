@@ -31,7 +31,9 @@ def test_everything_that_ed677c3_offered_still_works(current):
     assert list(breaks(released("ed677c3"), current)) == []
 
 
-@pytest.mark.parametrize("commit", ["29bda4e", "4098ef5", "e6212a4", "bf8e7b3", "ee5b30e", "bd70248"])
+@pytest.mark.parametrize(
+    "commit", ["29bda4e", "4098ef5", "e6212a4", "bf8e7b3", "ee5b30e", "bd70248", "9e4deb8"]
+)
 def test_everything_that_a_later_release_offered_still_works(current, commit):
     # Which faults a combination of the automatic search names is a result, and not a part of the schema.
     is_result = re.compile(r"json plain check: .*\[\]\.faults\.").match

@@ -27,7 +27,7 @@ def test_a_saved_schedule_is_replayed_step_by_step(live, path):
 def test_a_report_has_the_keys_of_each_release(live, tmp_path):
     live.explore(*scenarios.lost_update(), on=1).save(tmp_path / "report.json")
     current = json.loads((tmp_path / "report.json").read_text())
-    for release in ("29bda4e", "4098ef5", "e6212a4", "bf8e7b3", "ee5b30e", "bd70248"):
+    for release in ("29bda4e", "4098ef5", "e6212a4", "bf8e7b3", "ee5b30e", "bd70248", "9e4deb8"):
         assert (
             json_breaks(json.loads((STORED / release / "live" / "lost_update.json").read_text()), current)
             == []
@@ -35,7 +35,7 @@ def test_a_report_has_the_keys_of_each_release(live, tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", ["4098ef5", "e6212a4", "bf8e7b3", "ee5b30e", "bd70248"])
+@pytest.mark.parametrize("release", ["4098ef5", "e6212a4", "bf8e7b3", "ee5b30e", "bd70248", "9e4deb8"])
 def test_a_finding_that_was_accepted_with_a_release_stays_accepted(release, tmp_path):
     pytest.importorskip("flask")
     folder = shutil.copytree(STORED / "application", tmp_path / "application")

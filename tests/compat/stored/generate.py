@@ -65,6 +65,7 @@ SEARCHES["bf8e7b3"] = SEARCHES["4098ef5"] | {
 }
 SEARCHES["ee5b30e"] = SEARCHES["bf8e7b3"] | {"timers": "3pc --losses 2 --property agreement --max-states 200"}
 SEARCHES["bd70248"] = SEARCHES["ee5b30e"]
+SEARCHES["9e4deb8"] = SEARCHES["ee5b30e"]
 SEARCHES["bf8e7b3"]["raft-climb"] = "raft --max-work 1 --on 1"
 REPORTS = {
     "29bda4e": {
@@ -80,11 +81,13 @@ REPORTS["e6212a4"] = REPORTS["4098ef5"]
 REPORTS["bf8e7b3"] = REPORTS["4098ef5"]
 REPORTS["ee5b30e"] = REPORTS["4098ef5"]
 REPORTS["bd70248"] = REPORTS["4098ef5"]
+REPORTS["9e4deb8"] = REPORTS["4098ef5"]
 LEMMAS = {"4098ef5": {"gray-lamport": "--model gray-lamport", "2pc": "--model 2pc --property agreement"}}
 LEMMAS["e6212a4"] = LEMMAS["4098ef5"]
 LEMMAS["bf8e7b3"] = LEMMAS["4098ef5"]
 LEMMAS["ee5b30e"] = LEMMAS["4098ef5"]
 LEMMAS["bd70248"] = LEMMAS["4098ef5"]
+LEMMAS["9e4deb8"] = LEMMAS["4098ef5"]
 REGRESSION_TESTS = {
     "4098ef5": {
         "blocking": "2pc --crashes 1",
@@ -117,6 +120,7 @@ REGRESSION_TESTS["ee5b30e"] = REGRESSION_TESTS["bf8e7b3"] | {
     "wipe": "paxos --wipes 1 --property agreement",
 }
 REGRESSION_TESTS["bd70248"] = REGRESSION_TESTS["ee5b30e"] | {"timers": "3pc --losses 2 --property agreement"}
+REGRESSION_TESTS["9e4deb8"] = REGRESSION_TESTS["bd70248"]
 REPORTED = "2pc --crashes 1 --json"
 """The release's report on this check is kept too: a resumed search must end with the same result."""
 
