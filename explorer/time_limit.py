@@ -15,18 +15,11 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TypeVar
 
-from .control.deadline import (
-    Interruption,
-    lost_interruptions,
-    overtime,
-    raise_deferred,
-    raise_in,
-    receive_pending,
-)
+from .control.deadline import overtime, raise_deferred, receive_pending
 from .control.interrupts import is_interrupted, needs_polling, raise_unless_deferred
 from .control.stop_reason import StopReason
 from .control.stuck_calls import CallSampler
-from .control.watchdog import Watchdog
+from .control.watchdog import Interruption, Watchdog, lost_interruptions
 from .statistics import Statistics
 
 T = TypeVar("T")
@@ -263,7 +256,7 @@ class TimeLimit:
             lost = self._interrupted & lost_interruptions
             for thread in set(self._busy) - (self._interrupted - lost):
                 lost_interruptions.discard(thread)
-                if raise_in(thread, SearchAborted, watchdog):
+                if watchdog.interrupt(thread, SearchAborted):
                     self._interrupted.add(thread)
                 elif thread in lost:
                     lost_interruptions.add(thread)

@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-import sys
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from concurrent.futures import Future, wait
 from enum import Enum
 from typing import Any
 
 from attrs import evolve, field, frozen
 
-from everyway.explorer.control.interrupts import is_interrupted, raise_unless_deferred
+from everyway.explorer.control.interrupts import raise_unless_deferred
 from everyway.support.quantity import Duration, parse_duration
 
 DEFAULT_TIMEOUT = 10.0
@@ -74,25 +73,10 @@ class Engine(Enum):
     OPTIMIZER = "a solver that also minimizes an objective"
 
 
-@frozen
-class _FinalizerHook:
-    """Keeps Python from printing the errors that Ctrl-C causes in the ``__del__`` methods of z3's objects."""
-
-    previous: Callable[[Any], object]
-
-    def __call__(self, unraisable: Any) -> None:
-        is_of_z3 = getattr(unraisable.object, "__module__", None) == "z3.z3"
-        lacks_attribute = unraisable.exc_type is AttributeError  # its __init__ was interrupted
-        if not (is_of_z3 and (lacks_attribute or is_interrupted())):
-            self.previous(unraisable)
-
-
 def new_context() -> Any:
     """Return a private z3 context, in which answers do not depend on the earlier queries of other contexts."""
     import z3  # imported lazily because it is slow to load
 
-    if not isinstance(sys.unraisablehook, _FinalizerHook):
-        sys.unraisablehook = _FinalizerHook(sys.unraisablehook)
     return z3.Context()
 
 

@@ -58,6 +58,7 @@ def _show_deprecations() -> None:
 
 
 def _run() -> None:
+    from everyway.explorer.control.unraisable import UnraisableFilter, is_from_interrupted_solver
     from everyway.inspection.settings import ignoring_settings
     from everyway.support.glyphs import register_error_handler
 
@@ -71,6 +72,7 @@ def _run() -> None:
     if sys.platform == "win32":
         # On Windows, Ctrl-Break is the only signal that can be sent to a single child process.
         signal.signal(signal.SIGBREAK, lambda *_: signal.raise_signal(signal.SIGINT))
+    UnraisableFilter(is_from_interrupted_solver).install()
     _show_deprecations()
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):

@@ -5,4 +5,5 @@
 - Work whose partial results count runs under the ``TimeLimit`` of ``../time_limit.py``, which also asks for interrupts.
 - Work that is discarded when it is stopped runs under ``deadline.py``. ``building.py`` does this for building a system.
 - Both reach code that does not return through ``watchdog.py``, and ``stuck_calls.py`` names that code.
+- ``unraisable.py`` keeps an abort or a signal from being lost in a finalizer, or in a callback of a C kernel.
 """

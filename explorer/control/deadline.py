@@ -7,15 +7,14 @@ stopping points, such as replaying, explaining and drawing. Whatever the aborted
 from __future__ import annotations
 
 import math
-import sys
 import threading
 import time
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import TypeVar
 
 from .interrupts import is_cancelled
 from .memory import in_use
-from .watchdog import Watchdog
+from .watchdog import Interruption, Watchdog
 
 T = TypeVar("T")
 
@@ -27,13 +26,6 @@ ABORT_AT_MEMORY = 1.1
 OUTPUT_CPU_SECONDS = 0.5
 """CPU time guaranteed for replaying and drawing results, so that they are not lost on a busy machine."""
 
-
-class Interruption(BaseException):
-    """Base class of exceptions that one thread raises in another. Not an ``Exception``, which a model might catch."""
-
-
-lost_interruptions: set[int] = set()
-"""The threads in which an ``Interruption`` hit a finalizer. Python discards it there, so it must be raised again."""
 _deferred: dict[int, tuple[type[Interruption], Watchdog]] = {}
 """For each thread, the abort that was due at an unsafe point, and its watchdog."""
 
@@ -70,7 +62,7 @@ def run_until(deadline: float, work: Callable[[], T], must_abort: Callable[[], b
         now = time.monotonic()
         is_due = now >= deadline or (must_abort is not None and must_abort())
         if is_due and now >= aborted_at + REPEAT_SECONDS:
-            if raise_in(thread, Abort, watchdog):
+            if watchdog.interrupt(thread, Abort):
                 aborted_at = time.monotonic()
                 _deferred.pop(thread, None)
             else:
@@ -122,13 +114,6 @@ def try_until(
         return None
 
 
-def raise_in(thread: int, exception: type[Interruption], watchdog: Watchdog) -> bool:
-    """Raise an exception in a thread as soon as it runs Python code; return False if it must be tried again later."""
-    if not isinstance(sys.unraisablehook, _UnraisableHook):
-        sys.unraisablehook = _UnraisableHook(sys.unraisablehook)
-    return watchdog.interrupt(thread, exception)
-
-
 def raise_deferred() -> None:
     """Raise the abort that had to wait for a safe point in this thread, if any.
 
@@ -140,17 +125,4 @@ def raise_deferred() -> None:
 
 
 def receive_pending() -> None:
-    """Receive any exception that ``raise_in`` queued for this thread. CPython delivers it on entry to a function."""
-
-
-class _UnraisableHook:
-    """Records an ``Interruption`` that hit a finalizer, instead of printing its traceback."""
-
-    def __init__(self, previous: Callable[[Any], object]) -> None:
-        self._previous = previous
-
-    def __call__(self, unraisable: Any) -> None:
-        if issubclass(unraisable.exc_type, Interruption):
-            lost_interruptions.add(threading.get_ident())
-        else:
-            self._previous(unraisable)
+    """Receive any exception that a watchdog queued for this thread. CPython delivers it on entry to a function."""

@@ -20,11 +20,24 @@ import threading
 import time
 from collections.abc import Callable
 from types import FrameType
+from typing import TYPE_CHECKING
+
+from .unraisable import UnraisableFilter
+
+if TYPE_CHECKING:
+    from sys import UnraisableHookArgs
 
 MAX_DEFERRAL_SECONDS = 10.0
 """Maximum time that an interruption waits for an import, a constructor or a lock, which may hang too."""
 _BLOCKING = ("Condition.wait", "Thread.join", "Thread._wait_for_tstate_lock")
 """Functions of ``threading`` in which a thread may spend all its time. They expect Ctrl-C."""
+
+lost_interruptions: set[int] = set()
+"""The threads in which an ``Interruption`` hit a finalizer. Python discards it there, so it must be raised again."""
+
+
+class Interruption(BaseException):
+    """Base class of exceptions that one thread raises in another. Not an ``Exception``, which a model might catch."""
 
 
 class Watchdog:
@@ -49,10 +62,12 @@ class Watchdog:
         self._running = threading.Lock()
         """Held until ``stop``. Unlike an ``Event``, it has no Python code that Ctrl-C could interrupt."""
         self._thread = threading.Thread(target=self._run, name=name, daemon=True)
+        self._hook = UnraisableFilter(_record_lost_interruption)
 
     def start(self) -> None:
         """Start polling."""
         self._running.acquire()
+        self._hook.install()
         self._thread.start()
 
     def stop(self) -> None:
@@ -61,6 +76,7 @@ class Watchdog:
             self._running.release()
         if self._thread.is_alive():
             self._thread.join()
+        self._hook.remove()
         self._callers.clear()
 
     @property
@@ -108,6 +124,13 @@ class Watchdog:
 
 
 _NEVER_INTERRUPTED = (threading.Thread.start.__code__, Watchdog.start.__code__, Watchdog.stop.__code__)
+
+
+def _record_lost_interruption(unraisable: UnraisableHookArgs) -> bool:
+    is_interruption = issubclass(unraisable.exc_type, Interruption)
+    if is_interruption:
+        lost_interruptions.add(threading.get_ident())
+    return is_interruption
 
 
 def _stack(frame: FrameType | None) -> list[FrameType]:

@@ -18,6 +18,8 @@ from typing import Any, NamedTuple, NewType
 import numpy as np
 from numpy.typing import NDArray
 
+from everyway.explorer.control.unraisable import CallbackErrors
+
 from .adapter import load_library
 
 Relation = NewType("Relation", int)
@@ -104,7 +106,7 @@ class Manager:
         self._operations: list[Callable[[int], Sequence[int]]] = []
         self._modes: dict[bytes, int] = {}
         self._sets: weakref.WeakValueDictionary[int, StateSet] = weakref.WeakValueDictionary()
-        self._error: BaseException | None = None
+        self._errors = CallbackErrors()
         self._max_work = self._deadline = math.inf
         self._memory, self._collect_at = memory, min(memory // 4, MIN_COLLECTED_BYTES)
         serve = weakref.WeakMethod(self._serve)
@@ -145,18 +147,17 @@ class Manager:
     def _call(self, name: str, *arguments: Any) -> int:
         if self._header.is_exhausted:
             raise MemoryError
-        result: int = _kernel[name](self._address, *arguments)
+        result = self._errors.call(_kernel[name], self._address, *arguments)
         if self._header.is_exhausted:
             raise MemoryError
         return result
 
     def _take_error(self) -> BaseException | None:
         """Return the exception that stopped the last operation, if any, and allow further operations."""
-        if not self._header.is_stopped:
+        if not (self._header.is_stopped or self._errors):  # an abort may also arrive just after a reply
             return None
-        # Only Ctrl-C can strike a callback outside of its ``try``.
-        error, self._error, self._header.is_stopped = self._error or KeyboardInterrupt(), None, 0
-        return error
+        self._header.is_stopped = 0
+        return self._errors.take()
 
     def _compute(self, name: str, *arguments: Any) -> StateSet:
         node = self._call(name, *arguments)
@@ -182,7 +183,7 @@ class Manager:
                 self._supervise()
             self._header.reply = reply
         except BaseException as error:
-            self._error = error
+            self._errors.add(error)
 
     def _supervise(self) -> None:
         if self._node_bytes > self._collect_at:

@@ -10,6 +10,7 @@ from contextlib import AbstractContextManager
 from enum import IntEnum, auto
 from pathlib import Path
 
+from everyway.explorer.control.unraisable import CallbackErrors
 from everyway.explorer.tables.kernel import load_library
 
 from .conditions import NotReducibleError
@@ -111,7 +112,7 @@ class Kernel:
         guard: AbstractContextManager[None],
     ) -> None:
         self.exchange = exchange = Exchange()
-        self._errors = errors = list[BaseException]()
+        self._errors = errors = CallbackErrors()
         functions = [answerers[query] for query in Query]
         answer = array("i")
 
@@ -122,8 +123,8 @@ class Kernel:
                     values = functions[query](*arguments[:count])
                 answer = array("i", (1, values) if isinstance(values, int) else (len(values), *values))
                 exchange.answer = answer.buffer_info()[0]
-            except BaseException as error:  # ctypes would only print it
-                errors.append(error)
+            except BaseException as error:
+                errors.add(error)
 
         self._callback = _Callback(callback)
         self._search = _library.everyway_create(self._callback, exchange, nodes, guards)
@@ -139,13 +140,12 @@ class Kernel:
         """Run a command, and return its result. An exception of an answerer is passed on, and ends the search."""
         assert self._destroy.alive
         values = array("i", arguments)
-        status = _library.everyway_execute(self._search, command, *values.buffer_info())
+        status = self._errors.call(_library.everyway_execute, self._search, command, *values.buffer_info())
+        if status == _Status.NO_ANSWER or self._errors:
+            raise self._errors.take()
         if status == _Status.FINISHED:
             count = self.exchange.result_count
             return list(self.exchange.result[:count]) if count else []
-        if status == _Status.OUT_OF_MEMORY:
-            raise MemoryError
         if status == _Status.INBOX_TOO_LONG:
             raise NotReducibleError("the messages in flight keep growing")
-        # Only a signal can raise an exception outside the callback's try statement.
-        raise self._errors.pop() if self._errors else KeyboardInterrupt
+        raise MemoryError

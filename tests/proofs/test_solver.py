@@ -12,6 +12,7 @@ import pytest
 import z3
 from endless import Endless, Moment
 
+from everyway.explorer.control.unraisable import UnraisableFilter, is_from_interrupted_solver
 from everyway.proofs.induction import Outcome, prove
 from everyway.proofs.language import Formula, initially
 from everyway.proofs.solver import Engine, SolverLimits, answer_of, check, new_context, new_solver
@@ -65,7 +66,7 @@ def test_an_object_whose_construction_was_interrupted_is_destroyed_silently(monk
         def __del__(self):
             raise AttributeError
 
-    new_context()
+    UnraisableFilter(is_from_interrupted_solver).install()
     for kind in (z3.Context, z3.Solver, z3.AstRef, Other):
         kind.__new__(kind)
     assert reported == [AttributeError]

@@ -12,11 +12,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from everyway.explorer.control.deadline import _UnraisableHook
 
-
-class _Recorder(_UnraisableHook):
-    """Records interruptions. ``deadline.py`` does not replace a hook of this class."""
+class _Recorder:
+    """Records interruptions."""
 
     def __init__(self) -> None:
         self.caught: list[BaseException] = []
