@@ -13,14 +13,13 @@ from typing import Any
 
 from attrs import field, frozen
 
+from everyway.invariants.machinery.needs import Need, vacuous_if
+from everyway.invariants.machinery.property import Broken, Property, PropertyKind, never
 from everyway.language.message import Message
 from everyway.language.node import Node
 from everyway.language.world import World
 from everyway.support.errors import ModelError
 from everyway.support.truth_value import is_numpy_bool
-
-from .machinery.needs import Need, vacuous_if
-from .machinery.property import Broken, Property, PropertyKind, never
 
 
 @frozen

@@ -22,7 +22,7 @@ from everyway.support.quantity import parse_count, parse_duration, parse_size
 
 from .options import SEARCH, EnvironmentOptions, FaultOptions, ModelOptions, Role, option
 from .parameters import build, faults
-from .target import find_target, may_be_target
+from .target import find_target, may_be_target, warn_of_edited_copy
 from .terminal import console
 
 WORDS = "everyway.words"
@@ -112,7 +112,9 @@ def subject_of(context: typer.Context, options: ModelOptions) -> Any:
     model, words = _model_and_parameters(context, options.model)
     if context.obj is not None:  # `everyway resume`: the arguments come from an untrusted folder
         model = context.obj.agreed(model)
-    return subject_with_words(context, find_target(model, options.variant), words, options.param)
+    kind = find_target(model, options.variant)
+    warn_of_edited_copy(model, kind)
+    return subject_with_words(context, kind, words, options.param)
 
 
 def subject_with_words(context: typer.Context, kind: type, words: Sequence[str], pairs: Sequence[str]) -> Any:

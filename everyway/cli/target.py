@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
+import typer
+
+from everyway.explorer.resolvers.library_copies import edited_namesakes
 from everyway.explorer.resolvers.targets import find_target, split_target, target_in, variant_of
 from everyway.models.catalogue import library_name
 from everyway.support.spelling import is_python_file
 
-__all__ = ["find_target", "may_be_target", "split_target", "target_in", "variant_of"]
+__all__ = ["find_target", "may_be_target", "split_target", "target_in", "variant_of", "warn_of_edited_copy"]
 
 
 def may_be_target(word: str) -> bool:
@@ -17,3 +22,13 @@ def may_be_target(word: str) -> bool:
     return not word.startswith("-") and (
         is_python_file(place) or (kind.isidentifier() and not place.isdigit())
     )
+
+
+def warn_of_edited_copy(word: str, kind: type) -> None:
+    """Warn if a word names a library model, although the current folder has an edited copy of one of its files."""
+    if library_name(word) and (copies := edited_namesakes(kind, Path())):
+        typer.echo(
+            f"warning: '{word}' is the library's model, without your edits in {copies[0]}. To check a copy, give its "
+            f"file name; `everyway show {word}` lists the files to copy.",
+            err=True,
+        )

@@ -1,4 +1,5 @@
 """Resolves what a command or a function is given: the model (``targets.py``) and its ``promises.py``.
 
-``misnamed_promises.py`` and ``twin_classes.py`` refuse promises that would silently check nothing.
+``misnamed_promises.py`` and ``twin_classes.py`` refuse promises that would silently check nothing, and
+``library_copies.py`` a model that would ignore an edited copy of one of its files.
 """
