@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Collection, Sequence
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, overload
 
+from everyway.explorer.resolvers.keywords import recording_keywords
 from everyway.explorer.resolvers.promises import Request
 from everyway.explorer.resolvers.targets import resolve_model
 from everyway.invariants.machinery.property import Property, claim_of
 from everyway.language import EverywayError, Protocol, UsageError
+from everyway.support.deprecation import warn_at_caller
 from everyway.support.quantity import Duration, parse_duration
 from everyway.testing import AssumptionWarning, CounterexampleFound, NoticeWarning
 
@@ -30,6 +31,7 @@ class NotProved(CounterexampleFound):
 
 
 @overload
+@recording_keywords
 def assert_proved(theory: type[Theory], *, timeout: Duration = 10.0) -> Proof: ...
 @overload
 def assert_proved(
@@ -146,11 +148,9 @@ def _assert_protocol_proved(
         for proved in proof.promises:
             for finding in proved.findings:
                 category = AssumptionWarning if finding.is_assumption else NoticeWarning
-                warnings.warn(category(f"{protocol}: {finding.text}", finding), stacklevel=3)
+                warn_at_caller(category(f"{protocol}: {finding.text}", finding))
             if proved.attempt.unchecked:
-                warnings.warn(
-                    f"'{claim_of(proved.promise)}' is {headline(proved)}.", AssumptionWarning, stacklevel=3
-                )
+                warn_at_caller(AssumptionWarning(f"'{claim_of(proved.promise)}' is {headline(proved)}."))
         return proof
     result = next((result for result in proof.promises if result.outcome is proof.outcome), None)
     if result is None:

@@ -14,6 +14,7 @@ from everyway.counterexamples.trace import Tone, Trace
 from everyway.explorer.check import SystemOptions, as_system
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.copies import has_reached_bound
+from everyway.explorer.resolvers.keywords import recording_keywords
 from everyway.explorer.simulation.role_search import NodeSteps, NodeStepSearch, add_run
 from everyway.language import FAULT_KINDS, Faults, Network, System, UsageError
 from everyway.language.assumption import check_assumptions
@@ -30,6 +31,7 @@ MAX_CPU_SECONDS = 5.0
 """The default limit of each search, for models with slow handlers."""
 
 
+@recording_keywords
 def role_diagram(
     subject: Any,
     *,

@@ -25,6 +25,7 @@ from everyway.explorer.deprecated import progress_callback
 from everyway.explorer.engine import Allowance
 from everyway.explorer.engines.walks import WalkEngine
 from everyway.explorer.implicit import reported
+from everyway.explorer.resolvers.keywords import recording_keywords
 from everyway.explorer.resolvers.targets import resolve_model
 from everyway.inspection.places import forbid_exit
 from everyway.language import UsageError
@@ -76,6 +77,7 @@ accept_old_report_arguments(Simulation)
 
 
 @forbid_exit()
+@recording_keywords
 def simulate(
     subject: Any,
     properties: Properties = None,

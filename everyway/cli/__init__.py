@@ -4,7 +4,8 @@ To add a command, write a module in ``commands/`` and list it in ``program.py``.
 
 - ``command.py`` turns a function into a command, and ``options.py`` declares the shared options.
 - ``preparation.py`` turns arguments into a check: ``target.py`` finds the model, and ``parameters.py`` parses its
-  parameters.
+  parameters. ``model_command.py`` decides a name that is both an option and a parameter.
+- ``check`` runs ``single_check.py`` or ``automatic_search.py``.
 - ``summary.py`` prints a report and ``description.py`` a model, both through ``terminal.py``. ``progress.py`` shows a
   running search.
 """

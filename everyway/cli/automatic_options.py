@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+from collections.abc import Mapping
 from typing import Annotated, Any, get_args
 
 import typer
@@ -12,8 +13,11 @@ from everyway.automatic.frontier.checks.work import DEFAULT_WORK
 from everyway.language import FAULT_KINDS, Model, Protocol, System, UsageError
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.naming import enumerated
+from everyway.support.quantity import parse_duration
 
+from .model_command import WORDS
 from .options import Role, option
+from .ranks import MPI_PREFIX
 
 _PANEL = "Without bounds"
 WithinOption = Annotated[
@@ -21,7 +25,7 @@ WithinOption = Annotated[
     option(
         "Wall-clock time to search, e.g. 10s or 5m. By default a work budget ends the search.", "TIME", _PANEL
     ),
-    Role.NEUTRAL,
+    Role.AUTOMATIC,
 ]
 MaxWorkOption = Annotated[
     float | None,
@@ -31,7 +35,7 @@ MaxWorkOption = Annotated[
         "N",
         _PANEL,
     ),
-    Role.NEUTRAL,
+    Role.AUTOMATIC,
 ]
 OnOption = Annotated[
     str,
@@ -41,21 +45,7 @@ OnOption = Annotated[
         "PLACE",
         _PANEL,
     ),
-    Role.NEUTRAL,
-]
-QuickOption = Annotated[
-    bool,
-    option(
-        "End when the table of faults is final, without larger sizes and deep bugs.",
-        panel=_PANEL,
-        flag="--quick",
-    ),
-    Role.NEUTRAL,
-]
-ClimbOption = Annotated[
-    bool,
-    option("Search automatically, starting at the given bounds.", panel=_PANEL, flag="--climb"),
-    Role.NEUTRAL,
+    Role.AUTOMATIC,
 ]
 
 
@@ -66,75 +56,121 @@ class RunOptions:
     within: WithinOption = ""
     on: OnOption = ""
 
+    def seconds(self) -> float | None:
+        """Return the value of ``--within``; None if it is missing."""
+        return parse_duration(self.within or None, "--within")
 
-def wants_automatic_search(context: typer.Context, subject: Any, *, is_asked: bool) -> bool:
-    """Return whether a command line selects the automatic search; ``is_asked`` if it has an option such as --climb.
+
+@frozen(eq=False, repr=False)
+class AutomaticOptions(RunOptions):
+    """The options with which ``check`` requests the automatic search and limits it."""
+
+    max_work: MaxWorkOption = None
+    climb: Annotated[
+        bool,
+        option("Search automatically, starting at the given bounds.", panel=_PANEL, flag="--climb"),
+        Role.AUTOMATIC,
+    ] = False
+
+
+@frozen(eq=False, repr=False)
+class ClimbKeywords:
+    """The options of ``check`` that are passed to ``climb`` unchanged, as keywords of the same names."""
+
+    quick: Annotated[
+        bool,
+        option(
+            "End when the table of faults is final, without larger sizes and deep bugs.",
+            panel=_PANEL,
+            flag="--quick",
+        ),
+        Role.AUTOMATIC,
+    ] = False
+
+
+@frozen(eq=False, repr=False)
+class GivenOptions:
+    """The options that are on the command line of ``check``."""
+
+    roles: Mapping[str, Role]
+    """The role of each, by its long spelling, such as ``--no-symmetry``."""
+    has_parameters: bool
+    """Whether a parameter of the model is given as an option."""
+
+    @classmethod
+    def of(cls, context: typer.Context) -> GivenOptions:
+        """Return the options that a command was given."""
+        assert context.command.callback is not None
+        signature, roles = inspect.signature(context.command.callback), {}
+        for declared in context.command.params:  # all options, so that one without a role fails in every test
+            name = declared.name or ""
+            *_, role = get_args(signature.parameters[name].annotation)
+            assert isinstance(role, Role), f"the annotation of the option '{name}' must end with its Role"
+            source = context.get_parameter_source(name)
+            if source is not None and source.name == "COMMANDLINE":
+                negations = [flag for flag in declared.secondary_opts if flag in context.meta[WORDS]]
+                roles[max(negations or declared.opts, key=len)] = role
+        return cls(roles, bool(context.args))
+
+    def flags(self, *roles: Role) -> list[str]:
+        """Return the options that have one of these roles, in alphabetical order."""
+        return sorted(flag for flag, role in self.roles.items() if role in roles)
+
+    @property
+    def has_bounds(self) -> bool:
+        """Whether a parameter or an option selects a single check, unless the automatic search is requested."""
+        return self.has_parameters or bool(self.flags(Role.BOUND, Role.SINGLE))
+
+
+def wants_automatic_search(given: GivenOptions, run: RunOptions, subject: Any) -> bool:
+    """Return whether a command line selects the automatic search.
 
     Raises ``UsageError`` if it requests one together with an option that only a single check has.
     """
-    if is_asked:
-        if others := sorted(_given_options(context, Role.SINGLE)):
-            flag = others[0].replace("_", "-")
+    requests = set(given.flags(Role.AUTOMATIC))
+    if not run.within:
+        requests.discard("--within")
+    if not run.on or run.on.startswith(MPI_PREFIX):  # mpi:N splits a single check
+        requests.discard("--on")
+    if requests:
+        if others := given.flags(Role.SINGLE):
             raise UsageError(
-                f"--{flag} is for a single check; leave it out, or leave out\n"
-                "--quick, --climb, --within, --max-work and --on."
+                f"{others[0]} is for a single check; leave it out, or leave out {enumerated(sorted(requests))}."
             )
         return True
-    if {"verbose", "json"} <= _given_options(context, Role.NEUTRAL):
+    if {"--verbose", "--json"} <= given.roles.keys():
         return False  # programs rely on this, which selected a single check up to release 0.3
-    return not (_given_options(context, Role.BOUND, Role.SINGLE) or context.args) and isinstance(
-        subject, Protocol
-    )
+    return not given.has_bounds and isinstance(subject, Protocol)
 
 
-def untried_faults(context: typer.Context, system: TransitionSystem) -> str:
+def untried_faults(given: GivenOptions, system: TransitionSystem) -> str:
     """If options that say nothing about faults have selected a check without any, say so and what to type instead."""
-    bounds, single_only = _given_options(context, Role.BOUND), _given_options(context, Role.SINGLE)
+    bounds, single_only = given.flags(Role.BOUND), given.flags(Role.SINGLE)
     if not isinstance(system, System) or not any(kind.can_fail for kind in system.node_classes):
         return ""
-    if bounds.intersection(FAULT_KINDS) or any(budget for _, budget in system.faults):
+    if any(f"--{kind}" in bounds for kind in FAULT_KINDS) or any(budget for _, budget in system.faults):
         return ""
+    if not given.has_bounds:
+        return ""  # the file defines a system, with its own fault budgets
     if not single_only:
         advice = "To search for faults, add --climb"
-    elif single_only == {"max_seconds"}:
+    elif single_only == ["--max-seconds"]:
         advice = "To search for faults, use --within in place of --max-seconds"
     else:
         advice = "Name the faults too, such as --crashes 1 --losses 1 --duplicates 1"
-    causes = [_flag(context, name) for name in sorted(single_only or bounds)]
-    if not causes and not context.args:
-        return ""  # the file defines a system, with its own fault budgets
+    causes = single_only or bounds or ["a model parameter"]
     verb = "select" if len(causes) > 1 else "selects"
-    return f"no fault was tried: {enumerated(causes or ['a model parameter'])} {verb} one check. {advice}"
+    return f"no fault was tried: {enumerated(causes)} {verb} one check. {advice}"
 
 
-def _flag(context: typer.Context, name: str) -> str:
-    """Return how a given option is spelt, such as "--no-symmetry"."""
-    found = next(one for one in context.command.params if one.name == name)
-    is_negated = context.params[name] is False and found.secondary_opts
-    return max(found.secondary_opts if is_negated else found.opts, key=len)
-
-
-def untried_parameters(context: typer.Context, subject: Any) -> str:
+def untried_parameters(given: GivenOptions, subject: Any) -> str:
     """Return a hint if a command line without bounds has checked a model only with its default parameters."""
-    if _given_options(context, Role.BOUND, Role.SINGLE) or context.args or not isinstance(subject, Model):
+    if given.has_bounds or not isinstance(subject, Model):
         return ""
     from everyway.automatic.frontier.space.axes import axes_of
 
     has_parameters = any(axis.usual < axis.highest for axis in axes_of(subject))
     return "larger parameters were not tried: --climb raises them" if has_parameters else ""
-
-
-def _given_options(context: typer.Context, *roles: Role) -> set[str]:
-    """Return the options on the command line that have one of these roles."""
-    assert context.command.callback is not None
-    parameters, given = inspect.signature(context.command.callback).parameters, set()
-    for name in context.params:  # all options, so that one without a role fails in every test
-        *_, role = get_args(parameters[name].annotation)
-        assert isinstance(role, Role), f"the annotation of the option '{name}' must end with its Role"
-        source = context.get_parameter_source(name)
-        if role in roles and source is not None and source.name == "COMMANDLINE":
-            given.add(name)
-    return given
 
 
 def parse_workers(on: str) -> str | int | None:

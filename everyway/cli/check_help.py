@@ -8,7 +8,7 @@ from typing import Any
 
 import typer
 
-from .preparation import ModelCommand
+from .model_command import ModelCommand
 
 HELP_ALL = "--help-all"
 _WIDTH = 78

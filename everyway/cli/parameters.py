@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Container, Iterable, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from typing import Any
 
 import attrs
@@ -48,7 +48,7 @@ def build(kind: type, words: Sequence[str], pairs: Iterable[str], known_options:
         UsageError: for an unknown option or an invalid value.
     """
     values: dict[str, str] = {}
-    for name, value in map(_pair, pairs):
+    for name, value in map(parse_pair, pairs):
         _set(values, name, value)
     parameters = {p.name: p for p in kind.parameters()} if issubclass(kind, Model) else {}
     remaining = list(words)
@@ -60,25 +60,20 @@ def build(kind: type, words: Sequence[str], pairs: Iterable[str], known_options:
             raise UsageError(
                 f"unexpected '{word}': a command takes one model, and options that start with --."
             )
-        name, has_value, value = word[2:].partition("=")
-        name = name.replace("-", "_")
-        if name not in parameters and f"_{name}" in parameters:
-            name = f"_{name}"  # attrs drops the underscore of a private field too
-        negated = name.removeprefix("no_")
-        if negated not in parameters:
-            negated = f"_{negated}"
-        if name not in parameters and negated in parameters and parameters[negated].kind is bool:
-            name, value = negated, "no"
-        elif name not in parameters:
-            raise _unknown_option(word.partition("=")[0], kind, known_options)
+        flag, has_value, value = word.partition("=")
+        parameter = parameter_of_option(flag, parameters)
+        if parameter is None:
+            raise _unknown_option(flag, kind, known_options)
+        if _name_of(flag) not in (parameter.name, parameter.name.removeprefix("_")):  # as in --no-strict
+            value = "no"
         elif not has_value:
-            if parameters[name].kind is bool and (not remaining or remaining[0].startswith("--")):
+            if parameter.kind is bool and (not remaining or remaining[0].startswith("--")):
                 value = "yes"
             elif not remaining:
-                raise UsageError(f"option '--{name.replace('_', '-')}' needs a value.")
+                raise UsageError(f"option '{flag}' needs a value.")
             else:
                 value = remaining.pop(0)
-        _set(values, name, value)
+        _set(values, parameter.name, value)
     if not issubclass(kind, Model):
         if values:
             raise UsageError(f"{kind.__name__} is a plain transition system and has no parameters.")
@@ -90,6 +85,21 @@ def build(kind: type, words: Sequence[str], pairs: Iterable[str], known_options:
             ) from error
     _refuse_missing(kind, values)
     return kind.configured(**values)
+
+
+def parameter_of_option(flag: str, parameters: Mapping[str, Parameter]) -> Parameter | None:
+    """Return the parameter that an option such as ``--max-rounds`` or ``--no-retries`` names, if there is one."""
+    name = _name_of(flag)
+    # attrs drops the underscore of a private field too.
+    if found := parameters.get(name) or parameters.get(f"_{name}"):
+        return found
+    negated = name.removeprefix("no_")
+    found = parameters.get(negated) or parameters.get(f"_{negated}")
+    return found if found is not None and found.kind is bool else None
+
+
+def _name_of(flag: str) -> str:
+    return flag.removeprefix("--").replace("-", "_")
 
 
 def _unknown_option(flag: str, kind: type, known_options: Iterable[str]) -> UsageError:
@@ -153,7 +163,8 @@ def _set(values: dict[str, str], name: str, value: str) -> None:
     values[name] = value
 
 
-def _pair(pair: str) -> tuple[str, str]:
+def parse_pair(pair: str) -> tuple[str, str]:
+    """Return the name and the value in an argument of ``--param``."""
     name, equals, value = pair.partition("=")
     if not equals:
         raise UsageError(f"--param needs name=value, not '{pair}'.")

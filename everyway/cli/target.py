@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import typer
-
 from everyway.explorer.resolvers.library_copies import edited_namesakes
 from everyway.explorer.resolvers.targets import find_target, split_target, target_in, variant_of
 from everyway.models.catalogue import library_name
 from everyway.support.spelling import is_python_file
+
+from .terminal import warn
 
 __all__ = ["find_target", "may_be_target", "split_target", "target_in", "variant_of", "warn_of_edited_copy"]
 
@@ -27,8 +27,7 @@ def may_be_target(word: str) -> bool:
 def warn_of_edited_copy(word: str, kind: type) -> None:
     """Warn if a word names a library model, although the current folder has an edited copy of one of its files."""
     if library_name(word) and (copies := edited_namesakes(kind, Path())):
-        typer.echo(
-            f"warning: '{word}' is the library's model, without your edits in {copies[0]}. To check a copy, give its "
+        warn(
+            f"'{word}' is the library's model, without your edits in {copies[0]}. To check a copy, give its "
             f"file name; `everyway show {word}` lists the files to copy.",
-            err=True,
         )

@@ -28,6 +28,8 @@ MAX_WIDTH = 120
 _MIN_TEXT_WIDTH = 24
 
 _results: TextIO | None = None
+_warnings: list[str] = []
+"""The warnings of the current command."""
 
 
 @contextmanager
@@ -43,6 +45,7 @@ def model_output_to_stderr() -> Iterator[None]:
             yield
     finally:
         _results = None
+        _warnings.clear()
 
 
 @contextmanager
@@ -131,8 +134,16 @@ def console(out: TextIO | None = None, *, ascii_only: bool = False) -> Console:
     return terminal
 
 
+def warn(text: str) -> None:
+    """Print a warning about the command line on stderr. JSON output repeats it, for programs that read only that."""
+    _warnings.append(text)
+    typer.echo(printable(f"warning: {text}"), err=True)
+
+
 def print_json(values: Any, *, ascii_only: bool = False) -> None:
     """Print values as JSON, escaping control characters and those that the output's encoding lacks."""
+    if _warnings and isinstance(values, dict):
+        values = {**values, "warnings": _warnings}
     out = results()
     is_unicode = (getattr(out, "encoding", None) or "").lower().replace("-", "") == "utf8"
     text = json.dumps(values, indent=2, ensure_ascii=ascii_only or not is_unicode)

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import typer
-from attrs import frozen
+from attrs import Factory, frozen
 
 from everyway.explorer.resolvers.promises import SHIPPED, may_name_a_module, names_a_module
 from everyway.explorer.resolvers.targets import split_target
@@ -37,6 +37,8 @@ class Resumption:
     """The model that was named on the command line; empty if none was."""
     given_promises: tuple[str, ...] = ()
     """The files and modules of promises that were named on the command line."""
+    _confirmed: set[str] = Factory(set)
+    """The code that the user has agreed to run."""
 
     def located(self, named: str) -> str:
         """Return the model argument for the current directory, given the one stored in the checkpoint."""
@@ -72,6 +74,8 @@ class Resumption:
                 self._confirm(place, command)
 
     def _confirm(self, code: str, command: str) -> None:
+        if code in self._confirmed:
+            return
         where = "" if _is_file(code) else f", from {self.place}"
         if not is_interactive():
             raise UsageError(
@@ -85,6 +89,7 @@ class Resumption:
             is_trusted = False
         if not is_trusted:
             raise UsageError("the check was not resumed, and no code was run.")
+        self._confirmed.add(code)
         if os.path.isdir(self.place):
             os.chdir(self.place)  # the code may read files by relative paths
 

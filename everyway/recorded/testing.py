@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from everyway.explorer.resolvers.keywords import recording_keywords
 from everyway.explorer.resolvers.targets import resolve_model
 from everyway.language import EverywayError, Protocol, UsageError
 from everyway.support.quantity import Duration, parse_duration
@@ -14,6 +15,7 @@ from everyway.testing import CounterexampleFound
 from .trace_validation import LogReport, explain_logs
 
 
+@recording_keywords
 def assert_explained(
     protocol: Protocol | type[Protocol] | str,
     *logs: Path | str,

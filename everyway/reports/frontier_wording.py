@@ -34,6 +34,7 @@ from everyway.language.faults import FAULTS
 from everyway.language.time.timing import Bounds
 from everyway.language.transition_system import TransitionSystem, fault_assumptions, fault_budgets, model_of
 from everyway.support.naming import counted, enumerated, singular_of
+from everyway.support.reserved_names import is_reserved_option
 from everyway.support.shell import command_line
 
 from .wording import fairness_arguments, outside_arguments, short_subject
@@ -646,7 +647,7 @@ def _parameter_arguments(system: TransitionSystem) -> Iterator[str]:
         if is_implied or not isinstance(given, int | float | str | Enum):
             continue
         value = given.name.lower().replace("_", "-") if isinstance(given, Enum) else given
-        if name in (*FAULT_KINDS, "copies"):
+        if name in (*FAULT_KINDS, "copies") or is_reserved_option("check", name):
             yield from ("--param", f"{name}={value}")
         elif isinstance(value, bool):
             yield f"--{'' if value else 'no-'}{name.lstrip('_').replace('_', '-')}"

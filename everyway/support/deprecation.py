@@ -19,11 +19,16 @@ _INTERNAL_PACKAGES = ("everyway", "importlib", "contextlib", "attr", "enum")
 
 def warn(message: str) -> None:
     """Issue a ``DeprecationWarning`` at the innermost caller outside everyway."""
+    warn_at_caller(DeprecationWarning(message))
+
+
+def warn_at_caller(warning: Warning) -> None:
+    """Issue a warning at the innermost caller outside everyway."""
     level, frame = 2, sys._getframe(1)
     while frame.f_back is not None and _package_of(frame) in _INTERNAL_PACKAGES:
         level += _package_of(frame) != "importlib"  # the warnings module does not count those frames
         frame = frame.f_back
-    warnings.warn(message, DeprecationWarning, level)
+    warnings.warn(warning, stacklevel=level)
 
 
 def _package_of(frame: FrameType) -> str:

@@ -1,5 +1,6 @@
 """Resolves what a command or a function is given: the model (``targets.py``) and its ``promises.py``.
 
 ``misnamed_promises.py`` and ``twin_classes.py`` refuse promises that would silently check nothing, and
-``library_copies.py`` a model that would ignore an edited copy of one of its files.
+``library_copies.py`` a model that would ignore an edited copy of one of its files. ``keywords.py`` warns of a keyword
+that is both an option and a parameter.
 """

@@ -8,7 +8,7 @@ from typing import Annotated
 import typer
 from attrs import field, frozen
 
-from everyway.cli.options import FormatOptions, ThemeOption
+from everyway.cli.options import FormatOptions, ParamOption, ThemeOption
 
 _LEMMAS = "Finding lemmas for a theory"
 _PROTOCOLS = "Proving a protocol"
@@ -61,6 +61,7 @@ class ProofOptions(FormatOptions):
             rich_help_panel=_PROTOCOLS,
         ),
     ] = ""
+    param: ParamOption = field(factory=list)
     property: Annotated[
         list[str],
         typer.Option(

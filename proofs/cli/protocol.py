@@ -11,9 +11,8 @@ from pathlib import Path
 from typing import Literal
 
 import typer
-from attrs import evolve
 
-from everyway.cli.parameters import build
+from everyway.cli.parameters import build, parse_pair
 from everyway.cli.preparation import memory_of
 from everyway.cli.progress import spinner
 from everyway.cli.summary import COLUMN, MARKS, STYLES, print_section
@@ -56,11 +55,8 @@ def prove_model(kind: type, name: str, words: list[str], options: ProofOptions, 
     if not issubclass(kind, Protocol):
         raise UsageError(f"{name} has no nodes and messages, so it cannot be proved. Use `everyway check`.")
     _validate(options)
-    if options.strict and any(parameter.name == "strict" for parameter in kind.parameters()):
-        # As in a check, a parameter of the model takes precedence.
-        words, options = [*words, "--strict"], evolve(options, strict=False)
-    fixed = _fixed_parameters(kind, words)
-    protocol = build(kind, words, (), known)
+    fixed = _fixed_parameters(kind, words, options.param)
+    protocol = build(kind, words, options.param, known)
     queries: Queries = []
     with _progress(is_quiet=options.json) as show:
         settings = Settings(
@@ -99,10 +95,11 @@ def _validate(options: ProofOptions) -> None:
             raise UsageError(f"{path} cannot be written: there is no folder {path.parent}.")
 
 
-def _fixed_parameters(kind: type[Protocol], words: list[str]) -> list[str]:
-    """Return the parameters that are given as options."""
+def _fixed_parameters(kind: type[Protocol], words: list[str], pairs: list[str]) -> list[str]:
+    """Return the parameters that are given as options or with ``--param``."""
     given = [word[2:].partition("=")[0].replace("-", "_") for word in words if word.startswith("--")]
-    fixed = [parameter.name for parameter in kind.parameters() if parameter.name in given]
+    named = [*given, *(parse_pair(pair)[0] for pair in pairs)]
+    fixed = [parameter.name for parameter in kind.parameters() if parameter.name in named]
     for name in given:
         if name in FAULT_KINDS and name not in fixed:
             raise UsageError(f"a proof covers any number of faults, so it has no --{name}. See --without.")

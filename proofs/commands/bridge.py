@@ -3,25 +3,27 @@
 from __future__ import annotations
 
 import inspect
+from collections.abc import Mapping
 from typing import Any
 
 import typer
 
 from everyway.cli.command import command
+from everyway.cli.model_command import ModelCommand, warn_of_clashes
 from everyway.cli.options import (
     DiagramOption,
     EnvironmentOptions,
     FormatOptions,
     MaxSecondsOption,
     MaxStatesOption,
-    ModelArgument,
+    ModelOptions,
     PictureOptions,
     QuietOption,
     ThemeOption,
-    VariantOption,
+    ThreadsOption,
 )
 from everyway.cli.pictures import save_pictures, validate_picture_paths
-from everyway.cli.preparation import ThreadsOption, environment_of, subject_with_words, warn_of_threads
+from everyway.cli.preparation import construct_model, environment_of, warn_of_threads
 from everyway.cli.progress import progress
 from everyway.cli.target import split_target, variant_of
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
@@ -36,8 +38,20 @@ from everyway.reports.check_json import exit_code
 from everyway.support.spelling import is_python_file, match_case
 
 
+class BridgeCommand(ModelCommand):
+    """``everyway bridge``, whose argument names a bridge."""
+
+    def find_model(self, ctx: typer.Context, values: Mapping[str, Any]) -> type:
+        """Return the protocol of the bridge."""
+        return variant_of(protocol_of(find_bridge(values["model"])), values["variant"], values["model"])
+
+    def print_model_parameters(self, ctx: Any) -> None:
+        """Print nothing: ``everyway check MODEL --help`` lists the parameters."""
+
+
 @command(
     "bridge",
+    cls=BridgeCommand,
     more_words=True,
     examples=[
         "everyway bridge paxos --proposers 3",
@@ -54,8 +68,7 @@ from everyway.support.spelling import is_python_file, match_case
 def bridge(
     *,
     context: typer.Context,
-    model: ModelArgument,
-    variant: VariantOption = "",
+    model: ModelOptions,
     environment: EnvironmentOptions,
     max_states: MaxStatesOption = None,
     max_seconds: MaxSecondsOption = None,
@@ -72,21 +85,22 @@ def bridge(
     """
     pictures = PictureOptions(diagram=diagram, theme=theme)
     validate_picture_paths(pictures)
-    kind = find_bridge(model)
-    if variant or context.args:
-        chosen = variant_of(protocol_of(kind), variant, model)
-        protocol: Any = subject_with_words(context, chosen, context.args, [])
-    else:
-        warn_of_threads(threads)
-        protocol = kind.instance()
+    warn_of_threads(threads)
+    kind = find_bridge(model.model)
     limits = Limits(None, DEFAULT_MAX_STATES if max_states is None else max_states, max_seconds)
+    if model.variant or model.param or context.args:
+        chosen = variant_of(protocol_of(kind), model.variant, model.model)
+        protocol: Any = construct_model(context, chosen, context.args, model.param, limits)
+    else:
+        protocol = kind.instance()
+        warn_of_clashes(context, type(protocol), [])
     with interruptible():
         with progress(is_wanted=not quiet) as show:
             comparison = check_refinement(
                 kind(protocol),
                 limits=limits,
                 on_progress=show,
-                **environment_of(context, environment),
+                **environment_of(environment),
             )
         report = as_report(comparison, limits)
         print_refinement(comparison, report, output, quiet=quiet)

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import inspect
+from collections.abc import Mapping
 from types import ModuleType
 from typing import Annotated, Any
 
 import typer
-from typer.core import TyperCommand
 
 from everyway.cli.command import command
+from everyway.cli.model_command import ModelCommand, options_of, warn_of_clashes
 from everyway.cli.options import FormatOptions
-from everyway.cli.preparation import options_of
 from everyway.cli.target import find_target, split_target, target_in
 from everyway.cli.terminal import console, print_json, say
 from everyway.inspection.loading import file_module, named_module
@@ -27,7 +27,7 @@ from everyway.proofs.reports.picture import validate_suffix
 from everyway.support.spelling import is_python_file, match_case
 
 
-class ProveCommand(TyperCommand):
+class ProveCommand(ModelCommand):
     """``everyway prove``, which delegates theorems that are not proved by induction to their own commands."""
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
@@ -43,20 +43,19 @@ class ProveCommand(TyperCommand):
             words = [word for place, word in enumerate(args) if place != args.index(name)]
             found = ctx.parent.command.get_command(ctx.parent, other)
             found.main(args=words, prog_name=f"everyway prove {name}", standalone_mode=True)
-        others, parameters = _split_off_strict_parameter(args)
-        ctx.args = [*super().parse_args(ctx, others), *parameters]
-        return list(ctx.args)
+        return super().parse_args(ctx, args)
 
+    def find_model(self, ctx: typer.Context, values: Mapping[str, Any]) -> type | None:
+        """Return the protocol to prove; None if the arguments name a theory."""
+        name, variant = values["name"], values["variant"]
+        if values["model"]:
+            return find_target(values["model"], variant)
+        if name is None or name.startswith("-"):
+            return None
+        return _model_in(_module_of(match_case(name, THEOREMS)), name, variant)
 
-def _split_off_strict_parameter(args: list[str]) -> tuple[list[str], list[str]]:
-    """Return the other words, and those of ``--strict VALUE``. With a value, it can only be a model's parameter."""
-    for place, word in enumerate(args):
-        if word.startswith("--strict="):
-            return args[:place] + args[place + 1 :], [word]
-        is_value = word.lower() in ("yes", "no", "true", "false") or word.isdecimal()
-        if is_value and place > 0 and args[place - 1] == "--strict":
-            return args[: place - 1] + args[place + 1 :], ["--strict", word]
-    return args, []
+    def print_model_parameters(self, ctx: Any) -> None:
+        """Print nothing, because a word such as ``paxos`` names a theory here."""
 
 
 def _complete_theorem(incomplete: str) -> list[str]:
@@ -128,16 +127,16 @@ def prove(
         raise UsageError(f"no theorem is named: put it before '{name}', as in `everyway prove paxos {name}`.")
     name = match_case(name, THEOREMS)
     module = _module_of(name)
-    if module is not None and _is_about_a_model(module, split_target(name)[1]):
+    if (kind := _model_in(module, name, variant)) is not None:
         _validate_options(options)
-        return _prove_model(
-            context, target_in(module, *split_target(name), variant), name, context.args, options
-        )
+        return _prove_model(context, kind, name, context.args, options)
     if options.property or options.hint or options.without or options.lemmas or options.save_lemmas:
         raise UsageError(
             f"-p, --hint, --without, --lemmas and --save-lemmas are for protocols, and {name} is a theory. "
             f"For a protocol of the library, write `everyway prove --model NAME`."
         )
+    if options.param:
+        raise UsageError(f"--param is for protocols, and {name} is a theory.")
     if context.args:
         word = context.args[0]
         known = options_of(context.command)
@@ -167,6 +166,7 @@ def _prove_model(
 ) -> int:
     from everyway.proofs.cli.protocol import prove_model  # it loads NumPy
 
+    warn_of_clashes(context, kind, options.param)
     return prove_model(kind, name, words, options, options_of(context.command))
 
 
@@ -182,6 +182,14 @@ def _module_of(name: str) -> ModuleType | None:
     if not is_python_file(place) and "." not in place and not kind:
         theorem(name)  # raises an error that suggests a known theorem
     return file_module(place) if is_python_file(place) else named_module(place)
+
+
+def _model_in(module: ModuleType | None, name: str, variant: str) -> type | None:
+    """Return the model that an argument names in its module; None if it names a theory."""
+    place, kind = split_target(name)
+    if module is None or not _is_about_a_model(module, kind):
+        return None
+    return target_in(module, place, kind, variant)
 
 
 def _is_about_a_model(module: ModuleType, kind: str) -> bool:

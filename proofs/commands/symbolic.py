@@ -7,11 +7,13 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from everyway.cli.command import command
+from everyway.cli.model_command import ModelCommand
 from everyway.cli.options import FormatOptions, ModelOptions, PropertyOption, limit, option
-from everyway.cli.preparation import ModelCommand, subject_of
+from everyway.cli.preparation import subject_of
 from everyway.cli.summary import MARKS, STYLES, print_run
 from everyway.cli.terminal import console, print_json, say
 from everyway.counterexamples.replay import replayed
+from everyway.explorer import Limits
 from everyway.explorer.check import as_system, promised, refuse_declared_timing
 from everyway.explorer.resolvers.misnamed_promises import refuse_misnamed_promises
 from everyway.explorer.resolvers.promises import resolve_promises
@@ -69,7 +71,8 @@ def symbolic(
 
     This helps with many loosely coupled nodes that each have few states. Otherwise `everyway check` is faster.
     """
-    system = as_system(subject_of(context, model), timeouts=timeouts or None, network=network or None)
+    subject = subject_of(context, model, Limits(max_seconds=max_seconds))
+    system = as_system(subject, timeouts=timeouts or None, network=network or None)
     refuse_declared_timing(system, "symbolic checking")
     promises = promised(system)
     wanted = [prop for word in property for prop in resolve_promises(system, word)[0]]

@@ -8,6 +8,7 @@ import typer
 from rich.console import Console
 
 from everyway.cli.command import command
+from everyway.cli.model_command import ModelCommand
 from everyway.cli.options import (
     SEARCH,
     CopiesOption,
@@ -20,7 +21,7 @@ from everyway.cli.options import (
     option,
     properties,
 )
-from everyway.cli.preparation import ModelCommand, copies_of, faults_of, limits_of, subject_of
+from everyway.cli.preparation import copies_of, faults_of, subject_of
 from everyway.cli.terminal import console, print_json, say
 from everyway.cli.time_bounds import declared_timing, timing_of
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
@@ -94,12 +95,13 @@ def timing(
 
     The answer is a set of inequalities, confirmed on both sides of its border. See `everyway learn time`.
     """
-    subject = subject_of(context, model)
-    budgets = faults_of(faults, context.params)
+    building_limits = Limits(max_seconds=max_seconds)
+    subject = subject_of(context, model, building_limits)
+    budgets = faults_of(faults)
     system = build_within(
-        limits_of(context),
+        building_limits,
         lambda: as_system(
-            subject, faults=budgets, timeouts="early", network=network or None, copies=copies_of(context)
+            subject, faults=budgets, timeouts="early", network=network or None, copies=copies_of(copies)
         ),
     )
     (prop, *others), _ = resolve_promises(system, property)

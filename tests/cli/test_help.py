@@ -8,8 +8,8 @@ import shlex
 import pytest
 
 from everyway.cli.manual import MOVED
+from everyway.cli.model_command import options_of
 from everyway.cli.parameters import build
-from everyway.cli.preparation import options_of
 from everyway.cli.program import COMMANDS, app
 from everyway.cli.target import find_target
 

@@ -168,7 +168,8 @@ class Pool(Protocol):
 )
 def test_a_parameter_of_a_model_keeps_its_option(words, threads, strict):
     done = everyway("check", f"{__file__}:Pool", *words)
-    assert (done.exit_code, done.stderr) == (0, "")
+    assert done.exit_code == 0
+    assert all("sets the model's parameter" in line for line in done.stderr.splitlines())
     assert json.loads(done.stdout)["model"]["parameters"] == {"threads": threads, "strict": strict}
 
 

@@ -9,6 +9,10 @@ from pathlib import Path
 import pytest
 from surface import breaks
 
+from everyway.cli.model_command import ModelCommand
+from everyway.cli.program import COMMANDS, load
+from everyway.support.reserved_names import is_reserved_option
+
 HERE = Path(__file__).parent
 
 
@@ -100,3 +104,15 @@ def test_removals_changes_and_new_required_parameters_are_breaks_and_other_addit
         "gone flag --x",
         "required api f(b)",
     ]
+
+
+def test_the_reserved_options_are_those_that_never_yielded_to_a_parameter():
+    yielded = {"copies", "cuts", "wipes", "quick", "reduce", "strict", "threads"}
+    surface = released("9e4deb8")
+    for name, place in COMMANDS.items():
+        if not isinstance(command := load(place), ModelCommand):
+            continue
+        for flag in (flag for one in command.params for flag in (*one.opts, *one.secondary_opts)):
+            if flag.startswith("--") and flag != "--param":
+                is_released = f"flag {name} {flag}" in surface and flag[2:] not in yielded
+                assert is_reserved_option(name, flag[2:].replace("-", "_")) == is_released, (name, flag)

@@ -11,6 +11,7 @@ from everyway.api.check import run
 from everyway.api.report import Report
 from everyway.api.roles import under_default_faults
 from everyway.cli.command import command
+from everyway.cli.model_command import WORDS, ModelCommand
 from everyway.cli.options import (
     EnvironmentOptions,
     MaxSecondsOption,
@@ -18,7 +19,7 @@ from everyway.cli.options import (
     ModelOptions,
     PropertyOption,
 )
-from everyway.cli.preparation import WORDS, ModelCommand, check_of, environment_of, subject_of
+from everyway.cli.preparation import check_of, environment_of, subject_of
 from everyway.cli.progress import progress
 from everyway.cli.terminal import results
 from everyway.explorer import DEFAULT_MAX_STATES, CheckOptions, Limits
@@ -62,8 +63,8 @@ def explore(
         max_states=DEFAULT_MAX_STATES if max_states is None else max_states,
         max_seconds=DEFAULT_SECONDS if max_seconds is None else max_seconds,
     )
-    subject = subject_of(context, model)
-    options = cast(CheckOptions, environment_of(context, environment))
+    subject = subject_of(context, model, Limits(max_seconds=max_seconds))
+    options = cast(CheckOptions, environment_of(environment))
     options |= {"limits": limits}
 
     def search(faults: Faults | None) -> Report:

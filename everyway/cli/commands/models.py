@@ -9,8 +9,9 @@ import typer
 
 from everyway.cli.command import command
 from everyway.cli.description import print_list, print_model
+from everyway.cli.model_command import WORDS, ModelCommand, options_of
 from everyway.cli.options import EnvironmentOptions, ModelOptions, PictureOptions, ThemeOption, option
-from everyway.cli.preparation import WORDS, ModelCommand, environment_of, options_of, subject_of
+from everyway.cli.preparation import environment_of, subject_of
 from everyway.cli.target import find_target
 from everyway.cli.terminal import console, say
 from everyway.language import UsageError, did_you_mean
@@ -66,7 +67,7 @@ def show(
 
     validate_picture_paths(PictureOptions(graph=diagram))  # state machines have the formats of a graph
     subject = subject_of(context, model)
-    options = environment_of(context, environment)
+    options = environment_of(environment)
     roles = role_diagram(subject, state_field=state_field, max_states=max_states, **options)
     theme_name: Any = theme  # validate_options has checked it
     roles.save(diagram, theme_name)

@@ -12,6 +12,7 @@ from everyway.automatic.frontier.storage import journal
 from everyway.cli.automatic_options import MaxWorkOption, OnOption, WithinOption
 from everyway.cli.command import command
 from everyway.cli.options import (
+    DebugOption,
     DiagramOption,
     GraphOption,
     MaxSecondsOption,
@@ -22,8 +23,9 @@ from everyway.cli.options import (
     ReportOptions,
     SpillOption,
     TestOption,
+    ThreadsOption,
 )
-from everyway.cli.preparation import ThreadsOption, warn_of_threads
+from everyway.cli.preparation import warn_of_threads
 from everyway.cli.trust import Resumption
 from everyway.explorer.resolvers.targets import split_target
 from everyway.explorer.tables.checkpoints.checkpoint import POINTER, stored_request
@@ -51,7 +53,6 @@ from .check import check
 )
 def resume(
     *,
-    context: typer.Context,
     folder: Annotated[
         Path, typer.Argument(help="The folder of the checkpoint.", metavar="DIR", show_default=False)
     ],
@@ -87,6 +88,7 @@ def resume(
     page: PageOption = None,
     as_test: TestOption = None,
     report: ReportOptions,
+    debug: DebugOption = False,
 ) -> None:
     """Continue a check saved by --checkpoint, after it was interrupted, killed or stopped by a limit.
 
@@ -138,7 +140,7 @@ def resume(
         words.append("--climb")  # so that options for single checks are rejected
     if (folder / POINTER).exists() and words == _without(words, "--search"):
         words.append("--search=bfs")  # in format 1, a check without bounds was a single check too
-    switches = {**attrs.asdict(report), "debug": context.params["debug"]}
+    switches = {**attrs.asdict(report), "debug": debug}
     words += [f"--{name}" for name, is_on in switches.items() if is_on]
     check.main(
         words,

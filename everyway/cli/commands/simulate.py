@@ -11,6 +11,7 @@ from everyway.api.simulate import Simulation
 from everyway.api.simulate import simulate as run
 from everyway.cli.check_summary import printing_report
 from everyway.cli.command import command
+from everyway.cli.model_command import ModelCommand
 from everyway.cli.options import (
     DeadlockOption,
     EngineOption,
@@ -20,19 +21,14 @@ from everyway.cli.options import (
     PictureOptions,
     PropertyOption,
     ReportOptions,
+    StrictOption,
+    ThreadsOption,
     limit,
 )
 from everyway.cli.pictures import save_pictures, validate_picture_paths
-from everyway.cli.preparation import (
-    ModelCommand,
-    StrictOption,
-    ThreadsOption,
-    engine_of,
-    environment_of,
-    subject_of,
-    words_of,
-)
+from everyway.cli.preparation import engine_of, environment_of, subject_of, warn_of_threads, words_of
 from everyway.cli.progress import progress
+from everyway.explorer import Limits
 from everyway.explorer.check import SearchOptions
 from everyway.explorer.control.interrupts import interruptible
 from everyway.language.transition_system import fault_budgets
@@ -80,11 +76,12 @@ def simulate(
     is chosen uniformly. Every reported violation is real, but walks cannot show that a promise holds.
     """
     validate_picture_paths(pictures)
-    subject = subject_of(context, model)
-    options = cast(SearchOptions, environment_of(context, environment))
+    warn_of_threads(threads)
+    subject = subject_of(context, model, Limits(max_seconds=max_seconds))
+    options = cast(SearchOptions, environment_of(environment))
     options["engine"] = engine_of(engine)
     options["deadlock"] = False if property and deadlock is None else deadlock
-    options["strict"] = bool(context.params.get("strict"))  # unless it is a parameter of the model
+    options["strict"] = strict
     with interruptible():
         with progress(is_wanted=not report.quiet) as show_progress:
             found = run(

@@ -14,6 +14,7 @@ from everyway.api.frontier import strength as run
 from everyway.automatic.mutation.strength import MutantResult, Strength
 from everyway.cli.automatic_options import RunOptions, parse_workers
 from everyway.cli.command import command
+from everyway.cli.model_command import ModelCommand
 from everyway.cli.options import (
     EnvironmentOptions,
     MemoryOption,
@@ -22,11 +23,11 @@ from everyway.cli.options import (
     ReportOptions,
     option,
 )
-from everyway.cli.preparation import ModelCommand, environment_of, fairness_of, memory_of, subject_of
+from everyway.cli.preparation import environment_of, fairness_of, memory_of, subject_of
 from everyway.cli.progress import spinner
 from everyway.cli.summary import Summary, print_body, print_section
 from everyway.cli.terminal import console, print_json, say
-from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS
+from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS, Limits
 from everyway.invariants.machinery.property import claim_of
 from everyway.reports.exit_codes import INTERRUPTED
 from everyway.reports.frontier_brief_json import strength_in_brief
@@ -69,8 +70,8 @@ def strength(
     searched under more and more faults until a promise is violated. For an undetected mutant, a run shows how it
     behaves differently: either a promise is missing, or that code is unnecessary.
     """
-    asked = subject_of(context, model)
-    options = cast(ClimbOptions, environment_of(context, environment))
+    asked = subject_of(context, model, Limits(max_seconds=climbing.seconds(), max_memory=memory_of(memory)))
+    options = cast(ClimbOptions, environment_of(environment))
     options["fairness"] = fairness_of(asked, fairness)
     options["deadlock"] = False if property else None
     with _progress(is_wanted=not report.quiet) as show:

@@ -7,8 +7,9 @@ from typing import Annotated
 import typer
 
 from everyway.cli.command import command
+from everyway.cli.model_command import ModelCommand
 from everyway.cli.options import EnvironmentOptions, MaxStatesOption, ModelOptions, option
-from everyway.cli.preparation import ModelCommand, environment_of, subject_of
+from everyway.cli.preparation import environment_of, subject_of
 from everyway.cli.terminal import print_json
 from everyway.conforms import as_json
 from everyway.recorded.conformance import DEFAULT_MAX_STATES, suite_of
@@ -39,7 +40,7 @@ def conform(
     time unless --timeouts says otherwise.
     """
     subject = subject_of(context, model)
-    options = environment_of(context, environment)
+    options = environment_of(environment)
     limit = DEFAULT_MAX_STATES if max_states is None else max_states
     print_json(as_json(suite_of(subject, role, max_states=limit, **options)))
     return 0

@@ -10,6 +10,7 @@ import typer
 from rich.console import Console
 
 from everyway.cli.command import command
+from everyway.cli.model_command import WORDS, ModelCommand
 from everyway.cli.options import (
     DiagramOption,
     FormatOptions,
@@ -20,11 +21,11 @@ from everyway.cli.options import (
     ThemeOption,
 )
 from everyway.cli.pictures import save_as_page, validate_page_path, validate_picture_paths
-from everyway.cli.preparation import WORDS, ModelCommand, subject_of
+from everyway.cli.preparation import subject_of
 from everyway.cli.summary import MARKS, STYLES, print_run, print_section
 from everyway.cli.terminal import console, print_json, results, say
 from everyway.counterexamples.story import told
-from everyway.explorer import Outcome
+from everyway.explorer import Limits, Outcome
 from everyway.language import Protocol, UsageError
 from everyway.recorded.reports.logs import describe_alternatives, logs_as_json
 from everyway.recorded.trace_validation import LogReport, explain_logs
@@ -93,7 +94,7 @@ def explain(
             "no log file found. Pass existing files, as in `everyway explain 2pc C.jsonl P1.jsonl`."
         )
     context.args = [*context.args, *(word for word in logs if word not in files)]  # parameters of the model
-    protocol = subject_of(context, model)
+    protocol = subject_of(context, model, Limits(max_seconds=max_seconds))
     if not isinstance(protocol, Protocol):
         raise UsageError("this model has no nodes. Logs can only be checked against a Protocol.")
     result = explain_logs(

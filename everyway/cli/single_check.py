@@ -1,0 +1,250 @@
+"""``everyway check`` with bounds: the options of a single check, its search and its report."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+from time import monotonic
+from typing import TYPE_CHECKING, Annotated, Any, cast
+
+import typer
+from attrs import evolve, frozen
+
+from everyway.api.check import run
+from everyway.api.frontier import report_of
+from everyway.api.report import Report
+from everyway.cli.automatic_options import (
+    untried_faults,
+    untried_parameters,
+)
+from everyway.cli.check_request import CheckRequest
+from everyway.cli.check_summary import more_hints, printing_report
+from everyway.cli.fault_sample import FaultSample, describe_whole_search, reproducing_command, sample_faults
+from everyway.cli.options import (
+    SEARCH,
+    EngineOption,
+    MaxSecondsOption,
+    MaxStatesOption,
+    PictureOptions,
+    Role,
+    SpillOption,
+    ThreadsOption,
+    TimeOptions,
+    limit,
+    option,
+)
+from everyway.cli.pictures import (
+    drawing_seconds,
+    save_page,
+    save_pictures,
+    save_test,
+)
+from everyway.cli.preparation import (
+    check_of,
+    engine_of,
+)
+from everyway.cli.progress import print_growth, progress
+from everyway.cli.ranks import MPI_PREFIX
+from everyway.cli.terminal import console, results
+from everyway.cli.time_bounds import declared_timing, timing_of
+from everyway.cli.trust import suggesting_resume
+from everyway.explorer import DEFAULT_MAX_STATES, CheckOptions, Limits, Outcome
+from everyway.explorer.check import Search
+from everyway.explorer.control.deadline import AbortedError, overtime, run_until
+from everyway.explorer.control.interrupts import interruptible
+from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.searching import RESUMABLE_REASONS
+from everyway.explorer.time_limit import reserving
+from everyway.language import Protocol
+from everyway.reports.check_json import exit_code
+from everyway.reports.wording import describe_missing_restarts
+from everyway.support.printable import printable
+from everyway.support.shell import wrap_command
+
+if TYPE_CHECKING:
+    from everyway.explorer.large.ranks import Ranks
+
+
+@frozen(eq=False, repr=False)
+class SingleCheckOptions:
+    """How a single check searches. The automatic search refuses these options."""
+
+    search: Annotated[
+        str,
+        typer.Option(
+            help="bfs (breadth-first) finds the shortest counterexample; dfs (depth-first) tries long runs first.",
+            metavar="bfs|dfs",
+            rich_help_panel=SEARCH,
+        ),
+        Role.SINGLE,
+    ] = "bfs"
+    max_depth: Annotated[int | None, limit("Maximum length of a schedule, in steps."), Role.SINGLE] = None
+    max_states: MaxStatesOption = None
+    max_seconds: MaxSecondsOption = None
+    engine: EngineOption = "auto"
+    threads: ThreadsOption = ""
+    symmetry: Annotated[
+        bool,
+        typer.Option(
+            "--symmetry/--no-symmetry",
+            help="Count states that differ only in the names of interchangeable nodes as one.",
+            rich_help_panel=SEARCH,
+        ),
+        Role.SINGLE,
+    ] = True
+    reduce: Annotated[
+        bool,
+        option(
+            "Use exact reductions: the same verdicts, often with a hundredth of the states.",
+            panel=SEARCH,
+            flag="--reduce",
+        ),
+        Role.SINGLE,
+    ] = False
+    spill: SpillOption = None
+
+
+def run_single_check(
+    request: CheckRequest,
+    options: SingleCheckOptions,
+    time: TimeOptions,
+    *,
+    as_test: Path | None,
+    on: str,
+    ranks: Ranks | None,
+) -> int:
+    """Run one check and print its report; return the exit code. ``on`` is the value of ``--on``."""
+    max_states = options.max_states
+    if max_states is None and not (options.spill or ranks or on):  # these options are for larger searches
+        max_states = DEFAULT_MAX_STATES
+    keywords: CheckOptions = {
+        **cast(CheckOptions, request.options),
+        "timing": timing_of(time, declared_timing(request.subject)),
+        "search": cast(Search, options.search),
+        "limits": Limits(options.max_depth, max_states, options.max_seconds, request.max_memory),
+        "engine": engine_of(options.engine),
+        "symmetry": options.symmetry,
+        "spill": options.spill,
+        "strict": request.strict,
+        "reduce": options.reduce,
+    }
+    stored = dict(request.checkpointing.stored_request)
+    if options.spill is not None:
+        stored["spill"] = str(options.spill.resolve())
+    if ranks is not None and not on:  # keep the same limits if it is resumed without MPI
+        stored["words"] = [*stored["words"], "--on", f"{MPI_PREFIX}1"]
+    found = _search(request, keywords, stored, ranks)
+    with interruptible():  # a block of its own, so that an interrupted search is still explained
+        _print_report(request, found, time, as_test, may_sample=ranks is None)
+    return exit_code(found)
+
+
+def _search(
+    request: CheckRequest, keywords: CheckOptions, stored_request: dict[str, Any], ranks: Ranks | None
+) -> Report:
+    """Build the check and run it, with a display of its progress."""
+    began = monotonic()
+    asked = check_of(request.subject, request.properties, keywords["deadlock"], keywords)
+    building_seconds = monotonic() - began
+    draws = request.pictures.diagram or request.pictures.graph or request.page
+    shows_progress = not request.report.quiet
+    with (
+        interruptible(),
+        progress(is_wanted=shows_progress) as show_progress,
+        reserving(drawing_seconds(asked.limits.max_seconds) if draws else 0),
+        suggesting_resume(request.checkpointing.resume_command),
+    ):
+        return run(
+            asked,
+            on_progress=show_progress,
+            on_growth=partial(print_growth, is_wanted=shows_progress),
+            checkpoints=request.checkpointing.folder,
+            resumes=request.checkpointing.resumes,
+            request=stored_request,
+            ranks=ranks,
+            spent_seconds=building_seconds,
+        )
+
+
+def _print_report(
+    request: CheckRequest, found: Report, time: TimeOptions, as_test: Path | None, *, may_sample: bool
+) -> None:
+    """Print the report and save its files. After a check without faults, also sample single faults."""
+    subject, report, model_words = request.subject, request.report, request.model_words
+    has_hint = not (report.json or report.quiet or report.verbose or request.pictures.diagram or request.page)
+    advice = {"next": _next_steps(request, found), "more": more_hints(found) if has_hint else []}
+    caveat = "" if found.outcome is Outcome.VIOLATED else untried_faults(request.given, found.system)
+    has_passed = found.outcome is Outcome.HOLDS
+    has_ended = has_passed or found.stopped_by == StopReason.MAX_DEPTH
+    sample, commands = FaultSample(), []
+    if may_sample and caveat and has_ended and not report.json and isinstance(subject, Protocol):
+        sample = sample_faults(subject, found, request.properties or None, request.options)
+        if has_passed or sample.results:
+            advice = {**sample.remarks, **advice}
+            caveat = ""
+            if sample.breaks:
+                reproduction = reproducing_command(sample.breaks[0], model_words, time)
+                commands.append(wrap_command(reproduction, console().width))
+            commands.append(describe_whole_search(subject, found, model_words, request.properties))
+    with printing_report(found, report, model_words, advice=advice, caveat=caveat, sample=sample):
+        _save_files(request, found, sample, as_test)
+    for line in commands:  # it is not wrapped, so that it can be copied
+        console(ascii_only=report.ascii).print(line, markup=False, soft_wrap=True)
+
+
+def _save_files(request: CheckRequest, found: Report, sample: FaultSample, as_test: Path | None) -> None:
+    """Save the pictures, the test and the page, and say what was saved."""
+    pictures, page = request.pictures, request.page
+    silent = request.report.json or request.report.quiet
+    printed = report_of(sample.breaks[0]) if sample.breaks else found
+    is_over = overtime(found.drawing_deadline)
+    if pictures.diagram or pictures.graph:
+        _draw_in_time(is_over, "pictures", lambda: _save_pictures(found, printed, pictures, silent=silent))
+    save_test(printed, as_test, silent=silent)
+    if page is not None:
+        _draw_in_time(is_over, "page", lambda: save_page(found, page, request.words, silent=silent))
+    if sample.breaks and (pictures.graph or page) and not silent:
+        typer.echo("State graphs and pages are of the check without faults.", file=results())
+    if request.checkpointing.folder is not None and not silent:
+        _print_resume_hint(found, request.checkpointing.resume_command)
+
+
+def _next_steps(request: CheckRequest, report: Report) -> list[str]:
+    """Return what the command line has excluded without naming it, if that may have decided the outcome."""
+    if report.outcome is Outcome.VIOLATED:
+        from everyway.reports.dead_nodes import advise_on_ignored_repairs
+
+        return [
+            *advise_on_ignored_repairs(report.system, report.verdicts),
+            *describe_missing_restarts(report),
+        ]
+    hint = untried_parameters(request.given, request.subject)
+    return [hint] if hint and report.outcome is Outcome.HOLDS else []
+
+
+def _save_pictures(found: Report, printed: Report, pictures: PictureOptions, *, silent: bool) -> None:
+    """Save the diagram of the run that was printed, and the state graph of the check that was asked for."""
+    if printed is not found:
+        save_pictures(printed, evolve(pictures, graph=None), silent=silent)
+        pictures = evolve(pictures, diagram=None)
+    save_pictures(found, pictures, silent=silent)
+
+
+def _draw_in_time(must_abort: Callable[[], bool], what: str, draw: Callable[[], None]) -> None:
+    """Draw something, or say that the time limit left no time for it."""
+    try:
+        run_until(math.inf, draw, must_abort)
+    except AbortedError:
+        typer.echo(f"there was no time left to draw the {what}: raise --max-seconds.", err=True)
+
+
+def _print_resume_hint(report: Report, resume_hint: str) -> None:
+    """Print the resume command, if the search stopped early and was saved."""
+    if report.stopped_by in RESUMABLE_REASONS and report.statistics.is_saved:
+        # State and memory limits are stored, and would stop the search again at once. The time limit starts afresh.
+        flags: dict[str, str] = {StopReason.MAX_STATES: "--max-states", StopReason.MAX_MEMORY: "--memory"}
+        flag = flags.get(report.stopped_by)
+        how = f", add a greater {flag} to" if flag else ""
+        typer.echo(f"saved the search; to go on{how}:\n{printable(resume_hint)}", file=results())

@@ -1,0 +1,56 @@
+"""Says which was set when a keyword is both an option of a function and a parameter of the model."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from contextvars import ContextVar
+from functools import wraps
+from typing import ParamSpec, TypeVar
+
+from everyway.support.deprecation import warn_at_caller
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+_given_keywords: ContextVar[Collection[str]] = ContextVar("given_keywords", default=())
+
+
+def recording_keywords(function: Callable[P, T]) -> Callable[P, T]:
+    """Decorate a function that takes a model and has keywords of its own, which it does not pass on with the model."""
+
+    @wraps(function)
+    def record(*arguments: P.args, **keywords: P.kwargs) -> T:
+        __tracebackhide__ = True
+        token = _given_keywords.set([name for name, value in keywords.items() if value is not None])
+        try:
+            return function(*arguments, **keywords)
+        finally:
+            _given_keywords.reset(token)
+
+    return record
+
+
+def warn_of_unset_parameters(kind: type, unset: Collection[str], options: Collection[str]) -> None:
+    """Warn of each parameter that keeps its default, although the caller has given an option of its name."""
+    for name in unset:
+        if name in options or name in _given_keywords.get():
+            warn_at_caller(
+                UserWarning(
+                    f"{name}= sets the option; for the model's parameter, pass {kind.__name__}({name}=...)."
+                )
+            )
+
+
+def log_yielded_keyword(kind: type, name: str) -> None:
+    """Say that a keyword has set a parameter instead of the option of that name.
+
+    The program may be older than the option. So this is no Python warning, which would fail it under ``-W error``.
+    """
+    import logging
+
+    logging.getLogger("everyway").warning(
+        "%s= sets the model's parameter; it sets the option only beside %s(%s=...).",
+        name,
+        kind.__name__,
+        name,
+    )

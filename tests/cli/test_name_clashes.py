@@ -1,0 +1,184 @@
+"""A name that is both an option and a parameter of the model: which of them is set, and the warning that says so."""
+
+import json
+import warnings
+from typing import Annotated
+
+import pytest
+import typer
+from attrs import frozen
+
+from everyway import Node, Protocol, always, check, climb, parameter, simulate
+from everyway.cli.command import command
+from everyway.cli.model_command import ModelCommand
+from everyway.cli.options import ModelOptions
+from everyway.cli.preparation import subject_of
+from everyway.explorer.resolvers.targets import resolve_model
+from everyway.testing import assert_holds, assert_survives
+
+
+class Broker(Node): ...
+
+
+@frozen
+class Topic(Protocol):
+    partitions: int = parameter(1)
+    copies: int = parameter(1)
+    memory: str = parameter("local")
+    role: str = parameter("leader")
+    timeout: int = parameter(1)
+    max_seconds: int = parameter(1)
+    steps: int = parameter(1)
+    quick: bool = parameter(False)
+    _wipes: int = parameter(1)
+
+    def nodes(self):
+        return {"A": Broker(), "B": Broker()}
+
+    def promises(self):
+        return [always(lambda world: self.memory != "remote", name="local")]
+
+
+TOPIC = f"{__file__}:Topic"
+
+
+def option_wins(name, parameter=None):
+    return f"--{name} sets the option; for the model's parameter, write --param {parameter or name}=VALUE"
+
+
+def parameter_wins(name):
+    return f"--{name} sets the model's parameter; it sets the option only beside --param {name}=VALUE"
+
+
+@pytest.mark.parametrize(
+    ("words", "name", "value", "option", "expected"),
+    [
+        ("--partitions 2", "partitions", 1, 2, [option_wins("partitions")]),
+        ("--partitions=2", "partitions", 1, 2, [option_wins("partitions")]),
+        ("--param partitions=3", "partitions", 3, 0, []),
+        ("--param partitions=3 --partitions 2", "partitions", 3, 2, []),
+        ("--wipes 2", "_wipes", 1, 2, [option_wins("wipes", "_wipes")]),
+        ("--copies 2", "copies", 2, None, [parameter_wins("copies")]),
+        ("--copies 2 --param copies=3", "copies", 3, 2, []),
+    ],
+)
+def test_a_warning_says_which_was_set(everyway, words, name, value, option, expected):
+    done = everyway("check", TOPIC, *words.split(), "--json")
+    report = json.loads(done.stdout)
+    bounds = report["bounds"]
+    bound = bounds["copies"] if name == "copies" else bounds["faults"][name.lstrip("_")]["count"]
+    assert (report["model"]["parameters"][name], bound) == (value, option)
+    assert report.get("warnings", []) == expected
+    assert done.stderr.splitlines() == [f"warning: {text}" for text in expected]
+
+
+@pytest.mark.parametrize(
+    ("words", "expected"),
+    [
+        (
+            "check --partitions 1 --quick --climb --max-work 0.1 --on 1",
+            [option_wins("partitions"), parameter_wins("quick")],
+        ),
+        ("simulate --walks 1 --steps 2", [option_wins("steps")]),
+        ("strength --on 1 --copies 2", [parameter_wins("copies")]),
+        ("conform --role A", [option_wins("role")]),
+        ("symbolic --max-seconds 30", [option_wins("max-seconds", "max_seconds")]),
+        ("timing -p local --copies 2", [parameter_wins("copies")]),
+        ("prove --timeout 30", [option_wins("timeout")]),
+        ("prove --timeout 30 --param timeout=2", []),
+    ],
+)
+def test_every_command_warns(everyway, words, expected):
+    name, *options = words.split()
+    lines = everyway(name, TOPIC, *options).stderr.splitlines()
+    assert [line for line in lines if line.startswith("warning")] == [f"warning: {text}" for text in expected]
+
+
+def test_a_suggested_command_sets_the_parameter(everyway):
+    last_line = everyway("check", TOPIC, "--param", "memory=shared").stdout.splitlines()[-1]
+    assert last_line.endswith("Topic --param memory=shared --climb")
+
+
+@pytest.mark.parametrize(
+    ("words", "message"),
+    [
+        ("--strict yes", "option '--strict' takes no value"),
+        ("--strict=1", "option '--strict' takes no value"),
+        ("--cuts --json-like", "option '--cuts' needs a value"),
+    ],
+)
+def test_a_form_that_only_a_parameter_could_have_is_refused_without_one(everyway, words, message):
+    assert message in everyway.complaint("check", "2pc", *words.split())
+
+
+# An option that a later release adds.
+
+
+@command("future", cls=ModelCommand, more_words=True)
+def future(
+    *, context: typer.Context, model: ModelOptions, level: Annotated[int | None, typer.Option(min=1)] = None
+):
+    print(getattr(subject_of(context, model), "level", None), level)
+
+
+@frozen
+class Counted(Topic):
+    level: int = parameter(5)
+
+
+@frozen
+class Named(Topic):
+    level: str = parameter("low")
+
+
+@frozen
+class Switched(Topic):
+    level: bool = parameter(False)
+
+
+@pytest.mark.parametrize(
+    ("model", "words", "values"),
+    [
+        ("Topic", "--level 2", "None 2"),
+        ("Counted", "--level 0", "0 None"),
+        ("Counted", "--level -1", "-1 None"),
+        ("Counted", "--level 2 --param level=0", "0 2"),
+        ("Named", "--level high", "high None"),
+        ("Switched", "--level", "True None"),
+        ("Switched", "--level --steps 2", "True None"),
+        ("Switched", "--level no", "False None"),
+    ],
+)
+def test_a_new_option_yields_to_a_parameter_of_any_type(capsys, model, words, values):
+    with pytest.raises(SystemExit) as ending:
+        future.main([f"{__file__}:{model}", *words.split()], "future")
+    assert (ending.value.code, capsys.readouterr().err.splitlines()[-1]) == (0, values)
+
+
+def test_a_new_keyword_yields_to_a_parameter(caplog):
+    assert resolve_model(Counted, {"level": 2}, ["level"]) == (Counted(level=2), {})
+    assert caplog.messages == [
+        "level= sets the model's parameter; it sets the option only beside Counted(level=...)."
+    ]
+    assert resolve_model(Counted(), {"level": 2}, ["level"]) == (Counted(), {"level": 2})
+    assert resolve_model(Topic, {"level": 2}, ["level"]) == (Topic(), {"level": 2})
+
+
+@pytest.mark.parametrize(
+    ("function", "name", "others"),
+    [
+        (check, "partitions", {}),
+        (check, "copies", {}),
+        (assert_holds, "partitions", {}),
+        (assert_survives, "partitions", {}),
+        (simulate, "steps", {"walks": 1}),
+        (climb, "copies", {"workers": 1, "max_work": 0.1}),
+    ],
+)
+def test_a_keyword_warns_once_unless_the_model_is_constructed(function, name, others):
+    with warnings.catch_warnings(record=True, action="always") as caught:
+        function(Topic, **{name: 1}, **others)
+        function(Topic(), **{name: 1}, **others)
+    assert [(str(one.message), one.filename) for one in caught if one.category is UserWarning] == [
+        (f"{name}= sets the option; for the model's parameter, pass Topic({name}=...).", __file__)
+    ]
