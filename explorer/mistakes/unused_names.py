@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import sys
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
@@ -9,6 +10,7 @@ from typing import Any
 
 from everyway.inspection.classes import with_subclasses
 from everyway.inspection.places import member_place
+from everyway.language.declaration import call_declaration, check_arguments
 from everyway.language.handler import handlers_of, message_types
 from everyway.language.message import Message
 from everyway.language.node import Node
@@ -25,15 +27,18 @@ def declared_unused(system: TransitionSystem) -> list[type | str]:
     """
     if not isinstance(system, (System, Shared)):
         return []
-    model = model_of(system)
-    entries = _validated(system, "may_be_unused", getattr(model, "may_be_unused", ()))
-    if isinstance(system, System):
-        entries += _validated(system, "unused_at_this_size", system.protocol.unused_at_this_size() or ())
-    return entries
+    return [*_read_entries(system, "may_be_unused"), *_read_entries(system, "unused_at_this_size")]
 
 
-def _validated(system: System | Shared, setting: str, declared: Any) -> list[type | str]:
+def _read_entries(system: System | Shared, setting: str) -> list[type | str]:
+    """Return the entries of a declaration, which may be an attribute or a method."""
     model = model_of(system)
+    declared: Any = getattr(model, setting, ())
+    if inspect.ismethod(declared):
+        check_arguments(model, setting)
+        declared = call_declaration(model, setting)
+    if declared is None:
+        return []
     is_single = isinstance(declared, (str, type)) or not isinstance(declared, Iterable)
     entries = [declared] if is_single else list(declared)
     names = [one for one in entries if not isinstance(one, type)]
