@@ -32,6 +32,9 @@ def test_a_promise_that_was_not_checked_is_not_called_alike(everyway):
     assert result.exit_code == 0
     assert " ? agreement\n     not compared" in result.stdout
     assert "no difference found" not in result.stdout
+    result = everyway("compare", "2pc", "3pc", "-p", "agreement", "--on", 1, "--within", "0s", "--json")
+    values = json.loads(result.stdout)
+    assert (values["alike"], values["undecided"]) == ([], ["agreement"])
 
 
 def test_protocols_with_the_same_title_are_told_apart(everyway):
