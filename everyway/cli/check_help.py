@@ -9,10 +9,9 @@ from typing import Any
 import typer
 
 from .model_command import ModelCommand
+from .short_help import wants_all_help, with_help_all_as_help
 
-HELP_ALL = "--help-all"
 _WIDTH = 78
-_WANTS_ALL = "everyway.help_all"
 
 SHORT_HELP = """\
 Explore every run of a model, and show the shortest that breaks a promise.
@@ -24,7 +23,7 @@ Explore every run of a model, and show the shortest that breaks a promise.
 Usage: everyway check MODEL [OPTIONS]    MODEL: FILE.py, or see `everyway list`
 
 Model (`everyway show MODEL` lists its promises, variants and parameters):
-  -p, --property NAME   Check only this promise (an invariant or a goal)
+  -p, --promise NAME    Check only this promise (an invariant or a goal)
       --variant NAME    Use a variant; textbook is the one that is often taught
 
 Faults (N is a number or `any`; N:NAME picks a node, role or message):
@@ -59,13 +58,12 @@ class CheckCommand(ModelCommand):
     """A command with a short and a full help."""
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
-        """Treat ``--help-all`` as ``--help``, and remember which of them was given."""
-        ctx.meta[_WANTS_ALL] = HELP_ALL in args
-        return super().parse_args(ctx, ["--help" if word == HELP_ALL else word for word in args])
+        """Parse the arguments, which may include ``--help-all``."""
+        return super().parse_args(ctx, with_help_all_as_help(ctx, args))
 
     def format_help(self, ctx: Any, formatter: Any) -> None:
         """Print the help that was asked for, followed by the model's parameters."""
-        if ctx.meta.get(_WANTS_ALL):
+        if wants_all_help(ctx):
             super().format_help(ctx, formatter)
         else:
             typer.echo(SHORT_HELP.format(others=self._other_options(ctx)))

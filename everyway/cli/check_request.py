@@ -42,7 +42,7 @@ class CheckRequest:
     strict: bool
     checkpointing: Checkpointing
     pictures: PictureOptions
-    page: Path | None
+    pages: list[Path]
     report: ReportOptions
     given: GivenOptions
     words: list[str]

@@ -16,7 +16,7 @@ _OTHER_NAMES = {
     "--search": "strategy algorithm order",
     "--premature": "early early_timeout early_timeouts",
     "--on": "j jobs cores processes parallel",
-    "--property": "promise promises invariants inv",
+    "--property": "promises invariants inv",
     "--losses": "drop drops lose lost lossy message_loss",
     "--duplicates": "dup dups",
     "--crashes": "fail failures kill kills",

@@ -21,7 +21,7 @@ from everyway.support.output_files import write_file, write_python
 from everyway.support.printable import printable
 from everyway.support.shell import command_line
 
-from .options import PictureOptions
+from .options import PictureOptions, without_option
 from .terminal import results
 
 if TYPE_CHECKING:
@@ -45,47 +45,53 @@ def validate_picture_paths(options: PictureOptions) -> None:
 
     Raises ``UsageError`` for an unknown format, or if the converter for the format is missing.
     """
-    if options.diagram is None and options.graph is None:
+    if not (options.diagram or options.graph):
         return
     from everyway.counterexamples.drawing.converters import require_pdf
     from everyway.counterexamples.render import FORMATS, RUN_FORMATS, checked_suffix
 
-    for path, formats in ((options.diagram, RUN_FORMATS), (options.graph, FORMATS)):
-        if path is not None and checked_suffix(path, formats) == ".pdf":
-            require_pdf()
+    for paths, formats in ((options.diagram, RUN_FORMATS), (options.graph, FORMATS)):
+        for path in paths:
+            if checked_suffix(path, formats) == ".pdf":
+                require_pdf()
 
 
-def validate_page_path(page: Path | None) -> None:
-    """Raise ``UsageError`` unless the path of ``--report`` has an HTML suffix."""
-    if page is not None and page.suffix.lower() not in (".html", ".htm"):
-        raise UsageError(
-            f"--report saves an HTML page: call it {page.with_suffix('.html').name}, not {page.name}. "
-            "For a picture, use --diagram."
-        )
+def validate_page_paths(pages: Sequence[Path]) -> None:
+    """Raise ``UsageError`` unless each path of ``--report`` has an HTML suffix."""
+    for page in pages:
+        if page.suffix.lower() not in (".html", ".htm"):
+            raise UsageError(
+                f"--report saves an HTML page: call it {page.with_suffix('.html').name}, not {page.name}. "
+                "For a picture, use --diagram."
+            )
 
 
-def save_page(report: Report, page: Path | None, words: Sequence[str], *, silent: bool) -> None:
+def save_page(report: Report, pages: Sequence[Path], words: Sequence[str], *, silent: bool) -> None:
     """Save the run page. ``words`` are the command's arguments."""
-    if page is None:
-        return
     from everyway.reports.run_page import run_page
 
-    save_as_page(lambda command: run_page(report, command=command), page, words, silent=silent)
+    save_as_page(lambda command: run_page(report, command=command), pages, words, silent=silent)
 
 
 def save_as_page(
-    made: Callable[[str], str], page: Path, words: Sequence[str], *, silent: bool, command: str = "check"
+    made: Callable[[str], str],
+    pages: Sequence[Path],
+    words: Sequence[str],
+    *,
+    silent: bool,
+    command: str = "check",
 ) -> None:
     """Save the page that ``made`` returns when called with the command line, minus ``--report``."""
-    asked = [word for word in words if word not in ("--report", str(page), f"--report={page}")]
-    write_file(page, made(command_line(["everyway", command, *asked])))
-    if not silent:
-        typer.echo(printable(f"saved {page}: open it in a browser"), file=results())
+    text = made(command_line(["everyway", command, *without_option(words, "--report")]))
+    for page in pages:
+        write_file(page, text)
+        if not silent:
+            typer.echo(printable(f"saved {page}: open it in a browser"), file=results())
 
 
-def save_test(report: Report, path: Path | None, *, silent: bool) -> None:
+def save_test(report: Report, paths: Sequence[Path], *, silent: bool) -> None:
     """Write the shortest counterexample as a test."""
-    if path is None:
+    if not paths:
         return
     from everyway.reports.regression import as_test
 
@@ -93,22 +99,22 @@ def save_test(report: Report, path: Path | None, *, silent: bool) -> None:
     if verdict is None or verdict.path is None or verdict.outcome is not Outcome.VIOLATED:
         typer.echo("no test to write: no counterexample was found.", err=True)
         return
-    write_python(path, as_test(report, verdict, report.trace(verdict), folder=path.parent))
-    if not silent:
-        typer.echo(
-            printable(f"saved {path}: it fails until '{claim_of(verdict.property)}' holds"), file=results()
-        )
+    for path in paths:
+        write_python(path, as_test(report, verdict, report.trace(verdict), folder=path.parent))
+        if not silent:
+            line = f"saved {path}: it fails until '{claim_of(verdict.property)}' holds"
+            typer.echo(printable(line), file=results())
 
 
 def save_pictures(report: Report, options: PictureOptions, *, silent: bool) -> None:
     """Save the pictures of the shortest counterexample, or of a witness if nothing is violated."""
     from everyway.api.report import unconfirmed_run_to_draw
 
-    if options.diagram is None and options.graph is None:
+    if not (options.diagram or options.graph):
         return
     verdict = report.shown()
     trace = None if verdict is None else report.trace(verdict)
-    if verdict is not None and trace is not None and trace.is_violation and options.graph is not None:
+    if verdict is not None and trace is not None and trace.is_violation and options.graph:
         trace = evolve(trace, way_out=report.explanation(verdict, trace).last_way_out)
     unconfirmed = unconfirmed_run_to_draw(report)
     for line in save_trace_pictures(report.check, trace, options, report.statistics, unconfirmed=unconfirmed):
@@ -131,17 +137,17 @@ def save_trace_pictures(
     from everyway.counterexamples.render import save
 
     lines = []
-    if options.diagram is not None:
+    for path in options.diagram:
         if unconfirmed is not None:
-            save(unconfirmed, options.diagram, _theme(options))
-            lines.append(f"saved {options.diagram}: an unconfirmed run for '{unconfirmed.property}'")
-        elif trace is None:
-            typer.echo(NOTHING_TO_DRAW, err=True)
-        else:
-            save(trace, options.diagram, _theme(options))
-            lines.append(f"saved {options.diagram}: {trace.headline}")
-    if options.graph is not None:
-        lines += _save_graph(check, trace, options.graph, _theme(options), statistics)
+            save(unconfirmed, path, _theme(options))
+            lines.append(f"saved {path}: an unconfirmed run for '{unconfirmed.property}'")
+        elif trace is not None:
+            save(trace, path, _theme(options))
+            lines.append(f"saved {path}: {trace.headline}")
+    if options.diagram and not lines:
+        typer.echo(NOTHING_TO_DRAW, err=True)
+    for path in options.graph:
+        lines += _save_graph(check, trace, path, _theme(options), statistics)
     return lines
 
 

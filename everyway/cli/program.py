@@ -11,6 +11,8 @@ from typing import Annotated, Any
 import typer
 from typer.core import TyperGroup
 
+from .short_help import HELP_ALL, wants_all_help, with_help_all_as_help
+
 GROUPS = {
     "Check a model": {
         "check": "everyway.cli.commands.check:check",
@@ -46,10 +48,38 @@ GROUPS = {
         "doctor": "everyway.cli.commands.doctor:doctor",
     },
 }
-"""The commands under their headings in ``--help``. The commands of a part share a heading."""
+"""The commands under their headings in ``--help-all``. The commands of a part share a heading."""
 COMMANDS = {name: place for group in GROUPS.values() for name, place in group.items()}
 """The module and function of each command, by name. Modules are imported on demand."""
 _HEADINGS = {name: heading for heading, group in GROUPS.items() for name in group}
+_SHORT_HELP = """\
+Check a distributed protocol in every way it can go: every interleaving, loss,
+crash and timeout.
+
+Usage: everyway COMMAND [OPTIONS]    `everyway COMMAND --help` explains one
+
+Commands:
+  check      Check a model's promises, or find out which faults break them
+  list       List the library's models
+  show       Describe a model, or draw its roles as state machines
+  explore    Step through a model in the browser
+  compare    Find the faults that one model survives and another does not
+  learn      Print a page of the manual
+  exercises  Fill the gap in a small protocol, and see what breaks it
+
+More commands, which --help-all explains:
+  strength, simulate, resume, prove, bridge, symbolic, timing, explain,
+  history, conform, claims, mcp, doctor
+
+Options:
+  -h, --help, --help-all, --version, --install-completion, --show-completion
+
+Examples:
+  everyway check 2pc --crashes 1
+  everyway check path/to/model.py
+  everyway learn tutorial
+
+To check an application with pytest, see `everyway learn races`."""
 _OTHER_NAMES = {
     "--help": "help",
     "--version": "version",
@@ -85,6 +115,17 @@ class Program(TyperGroup):
         super().__init__(**options)
         self.commands = dict.fromkeys(COMMANDS)  # type: ignore[assignment]
 
+    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
+        """Parse the arguments. After the name of a command, ``--help-all`` belongs to that command."""
+        return super().parse_args(ctx, with_help_all_as_help(ctx, args) if args[:1] == [HELP_ALL] else args)
+
+    def format_help(self, ctx: Any, formatter: Any) -> None:
+        """Print the help that was asked for."""
+        if wants_all_help(ctx):
+            super().format_help(ctx, formatter)
+        else:
+            typer.echo(_SHORT_HELP)
+
     def get_command(self, ctx: Any, cmd_name: str) -> Any:
         """Return a command; None if there is none of that name."""
         if cmd_name not in COMMANDS:
@@ -98,12 +139,23 @@ class Program(TyperGroup):
         if args[0] not in COMMANDS and not ctx.resilient_parsing:
             from .target import may_be_target
 
-            for meant, words in _OTHER_NAMES.items():
-                if args[0] in words.split():
+            for meant, others in _OTHER_NAMES.items():
+                if args[0] in others.split():
                     ctx.fail(f"No such command '{args[0]}'. Did you mean '{meant}'?")
             if may_be_target(args[0]):
                 ctx.fail(f"No such command '{args[0]}'. Did you mean 'check {args[0]}'?")
-        return super().resolve_command(ctx, args)
+        name, command, words = super().resolve_command(ctx, args)
+        if command is not None and not ctx.resilient_parsing:
+            _warn_of_repeated_paths(command, words)
+        return name, command, words
+
+
+def _warn_of_repeated_paths(command: Any, words: list[str]) -> None:
+    """Warn if an option that takes one file or folder is repeated, because the parser keeps only the last."""
+    flags = [word.partition("=")[0] for word in words]
+    for option in command.params:
+        if option.type.name == "path" and not option.multiple and sum(map(flags.count, option.opts)) > 1:
+            typer.echo(f"warning: {option.opts[0]} takes one path, so only the last one is used.", err=True)
 
 
 app = typer.Typer(

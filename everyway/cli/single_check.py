@@ -111,7 +111,7 @@ def run_single_check(
     options: SingleCheckOptions,
     time: TimeOptions,
     *,
-    as_test: Path | None,
+    as_test: list[Path],
     on: str,
     ranks: Ranks | None,
 ) -> int:
@@ -148,7 +148,7 @@ def _search(
     began = monotonic()
     asked = check_of(request.subject, request.properties, keywords["deadlock"], keywords)
     building_seconds = monotonic() - began
-    draws = request.pictures.diagram or request.pictures.graph or request.page
+    draws = request.pictures.diagram or request.pictures.graph or request.pages
     shows_progress = not request.report.quiet
     with (
         interruptible(),
@@ -169,11 +169,13 @@ def _search(
 
 
 def _print_report(
-    request: CheckRequest, found: Report, time: TimeOptions, as_test: Path | None, *, may_sample: bool
+    request: CheckRequest, found: Report, time: TimeOptions, as_test: list[Path], *, may_sample: bool
 ) -> None:
     """Print the report and save its files. After a check without faults, also sample single faults."""
     subject, report, model_words = request.subject, request.report, request.model_words
-    has_hint = not (report.json or report.quiet or report.verbose or request.pictures.diagram or request.page)
+    has_hint = not (
+        report.json or report.quiet or report.verbose or request.pictures.diagram or request.pages
+    )
     advice = {"next": _next_steps(request, found), "more": more_hints(found) if has_hint else []}
     caveat = "" if found.outcome is Outcome.VIOLATED else untried_faults(request.given, found.system)
     has_passed = found.outcome is Outcome.HOLDS
@@ -194,18 +196,18 @@ def _print_report(
         console(ascii_only=report.ascii).print(line, markup=False, soft_wrap=True)
 
 
-def _save_files(request: CheckRequest, found: Report, sample: FaultSample, as_test: Path | None) -> None:
+def _save_files(request: CheckRequest, found: Report, sample: FaultSample, as_test: list[Path]) -> None:
     """Save the pictures, the test and the page, and say what was saved."""
-    pictures, page = request.pictures, request.page
+    pictures, pages = request.pictures, request.pages
     silent = request.report.json or request.report.quiet
     printed = report_of(sample.breaks[0]) if sample.breaks else found
     is_over = overtime(found.drawing_deadline)
     if pictures.diagram or pictures.graph:
         _draw_in_time(is_over, "pictures", lambda: _save_pictures(found, printed, pictures, silent=silent))
     save_test(printed, as_test, silent=silent)
-    if page is not None:
-        _draw_in_time(is_over, "page", lambda: save_page(found, page, request.words, silent=silent))
-    if sample.breaks and (pictures.graph or page) and not silent:
+    if pages:
+        _draw_in_time(is_over, "page", lambda: save_page(found, pages, request.words, silent=silent))
+    if sample.breaks and (pictures.graph or pages) and not silent:
         typer.echo("State graphs and pages are of the check without faults.", file=results())
     if request.checkpointing.folder is not None and not silent:
         _print_resume_hint(found, request.checkpointing.resume_command)
@@ -227,8 +229,8 @@ def _next_steps(request: CheckRequest, report: Report) -> list[str]:
 def _save_pictures(found: Report, printed: Report, pictures: PictureOptions, *, silent: bool) -> None:
     """Save the diagram of the run that was printed, and the state graph of the check that was asked for."""
     if printed is not found:
-        save_pictures(printed, evolve(pictures, graph=None), silent=silent)
-        pictures = evolve(pictures, diagram=None)
+        save_pictures(printed, evolve(pictures, graph=[]), silent=silent)
+        pictures = evolve(pictures, diagram=[])
     save_pictures(found, pictures, silent=silent)
 
 

@@ -50,7 +50,7 @@ def prove_by_induction(theory: type[Theory], name: str, model: str, options: Pro
         explore = _how_to_explore(model, theory.variant)
         ProofPrinter(out).print(theory, proof, explore, verbose=options.verbose)
         print_bridge_results(explored, out)
-    if options.diagram is not None:
+    if options.diagram:
         _draw(theory, proof, options)
     return exit_code(exit_code_of(proof.outcome), explored)
 
@@ -60,12 +60,13 @@ def _draw(theory: type[Theory], proof: Proof, options: ProofOptions) -> None:
     from everyway.proofs.reports.picture import save
 
     drawn = next((one for one in proof.refuted if one.counterexample is not None), None)
-    if drawn is None or options.diagram is None:
+    if drawn is None:
         typer.echo("nothing to draw: there is no counterexample to induction.", err=True)
         return
-    save(theory, proof, drawn, options.diagram, cast(ThemeName, options.theme))
-    if not options.json:
-        typer.echo(f"saved {options.diagram}: {drawn.name}", file=results())
+    for path in options.diagram:
+        save(theory, proof, drawn, path, cast(ThemeName, options.theme))
+        if not options.json:
+            typer.echo(f"saved {path}: {drawn.name}", file=results())
 
 
 def _how_to_explore(model: str, variant: str) -> str:

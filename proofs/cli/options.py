@@ -8,7 +8,7 @@ from typing import Annotated
 import typer
 from attrs import field, frozen
 
-from everyway.cli.options import FormatOptions, ParamOption, ThemeOption
+from everyway.cli.options import PROMISE_FLAGS, FormatOptions, ParamOption, ThemeOption
 
 _LEMMAS = "Finding lemmas for a theory"
 _PROTOCOLS = "Proving a protocol"
@@ -65,9 +65,7 @@ class ProofOptions(FormatOptions):
     property: Annotated[
         list[str],
         typer.Option(
-            "--property",
-            "--invariant",
-            "-p",
+            *PROMISE_FLAGS,
             help="Prove only this promise; may be repeated.",
             rich_help_panel=_PROTOCOLS,
         ),
@@ -131,13 +129,13 @@ class ProofOptions(FormatOptions):
         typer.Option(help="Save every query as SMT-LIB in this folder.", metavar="DIR", show_default=False),
     ] = None
     diagram: Annotated[
-        Path | None,
+        list[Path],
         typer.Option(
             help="Save the violating run, or the step that was not excluded, as .svg or .png.",
             rich_help_panel="Output",
             show_default=False,
         ),
-    ] = None
+    ] = field(factory=list)
     theme: ThemeOption = "light"
     verbose: Annotated[
         bool,

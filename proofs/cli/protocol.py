@@ -90,7 +90,7 @@ def _validate(options: ProofOptions) -> None:
         raise UsageError(f"--effort must be a number above 0, not {options.effort}.")
     if options.save_lemmas is not None and options.save_lemmas.exists():
         read_lemmas(options.save_lemmas)  # refuses to overwrite another kind of file
-    for path in (options.save_lemmas, options.diagram):
+    for path in (options.save_lemmas, *options.diagram):
         if path is not None and not path.parent.is_dir():
             raise UsageError(f"{path} cannot be written: there is no folder {path.parent}.")
 
@@ -139,8 +139,8 @@ def _save(proof: ProtocolProof, queries: Queries, options: ProofOptions) -> None
         notes.append(f"saved the lemmas; to repeat the proof, pass --lemmas {options.save_lemmas}")
     if options.save_queries is not None:
         _save_queries(queries, options.save_queries)
-    if options.diagram is not None:
-        notes.append(_draw(proof, options.diagram, "dark" if options.theme == "dark" else "light"))
+    for path in options.diagram:
+        notes.append(_draw(proof, path, "dark" if options.theme == "dark" else "light"))
     for note in notes:
         typer.echo(printable(note), err=True)
 

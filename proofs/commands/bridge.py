@@ -73,7 +73,7 @@ def bridge(
     max_states: MaxStatesOption = None,
     max_seconds: MaxSecondsOption = None,
     threads: ThreadsOption = "",
-    diagram: DiagramOption = None,
+    diagram: DiagramOption = [],  # noqa: B006
     theme: ThemeOption = "light",
     quiet: QuietOption = False,
     output: FormatOptions,

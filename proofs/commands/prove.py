@@ -11,7 +11,7 @@ import typer
 
 from everyway.cli.command import command
 from everyway.cli.model_command import ModelCommand, options_of, warn_of_clashes
-from everyway.cli.options import FormatOptions
+from everyway.cli.options import PROMISE_FLAGS, FormatOptions
 from everyway.cli.target import find_target, split_target, target_in
 from everyway.cli.terminal import console, print_json, say
 from everyway.inspection.loading import file_module, named_module
@@ -33,9 +33,7 @@ class ProveCommand(ModelCommand):
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """If the theorem has its own command, run that with the remaining arguments, including ``--help``."""
         values = {
-            place + 1
-            for place, word in enumerate(args)
-            if word in ("--model", "-p", "--property", "--invariant", "--hint")
+            place + 1 for place, word in enumerate(args) if word in ("--model", *PROMISE_FLAGS, "--hint")
         }
         name = next((word for place, word in enumerate(args) if word in THEOREMS and place not in values), "")
         other = THEOREMS[name].command if name else ""
@@ -152,8 +150,8 @@ def prove(
 def _validate_options(options: ProofOptions) -> None:
     if not options.timeout > 0:
         raise UsageError(f"--timeout must be more than 0 seconds, not {options.timeout:g}.")
-    if options.diagram is not None:
-        validate_suffix(options.diagram)
+    for path in options.diagram:
+        validate_suffix(path)
     folder = options.save_queries
     if folder is not None and folder.exists() and not folder.is_dir():
         raise UsageError(f"--save-queries needs a folder, and {folder} is a file.")

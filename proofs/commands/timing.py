@@ -10,6 +10,7 @@ from rich.console import Console
 from everyway.cli.command import command
 from everyway.cli.model_command import ModelCommand
 from everyway.cli.options import (
+    PROMISE_FLAGS,
     SEARCH,
     CopiesOption,
     FaultOptions,
@@ -68,9 +69,7 @@ def timing(
     property: Annotated[
         str,
         typer.Option(
-            "--property",
-            "--invariant",
-            "-p",
+            *PROMISE_FLAGS,
             help="The promise.",
             autocompletion=properties,
             show_default=False,

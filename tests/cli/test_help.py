@@ -66,7 +66,7 @@ def test_learn_prints_only_the_section_that_has_replaced_a_page(everyway):
 
 def test_the_help_lists_the_commands_in_groups_with_check_first(everyway):
     listed = {}
-    for panel in everyway("--help").stdout.split("╭─ ")[2:]:  # after the usage and the options
+    for panel in everyway("--help-all").stdout.split("╭─ ")[2:]:  # after the usage and the options
         listed[panel.partition(" ─")[0]] = re.findall(r"(?m)^│ (\w+) ", panel)
     assert list(listed.items()) == [
         ("Check a model", ["check", "compare", "strength", "simulate", "explore", "resume"]),
@@ -76,6 +76,15 @@ def test_the_help_lists_the_commands_in_groups_with_check_first(everyway):
         ("Claims and exercises", ["claims", "exercises"]),
         ("Help", ["learn", "mcp", "doctor"]),
     ]
+
+
+def test_the_short_help_fits_thirty_lines_and_names_every_command_once(everyway):
+    text = everyway("--help").stdout
+    assert len(text.splitlines()) <= 30
+    assert max(map(len, text.splitlines())) < 80
+    described = re.findall(r"(?m)^  (\w+)  ", text)
+    others = re.findall(r"\w+", text.partition("explains:")[2].partition("\n\n")[0])
+    assert sorted(described + others) == sorted(name for name in COMMANDS if not command_of(name).hidden)
 
 
 def test_the_help_of_check_fits_two_screens_and_names_exactly_its_options(everyway):

@@ -10,9 +10,10 @@ from attrs import frozen
 
 from everyway import Node, Protocol, always, check, climb, parameter, simulate
 from everyway.cli.command import command
-from everyway.cli.model_command import ModelCommand
+from everyway.cli.model_command import ModelCommand, options_of
 from everyway.cli.options import ModelOptions
 from everyway.cli.preparation import subject_of
+from everyway.cli.program import COMMANDS, load
 from everyway.explorer.resolvers.targets import resolve_model
 from everyway.testing import assert_holds, assert_survives
 
@@ -182,3 +183,20 @@ def test_a_keyword_warns_once_unless_the_model_is_constructed(function, name, ot
     assert [(str(one.message), one.filename) for one in caught if one.category is UserWarning] == [
         (f"{name}= sets the option; for the model's parameter, pass Topic({name}=...).", __file__)
     ]
+
+
+@frozen
+class Promising(Topic):
+    promise: str = parameter("none")
+
+
+def test_promise_is_another_name_for_property_unless_it_is_a_parameter(everyway):
+    for name in COMMANDS:
+        options = options_of(load(COMMANDS[name]))
+        assert ("--promise" in options) == ("--property" in options)
+    words = ["--crashes", 1, "--json", "--promise", "agreement"]
+    report = json.loads(everyway("check", "2pc", *words).stdout)
+    assert [verdict["property"] for verdict in report["verdicts"]] == ["agreement"]
+    report = json.loads(everyway("check", f"{__file__}:Promising", "-p", "local", *words).stdout)
+    assert [verdict["property"] for verdict in report["verdicts"]] == ["local"]
+    assert report["model"]["parameters"]["promise"] == "agreement"

@@ -63,16 +63,16 @@ def claims(
         bool, typer.Option("--cases", help="Show the cases even if no system or claim is named.")
     ] = False,
     report: Annotated[
-        Path | None,
+        list[Path],
         option(
             "Save the results as one HTML page, with a diagram of every counterexample and every witness.",
             "FILE.html",
         ),
-    ] = None,
+    ] = [],  # noqa: B006
     diagram: Annotated[
-        Path | None,
+        list[Path],
         option("Save the first run of one claim as a sequence diagram (.svg, .png, .pdf, .mmd).", "FILE"),
-    ] = None,
+    ] = [],  # noqa: B006
     on: Annotated[
         str,
         option(
@@ -95,20 +95,21 @@ def claims(
         if on:
             raise UsageError("--processes is the former name of --on; give only one of them.")
         on = str(processes)
-    if report is not None and report.suffix.lower() not in (".html", ".htm"):
-        raise UsageError(f"the report is an HTML page: name it like claims.html, not {report.name}.")
-    if report is not None and not report.parent.is_dir():
-        raise UsageError(f"there is no folder {report.parent} to save the report in.")
+    for page in report:
+        if page.suffix.lower() not in (".html", ".htm"):
+            raise UsageError(f"the report is an HTML page: name it like claims.html, not {page.name}.")
+        if not page.parent.is_dir():
+            raise UsageError(f"there is no folder {page.parent} to save the report in.")
     named = {claim.id: claim for words in which for claim in claims_of(words)} if which else {}
     asked = list(named.values()) or list(CLAIMS)
-    if diagram is not None:
+    if diagram:
         _validate_diagram(diagram, asked)
     out = console(ascii_only=output.ascii)
     with_cases = bool(which) or cases
     judged: list[Judgement] = []
     is_whole = True
     try:
-        for judgement in judge(asked, quick=quick, pictures=report is not None, workers=parse_workers(on)):
+        for judgement in judge(asked, quick=quick, pictures=bool(report), workers=parse_workers(on)):
             system = judgement.claim.system
             if not output.json and (not judged or judged[-1].claim.system != system):
                 if judged and not with_cases:
@@ -125,20 +126,21 @@ def claims(
         if not with_cases:
             out.print()
         _print_summary(judged, len(asked) - len(judged), out)
-    if report is not None and is_whole:
-        write_file(report, as_html(judged))
-        if not output.json:
-            say(out, f"saved {report}")
     if not is_whole:
         return INTERRUPTED
-    if diagram is not None:
-        check_case(asked[0].cases_with_runs[0]).draw(diagram, theme="auto")
-        if not output.json:
-            say(out, f"saved {diagram}")
+    for page in report:
+        write_file(page, as_html(judged))
+    if diagram:
+        found = check_case(asked[0].cases_with_runs[0])
+        for path in diagram:
+            found.draw(path, theme="auto")
+    if not output.json:
+        for path in (*report, *diagram):
+            say(out, f"saved {path}")
     return 0 if all(judgement.is_met for judgement in judged) else 1
 
 
-def _validate_diagram(path: Path, asked: list[Claim]) -> None:
+def _validate_diagram(paths: list[Path], asked: list[Claim]) -> None:
     """Raise ``UsageError`` unless one claim was asked for, it has a run, and the format can be drawn."""
     if len(asked) > 1:
         raise UsageError(
@@ -146,7 +148,7 @@ def _validate_diagram(path: Path, asked: list[Claim]) -> None:
         )
     if not asked[0].cases_with_runs:
         raise UsageError(f"{asked[0].id} has no counterexample or witness to draw. Leave out --diagram.")
-    validate_picture_paths(PictureOptions(diagram=path))
+    validate_picture_paths(PictureOptions(diagram=paths))
 
 
 TEXT_COLUMN = 15

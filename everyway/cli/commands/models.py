@@ -43,8 +43,8 @@ def show(
     context: typer.Context,
     model: ModelOptions,
     diagram: Annotated[
-        Path | None, option("Draw each role as a state machine, in a .svg, .png, .pdf or .gv file.")
-    ] = None,
+        list[Path], option("Draw each role as a state machine, in a .svg, .png, .pdf or .gv file.")
+    ] = [],  # noqa: B006
     state_field: Annotated[
         list[str], option("The field whose values are a role's states; may be repeated.", "[ROLE.]FIELD")
     ] = [],  # noqa: B006
@@ -53,7 +53,7 @@ def show(
     environment: EnvironmentOptions,
 ) -> None:
     """Describe a model, or draw its roles as state machines."""
-    if diagram is None:
+    if not diagram:
         from .check import check
 
         _refuse_diagram_options(context)
@@ -70,8 +70,9 @@ def show(
     options = environment_of(environment)
     roles = role_diagram(subject, state_field=state_field, max_states=max_states, **options)
     theme_name: Any = theme  # validate_options has checked it
-    roles.save(diagram, theme_name)
-    say(console(), f"saved {diagram}: {enumerated([machine.role for machine in roles.machines])}")
+    for path in diagram:
+        roles.save(path, theme_name)
+        say(console(), f"saved {path}: {enumerated([machine.role for machine in roles.machines])}")
     say(console(), roles.scope, "dim")
     if roles.is_complete:
         return

@@ -12,6 +12,7 @@ from everyway.automatic.frontier.storage import journal
 from everyway.cli.automatic_options import MaxWorkOption, OnOption, WithinOption
 from everyway.cli.command import command
 from everyway.cli.options import (
+    PROMISE_FLAGS,
     DebugOption,
     DiagramOption,
     GraphOption,
@@ -24,6 +25,7 @@ from everyway.cli.options import (
     SpillOption,
     TestOption,
     ThreadsOption,
+    without_option,
 )
 from everyway.cli.preparation import warn_of_threads
 from everyway.cli.trust import Resumption
@@ -67,9 +69,7 @@ def resume(
     property: Annotated[
         list[str],
         typer.Option(
-            "--property",
-            "--invariant",
-            "-p",
+            *PROMISE_FLAGS,
             metavar="FILE",
             help="Trust this file or module of the check's promises.",
         ),
@@ -82,11 +82,11 @@ def resume(
     memory: MemoryOption = "",
     spill: SpillOption = None,
     threads: ThreadsOption = "",
-    diagram: DiagramOption = None,
-    graph: GraphOption = None,
+    diagram: DiagramOption = [],  # noqa: B006
+    graph: GraphOption = [],  # noqa: B006
     theme: OptionalThemeOption = None,
-    page: PageOption = None,
-    as_test: TestOption = None,
+    page: PageOption = [],  # noqa: B006
+    as_test: TestOption = [],  # noqa: B006
     report: ReportOptions,
     debug: DebugOption = False,
 ) -> None:
@@ -111,16 +111,18 @@ def resume(
             f"{folder} holds a single check, and --max-work is for automatic searches; use --max-states."
         )
     files = {"--diagram": diagram, "--graph": graph, "--report": page, "--as-test": as_test}
-    for option, file in files.items():
-        if file is None and words != (words := _without(words, option)):
+    for option, paths in files.items():
+        others = without_option(words, option)
+        if others != words and not paths:
             typer.echo(f"{option} must be given again, or that file is not saved.", err=True)
+        words = [*others, *(word for path in paths for word in (option, str(path)))]
     if spill is None and request.get("spill"):
         spill = Path(request["spill"])
         if not spill.is_dir():  # never create a folder that only the checkpoint names
             raise UsageError(
                 f"the states were kept in {spill}, which no longer exists; choose a folder with --spill."
             )
-    words = _without(words, "--spill")
+    words = without_option(words, "--spill")
     values = {
         "--within": within or None,
         "--max-work": max_work,
@@ -129,16 +131,15 @@ def resume(
         "--max-seconds": max_seconds,
         "--memory": memory or None,
         "--spill": spill and spill.resolve(),
-        **files,
         "--theme": theme or None,
         "--checkpoint": folder.resolve(),
     }
     for option, value in values.items():
         if value is not None:
-            words = [*_without(words, option), option, str(value)]
+            words = [*without_option(words, option), option, str(value)]
     if journal_request is not None and "--climb" not in words:
         words.append("--climb")  # so that options for single checks are rejected
-    if (folder / POINTER).exists() and words == _without(words, "--search"):
+    if (folder / POINTER).exists() and words == without_option(words, "--search"):
         words.append("--search=bfs")  # in format 1, a check without bounds was a single check too
     switches = {**attrs.asdict(report), "debug": debug}
     words += [f"--{name}" for name, is_on in switches.items() if is_on]
@@ -154,17 +155,3 @@ def _place_of(word: str) -> str:
     """Return the module or the file in a word of ``--invariant``. Paths are absolute, as the directory may change."""
     place, _ = split_target(word)
     return str(Path(place).absolute()) if is_python_file(place) else place
-
-
-def _without(words: list[str], option: str) -> list[str]:
-    """Return a command's arguments without an option and its value."""
-    kept: list[str] = []
-    skips = False
-    for word in words:
-        if skips:
-            skips = False
-        elif word == option:
-            skips = True
-        elif not word.startswith(f"{option}="):
-            kept.append(word)
-    return kept

@@ -20,7 +20,7 @@ from everyway.cli.options import (
     PictureOptions,
     ThemeOption,
 )
-from everyway.cli.pictures import save_as_page, validate_page_path, validate_picture_paths
+from everyway.cli.pictures import save_as_page, validate_page_paths, validate_picture_paths
 from everyway.cli.preparation import subject_of
 from everyway.cli.summary import MARKS, STYLES, print_run, print_section
 from everyway.cli.terminal import console, print_json, results, say
@@ -76,8 +76,8 @@ def explain(
     show_steps: Annotated[bool, typer.Option("--show-steps", help="Print how each line was read.")] = False,
     network: Annotated[str, typer.Option(help="bag, set, fifo or connection, as for `everyway check`.")] = "",
     max_seconds: MaxSecondsOption = None,
-    diagram: DiagramOption = None,
-    page: PageOption = None,
+    diagram: DiagramOption = [],  # noqa: B006
+    page: PageOption = [],  # noqa: B006
     theme: ThemeOption = "light",
     output: FormatOptions,
 ) -> int:
@@ -87,7 +87,7 @@ def explain(
     first unmatched line, the run up to it, and the steps that the model allows there.
     """
     validate_picture_paths(PictureOptions(diagram=diagram))
-    validate_page_path(page)
+    validate_page_paths(page)
     files = [word for word in logs if _is_log(word)]
     if not files:
         raise UsageError(
@@ -116,13 +116,13 @@ def explain(
         print_json(logs_as_json(result), ascii_only=output.ascii)
     else:
         _print(result, console(ascii_only=output.ascii))
-    if diagram is not None:
+    for path in diagram:
         from everyway.counterexamples.render import save
 
-        save(result.trace(), diagram, theme)  # type: ignore[arg-type]
+        save(result.trace(), path, theme)  # type: ignore[arg-type]
         if not output.json:
-            typer.echo(f"saved {diagram}", file=results())
-    if page is not None:
+            typer.echo(f"saved {path}", file=results())
+    if page:
         from everyway.reports.run_page import run_page
 
         save_as_page(

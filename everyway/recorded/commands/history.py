@@ -10,7 +10,7 @@ from attrs import evolve
 from rich.console import Console
 
 from everyway.cli.command import command
-from everyway.cli.options import FormatOptions, ThemeOption
+from everyway.cli.options import FormatOptions, ThemeOption, option
 from everyway.cli.pictures import NOTHING_TO_DRAW
 from everyway.cli.summary import MARKS, STYLES
 from everyway.cli.terminal import console, print_json, say
@@ -73,9 +73,7 @@ def history(
     max_seconds: Annotated[
         float, typer.Option(help="Time limit of the search, e.g. 90 or 5min.")
     ] = DEFAULT_MAX_SECONDS,
-    diagram: Annotated[
-        Path | None, typer.Option(metavar="FILE", help="Save the timeline of a violation as .svg or .png.")
-    ] = None,
+    diagram: Annotated[list[Path], option("Save the timeline of a violation as .svg or .png.", "FILE")] = [],  # noqa: B006
     theme: ThemeOption = "light",
     output: FormatOptions,
 ) -> int:
@@ -86,8 +84,9 @@ def history(
     object_name = object_name.lower()
     if object_name not in OBJECTS:
         raise UsageError(f"--object must be one of {', '.join(OBJECTS)}.{did_you_mean(object_name, OBJECTS)}")
-    if diagram is not None and diagram.suffix.lower() not in (".svg", ".png"):
-        raise UsageError(f"cannot draw {diagram.name}: a timeline is saved as .svg or .png.")
+    for path in diagram:
+        if path.suffix.lower() not in (".svg", ".png"):
+            raise UsageError(f"cannot draw {path.name}: a timeline is saved as .svg or .png.")
     initial_value = _parse_initial(initial)
     with refusing_large_input("the history", "Check each key separately, or only the start of the history."):
         report = check_history(
@@ -99,8 +98,8 @@ def history(
         )
     if not output.json:
         _print(report, console(ascii_only=output.ascii))
-    if diagram is not None:
-        message = _save_timeline(report, diagram, theme)
+    for path in diagram:
+        message = _save_timeline(report, path, theme)
         if not output.json:
             say(console(), message)
     if output.json:
