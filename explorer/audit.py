@@ -50,6 +50,10 @@ UNCONFIRMED = Finding(
 UNAUDITED = Finding(
     "not-audited", "there was no time to compare the search with the reference semantics", is_assumption=True
 )
+UNCONFIRMED_FOR_MEMORY = evolve(
+    UNCONFIRMED,
+    text="there was no memory left to check that the model is pure, so its results may depend on more than the state",
+)
 STATES_NOT_COMPARED = evolve(
     UNAUDITED,
     text="there was no memory left to compare the states of the search with the reference semantics",
@@ -66,7 +70,7 @@ class Audit:
     difference: str = ""
     """How the search differs from the reference semantics; empty if the audit found no difference."""
     is_finished: bool = True
-    """False if time ran out."""
+    """False if time or memory ran out."""
 
 
 def audit(
@@ -123,8 +127,13 @@ def audit(
         sample.close()
         return evolve(result, findings=(*purity.findings(), *result.findings))
 
-    unfinished = (*purity.findings(), UNCONFIRMED, *([UNAUDITED] if claims else []))
-    return search.time_limit.try_call(run) or Audit(verdicts, unfinished, is_finished=False)
+    findings = purity.findings()
+    if finished := search.time_limit.try_call(run):
+        return finished
+    unconfirmed, unaudited = UNCONFIRMED, UNAUDITED
+    if search.time_limit.has_lacked_memory:
+        unconfirmed, unaudited = UNCONFIRMED_FOR_MEMORY, STATES_NOT_COMPARED
+    return Audit(verdicts, (*findings, unconfirmed, *([unaudited] if claims else [])), is_finished=False)
 
 
 def _work_for(search: Explored, purity: Purity, min_work: int | None) -> int:

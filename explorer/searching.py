@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from functools import partial
 from typing import Any, Self
 from weakref import WeakKeyDictionary, proxy
 
+from everyway.inspection.places import place_in_model
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.transition_system import TransitionSystem
+from everyway.support.address_space import raising_memory_errors
 from everyway.support.errors import ModelError
 from everyway.support.naming import counted
 
@@ -30,10 +34,6 @@ RESUMABLE_REASONS = (
     StopReason.INTERRUPT,
 )
 """Stop reasons after which a search could continue with more time or memory."""
-MEMORY_CHECK_SECONDS = 0.2
-"""Interval between measurements of the process's memory."""
-UNMEASURED_SECONDS = 0.8
-"""Without an explicit limit, measuring begins this much later, so that a small check need not load psutil."""
 Refuter = Callable[[Sequence[Property], float], bool]
 """Returns whether it finds a violation of each of some promises within some seconds."""
 
@@ -95,10 +95,11 @@ class BoundedSearch(Explored):
         """The properties, with their positions, that must be decided before the search may stop early."""
         self._refutes_quickly: Refuter | None = None
         self._has_analysed_graph = False
-        self.started = self._memory_checked = time.monotonic()
-        if self.limits.max_memory is None:
-            self._memory_checked += UNMEASURED_SECONDS
+        self.started = time.monotonic()
         self.memory = MemoryBudget(self.limits.max_memory)
+        self.time_limit.check_memory = partial(self.memory.raise_if_exceeded, is_searching=False)
+        self._failed_allocation = ""
+        """The place in the model at which an allocation has failed, if that stopped the search."""
 
     def run(self, spent_seconds: float = 0.0, max_states_with_violation: float = math.inf) -> Self:
         """Run the search; the arguments are as in ``Allowance``. Ctrl-C stops it and keeps the results so far."""
@@ -107,13 +108,14 @@ class BoundedSearch(Explored):
         self.time_limit.seconds_before = time.monotonic() - self.started
         with self.time_limit.running():
             try:
-                self._search()
+                with raising_memory_errors(), self._limiting_model_calls():
+                    self._search()
             except KeyboardInterrupt:
                 self.stopped_by = StopReason.INTERRUPT
             except SearchAborted:
                 self.stopped_by = self.time_limit.reason
-            except MemoryError:
-                self.stopped_by = StopReason.MAX_MEMORY
+            except MemoryError as error:
+                self._stop_for_memory(error)
         self._finish()
         self.statistics.seconds = time.monotonic() - self.started
         return self
@@ -137,6 +139,20 @@ class BoundedSearch(Explored):
     def _search(self) -> None:
         raise NotImplementedError
 
+    @contextmanager
+    def _limiting_model_calls(self) -> Iterator[None]:
+        """Apply the whole memory limit to each call of the model, until the search stops."""
+        outer = self.time_limit.check_memory
+        self.time_limit.check_memory = lambda: self.memory.raise_if_exceeded(is_searching=not self.stopped_by)
+        try:
+            yield
+        finally:
+            self.time_limit.check_memory = outer
+
+    def _stop_for_memory(self, error: MemoryError) -> None:
+        """Stop the search. The model's line is kept, because a mistake there may ask for an absurd amount."""
+        self.stopped_by, self._failed_allocation = StopReason.MAX_MEMORY, place_in_model(error)
+
     def _finish(self) -> None:
         """Complete the statistics."""
 
@@ -159,10 +175,8 @@ class BoundedSearch(Explored):
         if not self.stopped_by:
             self.time_limit.stop_for_reserve(self._has_counterexample)
         self.stopped_by = self.stopped_by or self.time_limit.reason_to_stop(frontier)
-        now = time.monotonic()
-        if not self.stopped_by and now - self._memory_checked > MEMORY_CHECK_SECONDS:
-            self._memory_checked = now
-            self.stopped_by = StopReason.MAX_MEMORY if self.memory.left < 0 else ""
+        if not self.stopped_by and self.memory.is_reached():
+            self.stopped_by = StopReason.MAX_MEMORY
         return bool(self.stopped_by)
 
     def _has_counterexample(self) -> bool:
@@ -217,4 +231,6 @@ class BoundedSearch(Explored):
         text = describe_limit(self.stopped_by, self.limits, self.statistics)
         if self.stopped_by == StopReason.MAX_SECONDS and self.time_limit.stuck_call:
             return f"{text}: {self.time_limit.stuck_call}"
+        if self.stopped_by == StopReason.MAX_MEMORY and self._failed_allocation:
+            return f"{text}: an allocation failed in {self._failed_allocation}"
         return text

@@ -15,6 +15,8 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TypeVar
 
+from everyway.support.address_space import raising_memory_errors
+
 from .control.deadline import overtime, raise_deferred, receive_pending
 from .control.interrupts import is_interrupted, needs_polling, raise_unless_deferred
 from .control.stop_reason import StopReason
@@ -90,6 +92,10 @@ class TimeLimit:
         """Whether the search stopped early to leave the time that ``reserving`` asked for."""
         self.reserved = _reserved_seconds.get()
         """Seconds at the end of the limit that are reserved for drawing a counterexample."""
+        self.check_memory: Callable[[], None] = lambda: None
+        """Called before each call of the model; it may raise ``MemoryError``."""
+        self.has_lacked_memory = False
+        """Whether the latest ``try_call`` was ended by a lack of memory."""
         self._may_interrupt: Callable[[], bool] = lambda: True
         self._is_over = False
         """Whether the search has been interrupted; no new call into the model may start."""
@@ -133,16 +139,18 @@ class TimeLimit:
             self._may_interrupt = outer
 
     def try_call(self, work: Callable[[], T]) -> T | None:
-        """Call ``work`` after the search, and return its result, or None if time ran out."""
+        """Call ``work`` after the search, and return its result, or None if time or memory ran out."""
+        self.has_lacked_memory = False
         if self.stuck_call:
             return None  # the work may make the same call
-        with self.extended():
-            try:
-                with self:
-                    return work()
-            except (SearchAborted, KeyboardInterrupt):
-                raise_unless_deferred()
-                return None
+        try:
+            with self.extended(), raising_memory_errors(), self:
+                return work()
+        except (SearchAborted, KeyboardInterrupt):
+            raise_unless_deferred()
+        except MemoryError:
+            self.has_lacked_memory = True
+        return None
 
     @contextmanager
     def _supervised(self) -> Iterator[None]:
@@ -263,6 +271,7 @@ class TimeLimit:
 
     def __enter__(self) -> None:
         """Enter a block that may be interrupted at any point by ``SearchAborted``, or at once if time is up."""
+        self.check_memory()
         thread = threading.get_ident()
         self._busy[thread] = self._busy.get(thread, 0) + 1
         if self._is_over:

@@ -8,6 +8,7 @@ from typing import Any
 from attrs import frozen
 
 from everyway.inspection.places import definition_place, error_place, member_place, origin
+from everyway.support.address_space import raise_if_out_of_memory
 from everyway.support.errors import EverywayError, ModelError
 from everyway.support.truth_value import is_numpy_bool
 
@@ -26,6 +27,7 @@ class Boundary:
         except EverywayError as error:
             raise ModelError(f"{self._place}: {error}", code=error.code, place=error_place(error)) from error
         except Exception as error:
+            raise_if_out_of_memory(error)
             raise ModelError(
                 f"{self._place} raised {type(error).__name__}: {error} ({origin(error)}).",
                 code="raised",

@@ -12,6 +12,20 @@ from typing import Any
 from attrs import evolve, field, frozen
 
 from everyway.explorer.control.interrupts import raise_unless_deferred
+from everyway.explorer.control.memory import (
+    LAST_ADDRESS_RESERVE_BYTES,
+    MEASURE_SECONDS,
+    is_address_space_used_up,
+)
+from everyway.support.address_space import (
+    address_limit,
+    is_solver_out_of_memory,
+    raising_memory_errors,
+    require_address_space,
+    require_library,
+    start_thread,
+    thread_bytes,
+)
 from everyway.support.quantity import Duration, parse_duration
 
 DEFAULT_TIMEOUT = 10.0
@@ -20,6 +34,8 @@ SEED = 0
 _SECONDS_BETWEEN_INTERRUPTS = 0.05
 _MAX_TIMEOUT_MILLISECONDS = 2**32 - 1
 """The longest timeout that z3 accepts, in milliseconds."""
+_CONTEXT_BYTES = 20 << 20
+"""The address space of an empty context."""
 _LIMIT_REACHED = "a limit was reached"
 _REASONS_FOR_LIMITS = ("timeout", "canceled", "resource limit")
 """Parts of z3's reasons after the limit on time or on effort. They differ between engines, and do not say which."""
@@ -73,10 +89,20 @@ class Engine(Enum):
     OPTIMIZER = "a solver that also minimizes an objective"
 
 
+def load_z3() -> Any:
+    """Import z3, which is slow to load and so not imported at the start. Raises ``MemoryError`` if it does not fit."""
+    require_library("z3")
+    import z3
+
+    return z3
+
+
 def new_context() -> Any:
     """Return a private z3 context, in which answers do not depend on the earlier queries of other contexts."""
-    import z3  # imported lazily because it is slow to load
-
+    z3 = load_z3()
+    require_address_space(
+        _CONTEXT_BYTES + LAST_ADDRESS_RESERVE_BYTES, "starting z3"
+    )  # it crashes if this fails
     return z3.Context()
 
 
@@ -84,8 +110,7 @@ def new_solver(
     context: Any, limits: SolverLimits | None = None, engine: Engine = Engine.SMT, *, seed: int = SEED
 ) -> Any:
     """Return a new solver. Ask it with ``check`` or ``answer_of``, which let Ctrl-C through."""
-    import z3
-
+    z3 = load_z3()
     match engine:
         case Engine.SMT:
             solver = z3.SimpleSolver(ctx=context)
@@ -141,8 +166,13 @@ def reason_unknown(solver: Any) -> str:
 
 
 def answer_of(solver: Any, assumptions: Sequence[Any] = ()) -> Answer:
-    """Like ``check``, but return only the answer."""
-    return Answer(str(_interruptible_check(solver, assumptions)))
+    """Like ``check``, but return only the answer. Both raise ``MemoryError`` if z3 runs out of memory."""
+    require_address_space(2 * thread_bytes(), "a query of z3")  # for the query, and for z3's timer
+    with raising_memory_errors():
+        answer = Answer(str(_interruptible_check(solver, assumptions)))
+    if answer is Answer.UNKNOWN and is_solver_out_of_memory(reason_unknown(solver)):
+        raise MemoryError
+    return answer
 
 
 def _interruptible_check(solver: Any, assumptions: Sequence[Any]) -> Any:
@@ -165,9 +195,12 @@ def _interruptible_check(solver: Any, assumptions: Sequence[Any]) -> Any:
 
     worker = threading.Thread(target=work, name="z3", daemon=True)
     try:
-        worker.start()
+        start_thread(worker)
+        while address_limit() is not None and not wait([answer], MEASURE_SECONDS).done:
+            if is_address_space_used_up():  # z3 may abort the process if a small allocation fails
+                raise MemoryError
         worker.join()
-    except BaseException:  # Ctrl-C, or whatever another signal handler raises
+    except BaseException:  # a lack of memory, Ctrl-C, or whatever another signal handler raises
         answer.cancel()  # in case the worker has not begun
         while not answer.done():  # repeat, because z3 ignores an interrupt that arrives before it starts
             solver.ctx.interrupt()

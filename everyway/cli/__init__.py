@@ -20,15 +20,43 @@ import sys
 import warnings
 from typing import Any
 
+from everyway.support.address_space import (
+    MIB,
+    LibraryGuard,
+    address_limit,
+    is_lack_of_memory,
+    lack_of_memory_error,
+    require_address_space,
+    shrink_threads,
+)
+
+START_BYTES = 48 * MIB
+"""The address space that the modules of a command need, without NumPy."""
+
 
 def main() -> None:
     """Run the command line; the entry point of the program ``everyway``."""
     try:
+        _prepare_for_address_limit()
         _run_with_reduced_gc()
     except KeyboardInterrupt:  # during the imports, before a command can handle it
         from everyway.reports.exit_codes import INTERRUPTED
 
         sys.exit(INTERRUPTED)
+    except Exception as error:
+        if not is_lack_of_memory(error) or "--debug" in sys.argv:
+            raise
+        from everyway.reports.exit_codes import USAGE_ERROR
+
+        print(f"error: {lack_of_memory_error(error)}", file=sys.stderr)
+        sys.exit(USAGE_ERROR)
+
+
+def _prepare_for_address_limit() -> None:
+    if address_limit() is not None:
+        require_address_space(START_BYTES, "starting everyway")
+        shrink_threads()
+        sys.meta_path.insert(0, LibraryGuard())
 
 
 def _run_with_reduced_gc() -> None:

@@ -54,12 +54,14 @@ from everyway.explorer import DEFAULT_MAX_STATES, CheckOptions, Limits, Outcome
 from everyway.explorer.check import Search
 from everyway.explorer.control.deadline import AbortedError, overtime, run_until
 from everyway.explorer.control.interrupts import interruptible
+from everyway.explorer.control.memory import limiting_setting
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.searching import RESUMABLE_REASONS
 from everyway.explorer.time_limit import reserving
 from everyway.language import Protocol
 from everyway.reports.check_json import exit_code
 from everyway.reports.wording import describe_missing_restarts
+from everyway.support.address_space import describe_lack_of_memory
 from everyway.support.printable import printable
 from everyway.support.shell import wrap_command
 
@@ -235,11 +237,13 @@ def _save_pictures(found: Report, printed: Report, pictures: PictureOptions, *, 
 
 
 def _draw_in_time(must_abort: Callable[[], bool], what: str, draw: Callable[[], None]) -> None:
-    """Draw something, or say that the time limit left no time for it."""
+    """Draw something, or say that there was no time or memory for it."""
     try:
         run_until(math.inf, draw, must_abort)
     except AbortedError:
         typer.echo(f"there was no time left to draw the {what}: raise --max-seconds.", err=True)
+    except MemoryError as error:
+        typer.echo(f"the {what} could not be drawn: {describe_lack_of_memory(error)}.", err=True)
 
 
 def _print_resume_hint(report: Report, resume_hint: str) -> None:
@@ -249,4 +253,6 @@ def _print_resume_hint(report: Report, resume_hint: str) -> None:
         flags: dict[str, str] = {StopReason.MAX_STATES: "--max-states", StopReason.MAX_MEMORY: "--memory"}
         flag = flags.get(report.stopped_by)
         how = f", add a greater {flag} to" if flag else ""
+        if flag == "--memory" and (setting := limiting_setting(report.check.limits.max_memory)) != flag:
+            how = f", raise {setting} and run"
         typer.echo(f"saved the search; to go on{how}:\n{printable(resume_hint)}", file=results())

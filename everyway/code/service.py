@@ -14,6 +14,7 @@ from everyway.inspection.attributes import is_immutable
 from everyway.language import Message, ModelError, Node, NodeId, Process, UsageError, durable, on
 from everyway.language.finding import Finding
 from everyway.language.step import Step
+from everyway.support.address_space import raise_if_out_of_memory
 from everyway.support.naming import shown, spaced
 
 from .captions import changed_fields
@@ -134,6 +135,7 @@ class Service(ReportsErrors, Process):
         except ModelError:
             raise
         except Exception as error:
+            raise_if_out_of_memory(error)
             outcome = error
         sandbox.check()
         sandbox.check_awaited()

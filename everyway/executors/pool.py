@@ -13,8 +13,9 @@ from typing import Any, Generic, TypeVar
 from attrs import frozen
 
 from everyway.explorer.control.deadline import AbortedError
-from everyway.explorer.control.memory import DEFAULT_SHARE, available_memory, in_use
+from everyway.explorer.control.memory import ADDRESS_RESERVE_BYTES, DEFAULT_SHARE, available_memory, in_use
 from everyway.language import UsageError
+from everyway.support.address_space import address_space_left, thread_bytes
 
 from .cluster import RemoteExecutor, connect, has_killed_workers
 
@@ -27,6 +28,8 @@ QUEUE_DEPTH = 64
 """How many tasks to submit to an executor before waiting for the first result."""
 MIN_WORKER_BYTES = 256 << 20
 """Under a memory limit, fewer processes are started so that each has at least this much."""
+POOL_THREADS = 3
+"""A pool waits forever if one of its threads cannot start, so under ``ulimit -v`` it needs room for them."""
 
 Place = Executor | str | int | None
 """Where tasks run: a number of local processes (None for one per core), an executor, or the address of a cluster.
@@ -46,6 +49,8 @@ def plan_workers(place: Place, max_memory: int | None) -> tuple[Place, int | Non
     if isinstance(place, Executor | str):
         return place, max_memory
     number = cores() if place is None else max(1, place)
+    if address_space_left() < ADDRESS_RESERVE_BYTES + POOL_THREADS * thread_bytes():
+        number = 1
     if max_memory is None:
         return number, in_use() + int(DEFAULT_SHARE * available_memory() / number)
     number = max(1, min(number, (max_memory - in_use()) // MIN_WORKER_BYTES))

@@ -23,6 +23,7 @@ from everyway.automatic.frontier.space.axes import ANY, is_single
 from everyway.automatic.frontier.space.budgets import Counts, only
 from everyway.explorer import Check, Outcome
 from everyway.explorer.audit import AUDIT_FAILED
+from everyway.explorer.control.memory import memory_settings
 from everyway.explorer.copies import MAX_COPIES
 from everyway.explorer.mistakes.growth_probe import describe_growth
 from everyway.explorer.mistakes.vacuity import cannot_occur
@@ -387,7 +388,7 @@ def cause(found: Break) -> str:
     if found.verdict.path is None:
         return _size(found)
     trace = trace_of(found)
-    return f"{_size(found)}: {trace.sentence if trace is not None else 'there was no time to replay the run'}"
+    return f"{_size(found)}: {trace.sentence if trace is not None else 'there was no time or memory to replay the run'}"
 
 
 def needs(found: Break) -> str:
@@ -486,7 +487,7 @@ def obstacle_lines(frontier: Frontier) -> Iterator[str]:
     if frontier.growth is not None:
         yield describe_growth(frontier.growth)
     if frontier.is_out_of_memory:
-        yield "the memory limit ended some checks: --memory sets another limit"
+        yield f"the memory limit ended some checks: {memory_settings()} sets another limit"
 
 
 def _larger_budget(frontier: Frontier) -> str:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+from .address_space import require_library
+
 FEW = 200_000
 """Up to this number of edges, pure Python finishes in less time than importing SciPy takes."""
 
@@ -20,6 +22,7 @@ def components(begins: Any, targets: Any) -> Any:
 
     if len(targets) <= FEW:
         return np.array(_tarjan(begins.tolist(), targets.tolist()))
+    require_library("scipy")
     from scipy.sparse import csr_array  # type: ignore[import-untyped]
     from scipy.sparse.csgraph import connected_components  # type: ignore[import-untyped]
 

@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable
 from typing import TypeVar
 
+from everyway.support.address_space import address_limit, address_space_left
 from everyway.support.errors import UsageError
 
 from .deadline import AbortedError, run_until
@@ -33,12 +34,16 @@ class BuildLimitError(UsageError):
 
 def build_within(limits: Limits, build: Callable[[], T]) -> T:
     """Return the result of ``build``. Raises ``BuildLimitError`` if it exceeds the limit on time or memory."""
-    meter = _Meter(limits)
+    meter, had_room = _Meter(limits), address_space_left() >= FREE_BYTES
     try:
         return run_until(math.inf, build, meter.is_over_limit)
-    except (AbortedError, MemoryError):
+    except (AbortedError, MemoryError) as error:
+        if isinstance(error, MemoryError) and not had_room:
+            raise  # the model is not to blame
+        limit = address_limit()
+        available = "the available memory" if limit is None else f"the memory that {limit.name} allows"
         raise BuildLimitError(
-            f"building the model exceeded {meter.exceeded or 'the available memory'}, so nothing was searched. Use "
+            f"building the model exceeded {meter.exceeded or available}, so nothing was searched. Use "
             "smaller parameters or a higher limit, and check that nodes() and the model's other declarations return."
         ) from None
 

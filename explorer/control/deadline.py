@@ -12,8 +12,10 @@ import time
 from collections.abc import Callable
 from typing import TypeVar
 
+from everyway.support.address_space import address_limit, raising_memory_errors
+
 from .interrupts import is_cancelled
-from .memory import in_use
+from .memory import MEASURE_SECONDS, in_use, is_address_space_used_up
 from .watchdog import Interruption, Watchdog
 
 T = TypeVar("T")
@@ -44,9 +46,11 @@ def run_until(deadline: float, work: Callable[[], T], must_abort: Callable[[], b
         work: the function to call.
         must_abort: polled from another thread; the work is also aborted if it returns true.
 
-    Raises ``AbortedError`` if the work did not finish.
+    Raises ``AbortedError`` if the work did not finish in time, and ``MemoryError`` if it has nearly reached a limit
+    such as ``ulimit -v``.
     """
-    if deadline == math.inf and must_abort is None:
+    is_capped = address_limit() is not None
+    if deadline == math.inf and must_abort is None and not is_capped:
         return work()
     raise_deferred()
     if time.monotonic() >= deadline or (must_abort is not None and must_abort()):
@@ -56,11 +60,14 @@ def run_until(deadline: float, work: Callable[[], T], must_abort: Callable[[], b
         """One class for each call, so that a nested deadline does not catch the abort of an outer one."""
 
     thread, aborted_at = threading.get_ident(), -math.inf
+    reason: type[Exception] = AbortedError
 
     def poll() -> bool:
-        nonlocal aborted_at
+        nonlocal aborted_at, reason
         now = time.monotonic()
-        is_due = now >= deadline or (must_abort is not None and must_abort())
+        if is_capped and is_address_space_used_up():
+            reason = MemoryError
+        is_due = reason is MemoryError or now >= deadline or (must_abort is not None and must_abort())
         if is_due and now >= aborted_at + REPEAT_SECONDS:
             if watchdog.interrupt(thread, Abort):
                 aborted_at = time.monotonic()
@@ -69,19 +76,20 @@ def run_until(deadline: float, work: Callable[[], T], must_abort: Callable[[], b
                 _deferred[thread] = Abort, watchdog
         return True
 
-    watchdog = Watchdog("deadline", POLL_SECONDS, poll)
+    watchdog = Watchdog("deadline", MEASURE_SECONDS if is_capped else POLL_SECONDS, poll)
     try:
         try:
             watchdog.start()
-            return work()
+            with raising_memory_errors():
+                return work()
         finally:
             watchdog.stop()  # an abort that is still pending is raised here at the latest
     except Abort:
-        raise AbortedError from None
+        raise reason from None
     except Exception:
         if aborted_at == -math.inf:
             raise
-        raise AbortedError from None  # caused by the abort: ctypes, for one, turns it into an ArgumentError
+        raise reason from None  # caused by the abort: ctypes, for one, turns it into an ArgumentError
     finally:
         watchdog.stop()
 
@@ -107,10 +115,10 @@ def abort_condition(max_memory: int | None) -> Callable[[], bool]:
 def try_until(
     deadline: float, work: Callable[[], T], must_abort: Callable[[], bool] | None = None
 ) -> T | None:
-    """Like ``run_until``, but return None if the work did not finish."""
+    """Like ``run_until``, but return None if time or memory ran out."""
     try:
         return run_until(deadline, work, must_abort)
-    except AbortedError:
+    except (AbortedError, MemoryError):
         return None
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ctypes
 import gc
 import itertools
+import math
 import os
 import sys
 import time
@@ -13,6 +14,8 @@ from contextlib import contextmanager, suppress
 from functools import cache, cached_property
 from pathlib import Path
 from typing import Any
+
+from everyway.support.address_space import address_limit, address_space_left
 
 DEFAULT_SHARE = 0.8
 """Default memory budget of a search, as a share of the memory available when it starts."""
@@ -23,6 +26,14 @@ UNCHECKED_ALLOCATION_BYTES = 16 << 20
 it."""
 RESERVE_BYTES = 8 << 20
 """The part of a limit set aside for untracked allocations: the model's own objects, traces and the report."""
+ADDRESS_RESERVE_BYTES = 48 << 20
+"""The address space that a search leaves under ``ulimit -v``, for its checkpoint, the audit, threads and the report."""
+LAST_ADDRESS_RESERVE_BYTES = 16 << 20
+"""The address space that all other work leaves."""
+MEASURE_SECONDS = 0.01
+"""Interval between measurements during a search. A model can fill about 10 MiB in this time."""
+UNMEASURED_SECONDS = 0.8
+"""Without a given limit, measuring begins this much later, so that a small check need not load psutil."""
 REUSED_BYTES = 12 << 20
 """About the size of the temporary arrays of one batch."""
 GC_THRESHOLD = 1_000_000
@@ -46,6 +57,35 @@ def available_memory(root: Path = Path("/")) -> int:
     import psutil
 
     return min([int(psutil.virtual_memory().available), *_left_in_cgroups(root)])
+
+
+def free_memory() -> int:
+    """Return the bytes that this process can still allocate, also under ``ulimit -v``."""
+    return int(max(0, min(available_memory(), address_space_left())))
+
+
+def is_address_space_used_up() -> bool:
+    """Return whether all work must end, because a limit such as ``ulimit -v`` is nearly reached."""
+    return address_space_left() < LAST_ADDRESS_RESERVE_BYTES
+
+
+def limiting_setting(wanted: int | None) -> str:
+    """Return what a user must raise to give a search more memory: "--memory", or a limit such as "ulimit -v".
+
+    Args:
+        wanted: the memory limit of the search, if one was given.
+    """
+    limit = address_limit()
+    if limit is None:
+        return "--memory"
+    left = available_memory() if wanted is None else wanted - in_use() + ADDRESS_RESERVE_BYTES
+    return limit.name if limit.left < left else "--memory"
+
+
+def memory_settings() -> str:
+    """Return all the settings that limit memory, for advice that cannot tell which of them was reached."""
+    limit = address_limit()
+    return "--memory" if limit is None else f"--memory or {limit.name}"
 
 
 def _left_in_cgroups(root: Path) -> Iterator[int]:
@@ -109,6 +149,9 @@ def reuse_freed_memory() -> None:
 class MemoryBudget:
     """The memory limit of this process during a search.
 
+    It applies to resident memory. Under ``ulimit -v``, a search also leaves a reserve of address space, whatever limit
+    was wanted.
+
     Args:
         wanted: the limit in bytes. The default is ``DEFAULT_SHARE`` of the available memory.
         among: the number of processes that share the available memory.
@@ -118,25 +161,54 @@ class MemoryBudget:
         self._wanted, self._among, self._claimed = wanted, among, 0
         self._ample_until = 0.0
         """Until when small allocations need no measurement, by ``time.monotonic()``."""
+        address_space = address_space_left()
+        self._is_capped = address_space < math.inf
+        self._address_reserve = min(ADDRESS_RESERVE_BYTES, address_space / 2)
+        self._next_measurement = time.monotonic() + MEASURE_SECONDS
+        if wanted is None and not self._is_capped:
+            self._next_measurement += UNMEASURED_SECONDS
 
     @cached_property
     def limit(self) -> int:
         """The limit, in bytes."""
-        return (
-            in_use() + int(DEFAULT_SHARE * available_memory() / self._among)
-            if self._wanted is None
-            else self._wanted
-        )
+        if self._wanted is None:
+            # Processes share the memory, but each has its own address space.
+            return in_use() + int(DEFAULT_SHARE * min(available_memory() / self._among, address_space_left()))
+        return int(min(self._wanted, in_use() + address_space_left()))
 
     @property
     def left(self) -> int:
         """The bytes left before the reserve is reached; may be negative."""
-        return self.limit - RESERVE_BYTES - in_use()
+        left = self.limit - RESERVE_BYTES - in_use()
+        return int(min(left, address_space_left() - self._address_reserve)) if self._is_capped else left
+
+    def is_reached(self) -> bool:
+        """Return whether the search must stop. Call it often, where the search can stop without losing work."""
+        return self._is_due(delay=0.0) and self.left < 0
+
+    def raise_if_exceeded(self, *, is_searching: bool) -> None:
+        """Raise ``MemoryError`` if even the reserve is used up. Call it before each call of the model.
+
+        One batch of a search may call the model thousands of times, and each result may be large. The work after a
+        search is limited only by the address space.
+        """
+        if not self._is_due(delay=MEASURE_SECONDS):  # the delay lets ``is_reached`` measure first
+            return
+        if self.left < -RESERVE_BYTES if is_searching else is_address_space_used_up():
+            raise MemoryError
+
+    def _is_due(self, delay: float) -> bool:
+        """Return whether it is time for a measurement, and if so schedule the next."""
+        now = time.monotonic()
+        if now < self._next_measurement + delay:
+            return False
+        self._next_measurement = now + MEASURE_SECONDS
+        return True
 
     def allows(self, more: int) -> bool:
         """Return whether the process may allocate ``more`` bytes."""
         self._claimed += more
-        is_ample = self._wanted is None or time.monotonic() < self._ample_until
+        is_ample = (self._wanted is None and not self._is_capped) or time.monotonic() < self._ample_until
         if is_ample and self._claimed < UNCHECKED_ALLOCATION_BYTES:
             return True
         self._claimed = 0

@@ -22,6 +22,8 @@ from collections.abc import Callable
 from types import FrameType
 from typing import TYPE_CHECKING
 
+from everyway.support.address_space import start_thread
+
 from .unraisable import UnraisableFilter
 
 if TYPE_CHECKING:
@@ -65,10 +67,10 @@ class Watchdog:
         self._hook = UnraisableFilter(_record_lost_interruption)
 
     def start(self) -> None:
-        """Start polling."""
+        """Start polling. Raises ``MemoryError`` if there is no room for the thread."""
         self._running.acquire()
         self._hook.install()
-        self._thread.start()
+        start_thread(self._thread)
 
     def stop(self) -> None:
         """Stop polling and wait for the thread. It may be called repeatedly, and without ``start``."""
@@ -85,8 +87,10 @@ class Watchdog:
         return self._thread.is_alive()
 
     def _run(self) -> None:
-        while not self._running.acquire(timeout=self._seconds) and self._poll():
-            pass
+        while not self._running.acquire(timeout=self._seconds):
+            with contextlib.suppress(MemoryError):  # the watched work must not lose its deadline
+                if not self._poll():
+                    return
 
     def frames(self, thread: int) -> list[FrameType]:
         """Return the frames of the watched work in a thread, innermost first."""

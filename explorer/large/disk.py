@@ -12,6 +12,7 @@ import os
 import shutil
 import tempfile
 import weakref
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -21,6 +22,7 @@ from everyway.explorer.control.memory import DiskFullError, MemoryBudget
 from everyway.explorer.tables.arrays import NONE, GrowingArray, RowSet, slices
 from everyway.explorer.tables.kernel import Array, Numbers, Rows
 from everyway.explorer.tables.layout import LayoutChange
+from everyway.support.address_space import raise_if_out_of_memory
 from everyway.support.errors import UsageError
 
 MIN_FREE_BYTES = 16 << 20
@@ -72,59 +74,84 @@ class Disk:
 
 
 class FileArray(GrowingArray):
-    """A ``GrowingArray`` in a memory-mapped file on ``disk``."""
+    """A ``GrowingArray`` in a file on ``disk``. It has no views: use ``read`` and ``write``.
+
+    Only the part that is being accessed is mapped. A lasting mapping would count as resident memory where ``madvise``
+    cannot release it, and in any case against ``ulimit -v``. The operating system caches the file while it has memory.
+    """
 
     def __init__(self, disk: Disk, dtype: Any, width: int = 0) -> None:
         super().__init__(dtype, width)
-        self._disk, self._room = disk, self._room[:0]
+        self._disk, self._dtype, self._elements = disk, np.dtype(dtype), 0
         self._file = tempfile.TemporaryFile(dir=disk.folder)  # noqa: SIM115 - open as long as the array is
-        self._map: mmap.mmap | None = None
         weakref.finalize(self, self._file.close)
+        del self._room  # so that an inherited method fails, rather than ignoring the file
 
     @property
     def nbytes(self) -> int:
         """Allocated memory: none."""
         return 0
 
+    @property
+    def _capacity(self) -> int:
+        return self._elements
+
+    @property
+    def _item_shape(self) -> tuple[int, ...]:
+        return (self.width,) if self.width else ()
+
+    @property
+    def _item_bytes(self) -> int:
+        return int(self._dtype.itemsize) * max(1, self.width)
+
     def read(self, at: Numbers | slice) -> Array:
         """Return a copy of some items."""
         if isinstance(at, slice):
-            found = super().read(at)
-            self._release()
-            return found
-        found = np.empty((len(at), *self.items.shape[1:]), self._room.dtype)
-        for places in self._by_window(at):
-            found[places] = super().read(at[places])
-            self._release()
+            return self._mapped(*at.indices(self.count)[:2]).copy()
+        found = np.empty((len(at), *self._item_shape), self._dtype)
+        for places, first, end in self._by_window(at):
+            found[places] = self._mapped(first, end).take(at[places] - first, 0)
         return found
 
     def write(self, at: Numbers | slice, items: Any) -> None:
         """Replace some items."""
         if isinstance(at, slice):
-            super().write(at, items)
-            self._release()
+            self._mapped(*at.indices(self.count)[:2])[:] = items
             return
-        for places in self._by_window(at):
-            super().write(at[places], items[places])
-            self._release()
+        for places, first, end in self._by_window(at):
+            self._mapped(first, end)[at[places] - first] = items[places]
 
-    def _by_window(self, at: Numbers) -> list[Any]:
-        """Group the positions in ``at`` by the window of the file that they access."""
-        size = max(1, WINDOW_BYTES // (self._room.itemsize * max(1, self.width)))
-        if not len(at) or at.max() - at.min() < size:
-            return [slice(None)]
+    def _by_window(self, at: Numbers) -> Iterator[tuple[Numbers | slice, int, int]]:
+        """Group the positions in ``at`` by the window of the file that they access, with its range of items."""
+        if not len(at):
+            return
+        first, last = int(at.min()), int(at.max())
+        if first < 0 or last >= self.count:
+            raise IndexError(f"items {first} to {last} of {self.count}")
+        size = max(1, WINDOW_BYTES // self._item_bytes)
+        if last - first < size:
+            yield slice(None), first, last + 1
+            return
         order = np.argsort(at // size, kind="stable")
-        return np.split(order, 1 + np.flatnonzero(np.diff(at[order] // size)))
+        for places in np.split(order, 1 + np.flatnonzero(np.diff(at[order] // size))):
+            yield places, int(at[places].min()), int(at[places].max()) + 1
 
-    def _release(self) -> None:
-        """Unmap the accessed pages from the process; the operating system caches them while it has memory."""
-        if self._map is not None and hasattr(self._map, "madvise"):
-            self._map.madvise(mmap.MADV_DONTNEED)
+    def _mapped(self, first: int, end: int) -> Array:
+        """Return a view of a range of items in the file. It is unmapped when the last reference to it is dropped."""
+        if first >= end:
+            return np.empty((0, *self._item_shape), self._dtype)
+        start = first * self._item_bytes
+        offset = start - start % mmap.ALLOCATIONGRANULARITY
+        try:
+            window = mmap.mmap(self._file.fileno(), end * self._item_bytes - offset, offset=offset)
+        except OSError as error:
+            raise_if_out_of_memory(error)
+            raise
+        return np.frombuffer(window, self._dtype, offset=start - offset).reshape(-1, *self._item_shape)
 
     def _resize(self, size: int, memory: MemoryBudget | None) -> None:
-        self._disk.reserve(self._file.fileno(), size * self._room.itemsize)
-        self._map = mmap.mmap(self._file.fileno(), size * self._room.itemsize)
-        self._room = np.frombuffer(self._map, self._room.dtype)
+        self._disk.reserve(self._file.fileno(), size * self._dtype.itemsize)
+        self._elements = size
 
 
 class FileRowSet:

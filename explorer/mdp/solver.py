@@ -14,6 +14,8 @@ from typing import Any
 import numpy as np
 from attrs import frozen
 
+from everyway.support.address_space import BLAS_BUFFER_BYTES, require_address_space, require_library
+
 IMPROVEMENT = 1e-12
 """Minimum relative improvement of a value, to ignore rounding errors."""
 
@@ -217,9 +219,11 @@ def _evaluate_policy(
     values: Any, choices: dict[int, list[Alternative]], policy: dict[int, int], *, with_reward: bool
 ) -> None:
     """Update ``values`` for a policy by solving a sparse linear system."""
+    require_library("scipy")
     from scipy.sparse import csc_array  # type: ignore[import-untyped]
     from scipy.sparse.linalg import spsolve  # type: ignore[import-untyped]
 
+    require_address_space(BLAS_BUFFER_BYTES, "solving a linear system")
     position = {state: k for k, state in enumerate(choices)}
     rows, columns, entries = list(range(len(position))), list(range(len(position))), [1.0] * len(position)
     right = np.zeros(len(position))

@@ -83,7 +83,7 @@ class NodeStepSearch(Visitor):
 
         try:
             run_until(math.inf, lambda: self._dive(max_steps, deadline), is_overdue)
-        except AbortedError:
+        except (AbortedError, MemoryError):
             self._is_aborted = True
 
     def _dive(self, max_steps: float, deadline: float) -> None:

@@ -17,3 +17,7 @@ The search:
     ``search.py`` expands blocks in an ``order.py`` and stores new states in ``states.py``. ``explored.py`` recovers
     paths and edges, ``verdicts.py`` builds the verdicts, and ``checkpoints/`` saves and resumes a search.
 """
+
+from everyway.support.address_space import require_library
+
+require_library("numpy")  # every module here imports it

@@ -71,6 +71,11 @@ class GrowingArray:
         """Allocated memory, in bytes."""
         return self._room.nbytes
 
+    @property
+    def _capacity(self) -> int:
+        """The number of elements for which there is room."""
+        return len(self._room)
+
     def item(self, at: int) -> int:
         """Return one item of an array of integers; faster than indexing ``items``."""
         return self._room.item(at)  # type: ignore[no-any-return]
@@ -106,7 +111,7 @@ class GrowingArray:
 
         Raises ``MemoryError`` if that exceeds the memory allowance.
         """
-        needed, size = (self.count + more) * max(1, width, self.width), len(self._room)
+        needed, size = (self.count + more) * max(1, width, self.width), self._capacity
         if needed > size:
             self._address = 0
             self._resize(max(needed, size + max(size >> 5, min(size, SLICE_SIZE))), memory)

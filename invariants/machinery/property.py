@@ -21,6 +21,7 @@ from everyway.inspection.source import function_name
 from everyway.language.node import Node
 from everyway.language.purity.asserts import DiscardTest, consists_of_asserts, may_assert
 from everyway.language.purity.model_code import ModelCode
+from everyway.support.address_space import raise_if_out_of_memory
 from everyway.support.errors import EverywayError, ModelError
 from everyway.support.truth_value import is_numpy_bool
 
@@ -173,6 +174,7 @@ class Property:
                 place=error_place(error) or definition_place(predicate),
             ) from error
         except Exception as error:
+            raise_if_out_of_memory(error)
             if isinstance(error, AssertionError) and self.kind in _ASSERTING_KINDS and not is_premise:
                 message = str(error).partition("\n")[0]
                 return Broken("" if message.startswith("assert ") else message)  # without pytest's addition

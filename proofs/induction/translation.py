@@ -30,7 +30,7 @@ from everyway.proofs.language.syntax import (
     Sort,
     Truth,
 )
-from everyway.proofs.solver import new_context
+from everyway.proofs.solver import load_z3, new_context
 
 Terms = Mapping[Sort, Any]
 """Maps variables to z3 terms."""
@@ -40,8 +40,7 @@ class Translation:
     """A specification translated to z3. Each has its own context, so that proofs cannot affect each other."""
 
     def __init__(self, specification: Specification) -> None:
-        import z3  # imported lazily because it is slow to load
-
+        z3 = load_z3()
         self.z3: Any = z3
         self.specification = specification
         self.context = new_context()

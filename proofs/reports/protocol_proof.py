@@ -9,6 +9,7 @@ from typing import Any
 import attrs
 
 from everyway.explorer.conclusion.rules import fails_strict
+from everyway.explorer.control.memory import memory_settings
 from everyway.invariants.machinery.property import claim_of
 from everyway.language import Protocol, Timeouts
 from everyway.language.faults import FAULTS
@@ -156,7 +157,9 @@ def advice(protocol: Protocol, result: PromiseProof) -> list[str]:
         case "unreadable":
             return ["`everyway learn proofs` lists the Python that it reads. `everyway check` reads all."]
         case "memory":
-            return ["Raise --memory, or shorten the search: write why the promise holds as a --hint."]
+            return [
+                f"Raise {memory_settings()}, or shorten the search: write why the promise holds as a --hint."
+            ]
         case "uncompared":
             return ["Raise --effort, which tries more states. If the line can never run, remove it."]
         case "unchecked":

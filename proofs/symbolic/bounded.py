@@ -20,6 +20,7 @@ from everyway.language.semantics.runs import (
     Transition,
     follow,
 )
+from everyway.support.address_space import describe_lack_of_memory
 
 from .automata import Automata
 from .claims import Claim, FrameClaim
@@ -161,6 +162,8 @@ def search(
             path = run_until(deadline or math.inf, partial(bounded.at, length))
         except (SolverGaveUpError, AbortedError):
             return _answer(bounded, done, why="the time limit was reached")
+        except MemoryError as error:
+            return _answer(bounded, done, why=describe_lack_of_memory(error))
         if path is not None:
             return BoundedAnswer(done, path, "", bounded.solver.clauses, bounded.solver.questions)
         done = length

@@ -17,6 +17,7 @@ from everyway.explorer.control.deadline import AbortedError, run_until
 from everyway.invariants.machinery.property import Broken, Property
 from everyway.language import System
 from everyway.language.finding import Finding
+from everyway.support.address_space import describe_lack_of_memory
 from everyway.support.quantity import Count, Duration, parse_count, parse_duration
 
 from .automata import Automata
@@ -102,7 +103,12 @@ def decide(
     automata = Automata(system)
     claim = Claim(prop, automata)
     findings = admit(system, prop, max_seconds, others=others)
-    bounded = BoundedChecker(automata, claim)
+    try:
+        bounded = BoundedChecker(automata, claim)
+    except MemoryError as error:
+        return SymbolicVerdict(
+            prop, Outcome.UNKNOWN, -1, why=describe_lack_of_memory(error), findings=findings
+        )
     facts: dict[str, Any] = {}
 
     def verdict(outcome: Outcome, **more: Any) -> SymbolicVerdict:
@@ -143,7 +149,7 @@ def decide(
             report("computing each node's states")
             run_until(abort_at, automata.close)
             run_until(abort_at, partial(reject_repeated_sends, automata))
-            induction = Induction(automata)
+            induction = run_until(abort_at, partial(Induction, automata))
             for size in (2, 3):
                 if size == 3 and (ended := search_to(depth)) is not None:
                     return ended
@@ -160,6 +166,8 @@ def decide(
             why = str(error)
         except (SolverGaveUpError, AbortedError):
             why = "the time limit was reached before a proof was found"
+        except MemoryError as error:
+            why = describe_lack_of_memory(error)
         ended = search_to(depth)
         if ended is not None:
             return ended

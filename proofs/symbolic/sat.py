@@ -16,6 +16,7 @@ from everyway.proofs.solver import (
     Answer,
     Engine,
     answer_of,
+    load_z3,
     new_context,
     new_solver,
     reason_unknown,
@@ -45,8 +46,7 @@ class Solver:
     """
 
     def __init__(self, deadline: float | None = None) -> None:
-        import z3  # imported lazily because it is slow to load
-
+        z3 = load_z3()
         self._z3: Any = z3
         self._context: Any = new_context()
         self._solver: Any = new_solver(self._context, engine=Engine.FINITE)

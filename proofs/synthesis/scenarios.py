@@ -26,7 +26,7 @@ from typing import Any, NamedTuple
 from attrs import define, field, frozen
 
 from everyway.language import EverywayError, UsageError
-from everyway.proofs.solver import Engine, SolverLimits, answer_of, new_context, new_solver
+from everyway.proofs.solver import Engine, SolverLimits, answer_of, load_z3, new_context, new_solver
 
 CONSISTENCY, AVAILABILITY = "consistency", "availability"
 TIMEOUT_SECONDS = 60
@@ -232,8 +232,7 @@ def induction(replicas: int) -> Induction:
 
 
 def _begin(replicas: int) -> tuple[Any, _Replicas]:
-    import z3  # imported lazily because it is slow to load
-
+    z3 = load_z3()
     if replicas < 2:
         raise UsageError(f"replicas must be 2 or more, not {replicas}.")
     return z3, _Replicas(replicas, z3, new_context())

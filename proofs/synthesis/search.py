@@ -15,7 +15,7 @@ from typing import Any
 from attrs import frozen
 
 from everyway.language import UsageError
-from everyway.proofs.solver import Answer, Engine, answer_of, new_context, new_solver
+from everyway.proofs.solver import Answer, Engine, answer_of, load_z3, new_context, new_solver
 from everyway.support.quantity import Count, Duration, parse_count, parse_duration
 
 from .demands import Demand, violations
@@ -108,8 +108,7 @@ class _Proposals:
     """Enumerates the strategies that are not yet ruled out. z3 has one Boolean for each value of each choice."""
 
     def __init__(self, family: Family, seed: int) -> None:
-        import z3
-
+        z3 = load_z3()
         self.family = family
         self.gave_up = False
         context = new_context()

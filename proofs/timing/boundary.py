@@ -17,7 +17,7 @@ from everyway.explorer.timed.search import TimedSearch
 from everyway.invariants.machinery.property import Property
 from everyway.language.system import System
 from everyway.language.time.timing import Timing
-from everyway.proofs.solver import Answer, Engine, answer_of, new_context, new_solver
+from everyway.proofs.solver import Answer, Engine, answer_of, load_z3, new_context, new_solver
 
 from .inequality import Cell, Inequality
 from .region import Region
@@ -70,8 +70,7 @@ def _border_points(
     one: Inequality, on: Sequence[Cell], beside: Sequence[Cell], region: Region
 ) -> tuple[list[Fraction], list[Fraction]] | None:
     """Return a point on the border and a neighbour across it, or None if none is found."""
-    import z3
-
+    z3 = load_z3()
     names = region.parameters.names
     context = new_context()
     at = [z3.Int(name, context) for name in names]
@@ -99,7 +98,6 @@ def _border_points(
 
 
 def _within(cells: Sequence[Cell], variables: Sequence[Any]) -> Any:
-    import z3
-
+    z3 = load_z3()
     true, false = (z3.BoolVal(value, variables[0].ctx) for value in (True, False))
     return z3.Or(*(z3.And(*(one.formula(variables) for one in cell), true) for cell in cells), false)

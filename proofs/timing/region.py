@@ -29,7 +29,8 @@ from everyway.invariants.machinery.property import Property
 from everyway.language.boundary import boundary_of
 from everyway.language.system import System
 from everyway.language.time.timing import with_timing
-from everyway.proofs.solver import Answer, Engine, answer_of, new_context, new_solver
+from everyway.proofs.solver import Answer, Engine, answer_of, load_z3, new_context, new_solver
+from everyway.support.address_space import require_library
 from everyway.support.errors import EverywayError, ModelError
 from everyway.support.quantity import Count, Duration, parse_count, parse_duration
 
@@ -127,8 +128,7 @@ class _Space:
     _solver: Any = field(init=False)
 
     def __attrs_post_init__(self) -> None:
-        import z3
-
+        z3 = load_z3()
         self._context = new_context()
         self.variables = [z3.Real(name, self._context) for name in self.parameters.names]
         self._solver = self._new_solver(self.base())
@@ -141,28 +141,24 @@ class _Space:
         return solver
 
     def _any_of(self, cells: Sequence[Cell]) -> Any:
-        import z3
-
+        z3 = load_z3()
         return z3.Or(*(self.formula(cell) for cell in cells), z3.BoolVal(False, self._context))
 
     def base(self) -> Any:
         """Return the constraints on all points: parameters are non-negative, and normalised to sum to 1."""
-        import z3
-
+        z3 = load_z3()
         parts = [one >= 0 for one in self.variables]
         if self.parameters.unit is not None:
             parts.append(self.variables[-1] > 0)
         return z3.And(*parts, sum(self.variables) == 1)
 
     def formula(self, cell: Cell) -> Any:
-        import z3
-
+        z3 = load_z3()
         parts = [one.formula(self.variables) for one in sorted(cell, key=_order)]
         return z3.And(*parts, z3.BoolVal(True, self._context))
 
     def add(self, cell: Cell, outcome: Outcome) -> None:
-        import z3
-
+        z3 = load_z3()
         (self.broken if outcome is Outcome.VIOLATED else self.kept).append(cell)
         self._solver.add(z3.Not(self.formula(cell)))
 
@@ -184,6 +180,7 @@ class _Space:
 
         Bounds rarely tie at the centre, so its result tends to generalise to a large cell.
         """
+        require_library("scipy")
         from scipy.optimize import linprog  # type: ignore[import-untyped]
 
         size = len(point)
@@ -248,8 +245,7 @@ class _Space:
 
     def _generalised(self, cells: Sequence[Cell], others: Sequence[Cell]) -> tuple[Cell, ...]:
         """Drop inequalities that are not needed to avoid ``others``, and then cells that the rest cover."""
-        import z3
-
+        z3 = load_z3()
         apart = self._new_solver(self.base(), self._any_of(others))
         wide: list[Cell] = []
         for cell in cells:

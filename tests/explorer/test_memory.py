@@ -11,10 +11,12 @@ import pytest
 from attrs import frozen
 
 from everyway import Limits, Message, Node, Outcome, Protocol, always, check, choice, on, volatile
+from everyway.explorer import Check, explore
 from everyway.explorer.control import memory
 from everyway.explorer.tables import verdicts as deciding
 from everyway.explorer.tables.arrays import GrowingArray
 from everyway.explorer.tables.states import MemoryStore
+from everyway.language.handler import Handler
 from everyway.models.duel import Duel
 from everyway.models.raft import Raft
 from everyway.models.two_phase_commit import TwoPhaseCommit
@@ -211,3 +213,29 @@ def test_a_search_first_frees_the_cyclic_garbage_of_earlier_ones(monkeypatch):
         with memory.reduced_gc():
             assert all(tables() is None for tables in earlier)
     assert gc.get_threshold() == before
+
+
+def test_the_limit_is_noticed_within_a_batch_of_calls_to_the_model(monkeypatch):
+    expanded = set()
+
+    def call(handler, node, *arguments, call=Handler.call):
+        expanded.add(node.number)
+        return call(handler, node, *arguments)
+
+    @frozen
+    class Tree(Node):
+        number: int = 0
+
+        @choice
+        def branch(self):
+            return [self.become(number=2 * self.number + side) for side in (1, 2)]
+
+    class Forest(Protocol):
+        def nodes(self):
+            return {"A": Tree()}
+
+    monkeypatch.setattr(Handler, "call", call)
+    monkeypatch.setattr(memory, "MEASURE_SECONDS", 0)
+    monkeypatch.setattr(memory, "in_use", lambda: len(expanded) << 30)
+    search = explore(Check.of(Forest(), [counts_nothing], limits=Limits(max_memory=100 << 30)))
+    assert (search.stopped_by, len(expanded)) == ("max_memory", 101)  # the level ends at 127

@@ -88,3 +88,14 @@ def test_an_interrupt_stops_the_query():
     finally:
         signal.signal(signal.SIGINT, previous)
     assert is_interrupted.is_set()
+
+
+def test_a_query_that_runs_out_of_memory_raises_memory_error():
+    def fail():
+        raise z3.Z3Exception(b"out of memory")
+
+    raising = SimpleNamespace(check=fail)
+    giving_up = SimpleNamespace(check=lambda: z3.unknown, reason_unknown=lambda: "max. memory exceeded")
+    for solver in (raising, giving_up):
+        with pytest.raises(MemoryError):
+            check(solver)

@@ -105,7 +105,7 @@ def test_model_parameters_can_be_mixed_with_log_files(everyway, logs):
 )
 @pytest.mark.parametrize("compress", [bytes, gzip.compress])
 def test_input_that_exceeds_the_memory_is_refused(everyway, command, compress, tmp_path, monkeypatch):
-    monkeypatch.setattr("everyway.recorded.logs.memory.available_memory", lambda: 20 << 20)
+    monkeypatch.setattr("everyway.explorer.control.memory.available_memory", lambda: 20 << 20)
     (tmp_path / "run.log").write_bytes(compress(b"a line\n" * 100_000))
     complaint = everyway.complaint(*command, str(tmp_path / "run.log"))
     assert "is too large for the available memory (20.0 MiB)" in complaint

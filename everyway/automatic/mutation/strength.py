@@ -197,7 +197,7 @@ class MutationRun:
                 elif found is not None:
                     self.attempts.append(found)
                 running.popleft()
-        except (KeyboardInterrupt, AbortedError):
+        except (KeyboardInterrupt, AbortedError, MemoryError):
             pass
         finally:
             _broken_under.cache_clear()
@@ -266,7 +266,7 @@ def run_mutant(
             lambda: _run_mutant(task, on_progress or raise_if_interrupted),
             abort_condition(task.max_memory),
         )
-    except AbortedError:
+    except (AbortedError, MemoryError):
         pass
     clear_cache()
     release_freed_memory()

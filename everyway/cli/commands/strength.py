@@ -28,6 +28,7 @@ from everyway.cli.progress import spinner
 from everyway.cli.summary import Summary, print_body, print_section
 from everyway.cli.terminal import console, print_json, say
 from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS, Limits
+from everyway.explorer.control.memory import memory_settings
 from everyway.invariants.machinery.property import claim_of
 from everyway.reports.exit_codes import INTERRUPTED
 from everyway.reports.frontier_brief_json import strength_in_brief
@@ -146,7 +147,7 @@ def _tried(found: Strength) -> Iterator[str]:
     if found.left and found.is_interrupted:
         yield f"interrupted before {found.left} more"
     elif found.left:
-        yield f"no time or memory for {found.left} more: allow more with --within 5m or --memory"
+        yield f"no time or memory for {found.left} more: allow more with --within 5m, or raise {memory_settings()}"
 
 
 @contextmanager

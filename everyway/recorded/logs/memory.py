@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 import traceback
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
@@ -12,8 +11,8 @@ from typing import TypeVar
 from everyway.explorer.control.memory import (
     DEFAULT_SHARE,
     UNCHECKED_ALLOCATION_BYTES,
-    available_memory,
     format_size,
+    free_memory,
 )
 from everyway.language import UsageError
 
@@ -23,20 +22,6 @@ LINE_BYTES, KEY_BYTES = 400, 60
 RECORDS_PER_CHECK = 20_000
 MIN_FREE_BYTES = 64 << 20
 """Reading stops when less memory is left. It must suffice for ``RECORDS_PER_CHECK`` records."""
-
-
-def free_memory() -> int:
-    """Return the bytes that this process can still allocate, also under ``ulimit -v``."""
-    free = available_memory()
-    if sys.platform == "linux":
-        import resource
-
-        import psutil
-
-        limit = resource.getrlimit(resource.RLIMIT_AS)[0]
-        if limit != resource.RLIM_INFINITY:
-            free = min(free, limit - int(psutil.Process().memory_info().vms))
-    return max(free, 0)
 
 
 class InputBudget:

@@ -11,7 +11,7 @@ from attrs import frozen
 from everyway.proofs.protocols.trusted import terms
 from everyway.proofs.protocols.trusted.cells import Action
 from everyway.proofs.protocols.trusted.terms import BOOL, Term
-from everyway.proofs.solver import Answer, Engine, Reply, check, new_context, new_solver
+from everyway.proofs.solver import Answer, Engine, Reply, check, load_z3, new_context, new_solver
 
 from .grounding import Grounding, Place, When, junction
 from .instance import Instance, States
@@ -43,8 +43,7 @@ class BoundedChecker:
     """
 
     def __init__(self, instance: Instance) -> None:
-        import z3  # imported lazily because it is slow to load
-
+        z3 = load_z3()
         self._z3: Any = z3
         self.instance, self._grounding, self._context = instance, Grounding(instance), new_context()
         self._flags: dict[str, Any] = {}

@@ -68,7 +68,8 @@ class Walks:
         states[:, random.integers(count, size=earlier.shape[1])] = earlier
 
     def _different(self, states: States) -> States:
-        digests = self._random.integers(1 << 20, size=len(states)).astype(float) @ states
+        weights = self._random.integers(1 << 20, size=len(states)).astype(float)
+        digests = np.einsum("i,ij->j", weights, states)  # ``@`` uses OpenBLAS, which exits if memory is short
         _, columns = np.unique(digests, return_index=True)
         return np.ascontiguousarray(states[:, self._random.permutation(columns)[:_MAX_SAMPLES]])
 

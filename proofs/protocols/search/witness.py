@@ -12,7 +12,7 @@ from everyway.proofs.protocols.trusted.cells import Action, Symbol
 from everyway.proofs.protocols.trusted.smt import quote
 from everyway.proofs.protocols.trusted.terms import BOOL, INT
 from everyway.proofs.protocols.trusted.translation.translation import Translation
-from everyway.proofs.solver import check
+from everyway.proofs.solver import check, load_z3
 
 _BOUNDS = (1, 2, 3, 6, 12, 16, 24, 32, 64, 1000)
 """The bounds that are tried on each integer constant of a query, to get small numbers."""
@@ -46,8 +46,7 @@ class _Witness:
     """A model of z3 with small numbers, in which the nodes are numbered."""
 
     def __init__(self, solver: Any, model: Any, query: str, sorts: Sequence[str]) -> None:
-        import z3  # imported lazily because it is slow to load
-
+        z3 = load_z3()
         self._z3: Any = z3
         self._solver, self._model = solver, model
         sizes = {sort: z3.Int(quote(f".size:{sort}")[1:-1], solver.ctx) for sort in sorts}

@@ -2,8 +2,10 @@
 
 import errno
 import itertools
+import weakref
 from types import SimpleNamespace
 
+import numpy as np
 import pytest
 
 from everyway import Limits, UsageError, check
@@ -60,3 +62,28 @@ def test_a_folder_that_cannot_be_written_is_refused(tmp_path):
     (tmp_path / "file").write_text("")
     with pytest.raises(UsageError, match="cannot keep states in"):
         check(TwoPhaseCommit(), spill=tmp_path / "file")
+
+
+@pytest.mark.parametrize("width", [0, 3])
+def test_an_array_on_disk_maps_one_window_at_a_time_and_keeps_none(tmp_path, monkeypatch, width):
+    windows, sizes = weakref.WeakSet(), []
+
+    class Window(disk.mmap.mmap):
+        def __init__(self, *_, **__):
+            assert not windows
+            windows.add(self)
+            sizes.append(len(self))
+
+    monkeypatch.setattr(disk.mmap, "mmap", Window)
+    monkeypatch.setattr(disk, "WINDOW_BYTES", 1 << 12)
+    expected = np.arange(50_000 * max(1, width)).reshape((-1, width) if width else -1)
+    array = disk.FileArray(disk.Disk(tmp_path), np.int64, width)
+    for part in np.split(expected, 500):
+        array.add(part)
+    places = np.random.default_rng(0).permutation(50_000)[:1_000]
+    array.write(places, -expected[places])
+    expected[places] *= -1
+    assert np.array_equal(array.read(places), expected[places])
+    assert max(sizes) <= disk.WINDOW_BYTES + disk.mmap.ALLOCATIONGRANULARITY
+    assert np.array_equal(array.read(slice(7, None)), expected[7:])
+    assert not windows

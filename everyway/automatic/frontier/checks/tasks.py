@@ -145,6 +145,8 @@ def run(task: Task, on_progress: ProgressCallback | None = None) -> CheckResult 
         result = CheckResult.aborted(
             StopReason.MAX_SECONDS if time.monotonic() >= deadline else StopReason.MAX_MEMORY
         )
+    except MemoryError:
+        result = CheckResult.aborted(StopReason.MAX_MEMORY)
     if isinstance(result, CheckResult) and result.stopped_by == StopReason.MAX_MEMORY:
         clear_cache()
         release_freed_memory()
