@@ -1,8 +1,7 @@
 """The public surface of the installed everyway: names, signatures, commands, flags, JSON keys and library models.
 
-    python tests/compat/surface.py > tests/compat/surface-COMMIT.json     # at each release
-
-A surface maps each entry, such as ``api everyway.check(crashes)``, to the facts that programs rely on.
+``generate.py`` stores it for each release. A surface maps each entry, such as ``api everyway.check(crashes)``,
+to the facts that programs rely on.
 """
 
 import contextlib
@@ -93,7 +92,9 @@ def members(path, kind):
 def api():
     from everyway import models
 
-    library = [f"everyway.models.{one.name}" for one in pkgutil.iter_modules(models.__path__)]
+    aliases = {"claims", "language"}
+    names = aliases | {one.name for one in pkgutil.iter_modules(models.__path__)}
+    library = [f"everyway.models.{name}" for name in sorted(names)]
     for name in MODULES + library:
         try:
             module = importlib.import_module(name)

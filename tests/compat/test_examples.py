@@ -8,10 +8,11 @@ import zipfile
 from pathlib import Path
 
 import pytest
+from releases import COMMITS, RELEASES
 
 ROOT = Path(__file__).resolve().parents[2]
 CORRECTED = {
-    "ed677c3": [
+    "0.2": [
         # A client function that had not started held back a timer, which hid the shortest counterexample.
         (
             "payments/test_payments.py",
@@ -41,16 +42,13 @@ def is_unchanged(example):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "commit",
-    ["0c5600c", "ed677c3", "29bda4e", "4098ef5", "e6212a4", "bf8e7b3", "ee5b30e", "bd70248", "9e4deb8"],
-)
-def test_the_examples_of_a_release_pass(commit, tmp_path):
-    extract_examples(commit, tmp_path)
+@pytest.mark.parametrize("release", RELEASES)
+def test_the_examples_of_a_release_pass(release, tmp_path):
+    extract_examples(COMMITS[release], tmp_path)
     examples = [one for one in sorted((tmp_path / "examples").iterdir()) if not is_unchanged(one)]
     if not examples:
         return
-    for name, wrong, right in CORRECTED.get(commit, ()):
+    for name, wrong, right in CORRECTED.get(release, ()):
         path = tmp_path / "examples" / name
         text = path.read_text(encoding="utf-8")
         assert text.count(wrong) == 1

@@ -1,4 +1,4 @@
-"""Each name of release 0c5600c works, and warns at the line that uses it."""
+"""Each name of release 0.1 works, and warns at the line that uses it."""
 
 import importlib
 import json

@@ -1,4 +1,4 @@
-"""Checkpoints of earlier releases are continued, or restarted with a reason; see ``tests/compat/stored``."""
+"""Checkpoints of earlier releases are continued, or restarted with a reason."""
 
 import json
 import shutil
@@ -7,6 +7,7 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
+from releases import INPUTS, RELEASES, extract, read_json, since
 
 from everyway import Limits, Outcome, check, climb
 from everyway.automatic.frontier import climb as climbing
@@ -19,17 +20,15 @@ from everyway.explorer.tables.checkpoints import checkpoint
 from everyway.explorer.tables.states import MemoryStore
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
-STORED = Path(__file__).parent / "stored"
-
 
 @pytest.fixture
 def stored(tmp_path, monkeypatch):
     """Return a function that copies a stored search next to its models, in the working directory."""
-    shutil.copytree(STORED / "models", tmp_path, dirs_exist_ok=True)
+    shutil.copytree(INPUTS / "models", tmp_path, dirs_exist_ok=True)
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(sys, "path", [*sys.path])
-    yield lambda name: Path(shutil.copytree(STORED / name, "kept"))
-    for model in (STORED / "models").glob("*.py"):
+    yield lambda name: extract(*name.split("/"), "kept")
+    for model in (INPUTS / "models").glob("*.py"):
         sys.modules.pop(model.stem, None)
 
 
@@ -65,8 +64,8 @@ def run_as_released(everyway, words):
         ("quota", ["quota.py"], "quota.py", 10),
     ],
 )
-def test_a_checkpoint_of_ed677c3_continues_where_it_stopped(everyway, stored, name, model, words, states):
-    folder = stored(f"ed677c3/{name}")
+def test_a_checkpoint_of_release_0_2_continues_where_it_stopped(everyway, stored, name, model, words, states):
+    folder = stored(f"0.2/{name}")
     # A new search would stop at one state.
     assert states // 2 < run(everyway, "resume", folder, *model, states=1)["statistics"]["states"] <= states
     report = run(everyway, "resume", folder, *model)
@@ -84,8 +83,8 @@ def test_a_checkpoint_of_ed677c3_continues_where_it_stopped(everyway, stored, na
         ("counters", ["counters.py"], "counters.py"),
     ],
 )
-def test_a_checkpoint_of_29bda4e_continues(everyway, stored, name, model, words):
-    report = run(everyway, "resume", stored(f"29bda4e/{name}"), *model)
+def test_a_checkpoint_of_release_0_3_continues(everyway, stored, name, model, words):
+    report = run(everyway, "resume", stored(f"0.3/{name}"), *model)
     assert report["statistics"]["checkpoint_error"] is None
     assert result(report) == result(run_as_released(everyway, words))
 
@@ -101,17 +100,17 @@ def test_a_checkpoint_of_29bda4e_continues(everyway, stored, name, model, words)
         ("counters", ["counters.py"], "counters.py"),
     ],
 )
-@pytest.mark.parametrize("release", ["4098ef5", "e6212a4", "bf8e7b3", "ee5b30e", "bd70248", "9e4deb8"])
+@pytest.mark.parametrize("release", since("0.4"))
 def test_a_checkpoint_of_a_later_release_continues(everyway, stored, release, name, model, words):
     report = run(everyway, "resume", stored(f"{release}/{name}"), *model)
     assert report["statistics"]["checkpoint_error"] is None
-    is_staggered = release not in ("bd70248", "9e4deb8")
+    is_staggered = release not in since("0.8")
     fresh = run_as_released(everyway, words) if is_staggered else run(everyway, "check", *words.split())
     assert result(report) == result(fresh)
 
 
 @pytest.mark.parametrize(("name", "words"), [("bully", "bully"), ("timers", "3pc --losses 2 -p agreement")])
-@pytest.mark.parametrize("release", ["bd70248", "9e4deb8"])
+@pytest.mark.parametrize("release", since("0.8"))
 def test_a_checkpoint_with_copies_or_simultaneous_timeouts_continues(everyway, stored, release, name, words):
     report = run(everyway, "resume", stored(f"{release}/{name}"))
     assert report["statistics"]["checkpoint_error"] is None
@@ -122,12 +121,12 @@ def test_a_checkpoint_with_copies_or_simultaneous_timeouts_continues(everyway, s
 @pytest.mark.parametrize(
     ("name", "model", "words", "reason"),
     [
-        ("0c5600c/2pc", [], "2pc --crashes 1", "it has the format everyway-checkpoint/1"),
-        ("0c5600c/no-bounds", [], "gray-lamport", "it has the format everyway-checkpoint/1"),
-        ("ed677c3/restarts", [], "2pc --participants 1 --crashes 1 --restarts 1", "held back late timeouts"),
-        ("ed677c3/greeting", ["greeting.py"], "greeting.py", "production code have been corrected"),
-        ("ed677c3/crowd", ["crowd.py"], "crowd.py", "only sampled the model's symmetry"),
-        ("ed677c3/redlock", [], "redlock", "the Redlock model has been corrected"),
+        ("0.1/2pc", [], "2pc --crashes 1", "it has the format everyway-checkpoint/1"),
+        ("0.1/no-bounds", [], "gray-lamport", "it has the format everyway-checkpoint/1"),
+        ("0.2/restarts", [], "2pc --participants 1 --crashes 1 --restarts 1", "held back late timeouts"),
+        ("0.2/greeting", ["greeting.py"], "greeting.py", "production code have been corrected"),
+        ("0.2/crowd", ["crowd.py"], "crowd.py", "only sampled the model's symmetry"),
+        ("0.2/redlock", [], "redlock", "the Redlock model has been corrected"),
     ],
 )
 def test_an_outdated_checkpoint_is_kept_and_its_check_starts_again(
@@ -144,23 +143,20 @@ def test_an_outdated_checkpoint_is_kept_and_its_check_starts_again(
     assert before.items() <= files_in(folder).items()
 
 
-@pytest.mark.parametrize(
-    "release",
-    ["0c5600c", "ed677c3", "29bda4e", "4098ef5", "e6212a4", "bf8e7b3", "ee5b30e", "bd70248", "9e4deb8"],
-)
+@pytest.mark.parametrize("release", RELEASES)
 def test_the_api_ends_with_the_verdicts_that_the_release_reported(stored, release):
-    released = json.loads((STORED / release / "2pc.json").read_text(encoding="utf-8"))
-    timeouts = "staggered" if release == "0c5600c" else None  # its search starts again
+    released = read_json(release, "2pc.json")
+    timeouts = "staggered" if release == "0.1" else None  # its search starts again
     report = check(
         TwoPhaseCommit(), crashes=1, timeouts=timeouts, checkpoints=stored(f"{release}/2pc"), resumes=True
     )
     assert (report.statistics.states, report.statistics.transitions) == result(released)[:2]
     assert set(result(released)[2]) <= {(one.property.name, one.outcome.value) for one in report.verdicts}
-    assert ("runs from the start" in report.statistics.checkpoint_error) == (release == "0c5600c")
+    assert ("runs from the start" in report.statistics.checkpoint_error) == (release == "0.1")
 
 
-def test_a_checkpoint_of_0c5600c_is_neither_overwritten_nor_called_damaged(everyway, stored):
-    folder = stored("0c5600c/2pc")
+def test_a_checkpoint_of_release_0_1_is_neither_overwritten_nor_called_damaged(everyway, stored):
+    folder = stored("0.1/2pc")
     assert "holds a checkpoint already" in everyway.complaint(
         "check", "2pc", "--crashes", 1, "--checkpoint", folder
     )
@@ -168,15 +164,17 @@ def test_a_checkpoint_of_0c5600c_is_neither_overwritten_nor_called_damaged(every
 
 @pytest.mark.parametrize("name", ["counters", "counters-climb"])
 def test_the_users_files_count_by_digest_across_an_upgrade(everyway, stored, name):
-    folder = stored(f"ed677c3/{name}")
+    folder = stored(f"0.2/{name}")
     with open("counters.py", "a") as file:
         file.write("# a comment\n")
     assert "the model has changed" in everyway.complaint("resume", folder, "counters.py")
 
 
 @pytest.mark.parametrize(("name", "words"), [("quota", ["--max-states", 99]), ("quota-climb", [])])
-def test_an_edit_of_a_file_that_ed677c3_did_not_record_is_not_missed(everyway, stored, caplog, name, words):
-    folder = stored(f"ed677c3/{name}")
+def test_an_edit_of_a_file_that_release_0_2_did_not_record_is_not_missed(
+    everyway, stored, caplog, name, words
+):
+    folder = stored(f"0.2/{name}")
     Path("forbidden.txt").write_text("3")  # a state that the stored search has passed
     assert everyway("resume", folder, "quota.py", *words).exit_code == 1
     assert "runs from the start" in caplog.text
@@ -194,10 +192,7 @@ def recalled(folder, asked):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "release",
-    ["ed677c3", "c4f9a64", "29bda4e", "4098ef5", "e6212a4", "bf8e7b3", "ee5b30e", "bd70248", "9e4deb8"],
-)
+@pytest.mark.parametrize("release", ["0.3.dev", *since("0.2")])
 def test_a_journal_of_a_release_continues(everyway, stored, caplog, release):
     folder = stored(f"{release}/counters-climb")
     keys = stored_keys(folder)
@@ -207,9 +202,7 @@ def test_a_journal_of_a_release_continues(everyway, stored, caplog, release):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "release", ["29bda4e", "4098ef5", "e6212a4", "bf8e7b3", "ee5b30e", "bd70248", "9e4deb8"]
-)
+@pytest.mark.parametrize("release", since("0.3"))
 def test_a_journal_keeps_its_results_under_faults(stored, release):
     folder, asked = stored(f"{release}/2pc-climb"), Check.of(TwoPhaseCommit, "agreement", deadlock=False)
     keys = stored_keys(folder)
@@ -218,7 +211,7 @@ def test_a_journal_keeps_its_results_under_faults(stored, release):
 
 @pytest.mark.slow
 def test_only_the_corrected_results_of_a_journal_are_dropped(stored):
-    folder, asked = stored("ed677c3/2pc-climb"), Check.of(TwoPhaseCommit, "agreement", deadlock=False)
+    folder, asked = stored("0.2/2pc-climb"), Check.of(TwoPhaseCommit, "agreement", deadlock=False)
     position = [axis.name for axis in axes_of(asked.system)].index("restarts")
     keys = stored_keys(folder)
     without_restarts = [key for key in keys if key.split(", ")[position] == "0"]
@@ -229,19 +222,19 @@ def test_only_the_corrected_results_of_a_journal_are_dropped(stored):
 
 
 def test_a_checkpoint_with_merged_copies_starts_again(everyway, stored):
-    report = run(everyway, "resume", stored("bf8e7b3/bully"))
+    report = run(everyway, "resume", stored("0.6/bully"))
     assert "merged equal messages in flight" in report["statistics"]["checkpoint_error"]
     assert report["statistics"]["states"] == 1_506
 
 
 def test_a_journal_with_merged_copies_starts_again(stored):
-    used, problem = recalled(stored("bf8e7b3/bully-climb"), Check.of(find_target("bully")))
+    used, problem = recalled(stored("0.6/bully-climb"), Check.of(find_target("bully")))
     assert used == []
     assert "merged equal messages in flight" in problem
 
 
 def test_a_checkpoint_keeps_its_staggered_timeouts_however_often_it_continues(everyway, stored, caplog):
-    folder, words = stored("ee5b30e/timers"), "3pc --losses 2 -p agreement"
+    folder, words = stored("0.7/timers"), "3pc --losses 2 -p agreement"
     run(everyway, "resume", folder, states=300)
     report = run(everyway, "resume", folder)
     assert report["statistics"]["checkpoint_error"] is None
@@ -252,7 +245,7 @@ def test_a_checkpoint_keeps_its_staggered_timeouts_however_often_it_continues(ev
 
 @pytest.mark.slow
 def test_a_journal_keeps_its_staggered_timeouts(stored):
-    folder = stored("ee5b30e/2pc-climb")
+    folder = stored("0.7/2pc-climb")
     options = {"deadlock": False, "workers": 1, "checkpoints": folder, "resumes": True}
     found = climb(TwoPhaseCommit, "agreement", on_progress=climbing.stop_after(1, 10**9), **options)
     assert found.check.system.timeouts.value == "staggered"
@@ -261,7 +254,7 @@ def test_a_journal_keeps_its_staggered_timeouts(stored):
 
 @pytest.mark.slow
 def test_a_journal_of_raft_keeps_its_results_without_crashes(stored):
-    folder = stored("bf8e7b3/raft-climb")
+    folder = stored("0.6/raft-climb")
     keys = stored_keys(folder)
     _, problem = recalled(folder, Check.of(find_target("raft")))
     assert (len(keys), len(stored_keys(folder))) == (5, 3)

@@ -2,41 +2,41 @@
 
 import json
 import shutil
-from pathlib import Path
 
 import pytest
-from stored.generate import LEMMAS, REPORTS
+from generate import LEMMAS, REPORTS, entry_for
+from releases import INPUTS, RELEASES, extract, read_json
 from surface import json_breaks
 from typer.testing import CliRunner
 
 from everyway.cli.program import app
 
-STORED = Path(__file__).parent / "stored"
+LATEST_REPORTS = entry_for(RELEASES[-1], REPORTS)
 
 
 @pytest.fixture(autouse=True)
 def beside_the_models(tmp_path, monkeypatch):
-    shutil.copytree(STORED / "models", tmp_path, dirs_exist_ok=True)
+    shutil.copytree(INPUTS / "models", tmp_path, dirs_exist_ok=True)
     monkeypatch.chdir(tmp_path)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", REPORTS["9e4deb8"])
+@pytest.mark.parametrize("name", LATEST_REPORTS)
 def test_a_report_has_the_schema_the_keys_and_the_exit_code_of_each_release(name):
-    current = json.loads(CliRunner().invoke(app, REPORTS["9e4deb8"][name].split()).stdout)
-    for release in (release for release, reports in REPORTS.items() if name in reports):
-        released = json.loads((STORED / release / "reports" / f"{name}.json").read_text(encoding="utf-8"))
+    current = json.loads(CliRunner().invoke(app, LATEST_REPORTS[name].split()).stdout)
+    for release in (release for release in RELEASES if name in entry_for(release, REPORTS)):
+        released = read_json(release, f"reports/{name}.json")
         assert json_breaks(released, current) == []
         assert current.get("exit_code") == released.get("exit_code")
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("release", "name"), [(release, name) for release in LEMMAS for name in LEMMAS[release]]
+    ("release", "name"), [(release, name) for release in RELEASES for name in entry_for(release, LEMMAS)]
 )
 def test_saved_lemmas_suffice_without_a_search(release, name):
-    lemmas = shutil.copy(STORED / release / "lemmas" / f"{name}.json", "lemmas.json")
-    done = CliRunner().invoke(app, ["prove", *LEMMAS[release][name].split(), "--lemmas", lemmas])
+    lemmas = str(extract(release, "lemmas", "lemmas") / f"{name}.json")
+    done = CliRunner().invoke(app, ["prove", *entry_for(release, LEMMAS)[name].split(), "--lemmas", lemmas])
     assert done.exit_code == 0, done.output
     assert "did not suffice" not in " ".join(done.output.split())
 

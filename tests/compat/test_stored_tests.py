@@ -1,14 +1,17 @@
-"""The files in ``as_test_COMMIT`` were written by ``everyway check --as-test`` of that release."""
-
-from pathlib import Path
+"""The files in ``as_test/`` of an archive were written by ``everyway check --as-test`` of that release."""
 
 import pytest
+from releases import RELEASES, files_in
 
 from everyway import Action
 from everyway.language.shared import Act
 from everyway.testing import CounterexampleFound
 
-FOLDER = Path(__file__).parent / "as_test_ed677c3"
+SOURCES = {
+    f"{release}/{name}": content.decode()
+    for release in RELEASES
+    for name, content in files_in(release, "as_test").items()
+}
 
 
 def run(source):
@@ -18,16 +21,12 @@ def run(source):
     test()
 
 
-@pytest.mark.parametrize(
-    "path",
-    sorted(FOLDER.parent.glob("as_test_*/*.py")),
-    ids=lambda path: f"{path.parent.name[8:]}-{path.stem}",
-)
-def test_the_schedule_is_followed_however_reports_word_its_steps(path, monkeypatch):
+@pytest.mark.parametrize("name", SOURCES)
+def test_the_schedule_is_followed_however_reports_word_its_steps(name, monkeypatch):
     for kind in (Action, Act):
         monkeypatch.setattr(kind, "__str__", lambda self: "reworded")
     with pytest.raises(CounterexampleFound, match="violated by this schedule"):
-        run(path.read_text(encoding="utf-8"))
+        run(SOURCES[name])
 
 
 @pytest.mark.parametrize(
@@ -35,4 +34,4 @@ def test_the_schedule_is_followed_however_reports_word_its_steps(path, monkeypat
     [("lost_log", "CoordinatorLogLost", "TwoPhaseCommit"), ("duplicate", "NoBit", "AlternatingBit")],
 )
 def test_it_passes_on_the_correct_protocol(name, broken, correct):
-    run((FOLDER / f"{name}.py").read_text(encoding="utf-8").replace(broken, correct))
+    run(SOURCES[f"0.2/{name}.py"].replace(broken, correct))

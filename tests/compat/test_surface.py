@@ -7,6 +7,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from releases import read_json, since
 from surface import breaks
 
 from everyway.cli.model_command import ModelCommand
@@ -16,8 +17,8 @@ from everyway.support.reserved_names import is_reserved_option
 HERE = Path(__file__).parent
 
 
-def released(commit):
-    return json.loads((HERE / f"surface-{commit}.json").read_text(encoding="utf-8"))
+def released(release):
+    return read_json(release, "surface.json")
 
 
 @pytest.fixture(scope="module")
@@ -31,17 +32,15 @@ def current(tmp_path_factory):
     return json.loads(done.stdout)
 
 
-def test_everything_that_ed677c3_offered_still_works(current):
-    assert list(breaks(released("ed677c3"), current)) == []
+def test_everything_that_release_0_2_offered_still_works(current):
+    assert list(breaks(released("0.2"), current)) == []
 
 
-@pytest.mark.parametrize(
-    "commit", ["29bda4e", "4098ef5", "e6212a4", "bf8e7b3", "ee5b30e", "bd70248", "9e4deb8"]
-)
-def test_everything_that_a_later_release_offered_still_works(current, commit):
+@pytest.mark.parametrize("release", since("0.3"))
+def test_everything_that_a_later_release_offered_still_works(current, release):
     # Which faults a combination of the automatic search names is a result, and not a part of the schema.
     is_result = re.compile(r"json plain check: .*\[\]\.faults\.").match
-    old = {key: facts for key, facts in released(commit).items() if not is_result(key)}
+    old = {key: facts for key, facts in released(release).items() if not is_result(key)}
     assert list(breaks(old, current)) == []
 
 
@@ -79,8 +78,8 @@ def documented_name(subject):
     return subject.rpartition(".")[2]
 
 
-def test_everything_that_0c5600c_offered_still_works_unless_ed677c3_contradicts_it(current):
-    old, newer = released("0c5600c"), released("ed677c3")
+def test_everything_that_release_0_1_offered_still_works_unless_release_0_2_contradicts_it(current):
+    old, newer = released("0.1"), released("0.2")
     conflicts = {change: conflict(change, old, newer) for change in breaks(old, current)}
     assert [change for change, subject in conflicts.items() if subject is None] == []
     page = (HERE.parents[1] / "docs" / "upgrading.md").read_text(encoding="utf-8")
@@ -108,7 +107,7 @@ def test_removals_changes_and_new_required_parameters_are_breaks_and_other_addit
 
 def test_the_reserved_options_are_those_that_never_yielded_to_a_parameter():
     yielded = {"copies", "cuts", "wipes", "quick", "reduce", "strict", "threads"}
-    surface = released("9e4deb8")
+    surface = released("0.9")
     for name, place in COMMANDS.items():
         if not isinstance(command := load(place), ModelCommand):
             continue

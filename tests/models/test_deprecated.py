@@ -1,4 +1,4 @@
-"""Names from release 0c5600c still work, and warn with their replacement."""
+"""Names from release 0.1 still work, and warn with their replacement."""
 
 import abc
 import inspect
