@@ -9,7 +9,7 @@ from typing import Any
 import typer
 
 from .model_command import ModelCommand
-from .short_help import wants_all_help, with_help_all_as_help
+from .program import wants_all_help, with_help_all_as_help
 
 _WIDTH = 78
 

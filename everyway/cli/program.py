@@ -11,8 +11,6 @@ from typing import Annotated, Any
 import typer
 from typer.core import TyperGroup
 
-from .short_help import HELP_ALL, wants_all_help, with_help_all_as_help
-
 GROUPS = {
     "Check a model": {
         "check": "everyway.cli.commands.check:check",
@@ -52,6 +50,8 @@ GROUPS = {
 COMMANDS = {name: place for group in GROUPS.values() for name, place in group.items()}
 """The module and function of each command, by name. Modules are imported on demand."""
 _HEADINGS = {name: heading for heading, group in GROUPS.items() for name in group}
+_HELP_ALL = "--help-all"
+_WANTS_ALL = "everyway.help_all"
 _SHORT_HELP = """\
 Check a distributed protocol in every way it can go: every interleaving, loss,
 crash and timeout.
@@ -108,6 +108,17 @@ def load(place: str) -> Any:
     return getattr(import_module(module), name)
 
 
+def with_help_all_as_help(ctx: Any, args: list[str]) -> list[str]:
+    """Return the arguments with ``--help`` in place of ``--help-all``, and remember which of them was given."""
+    ctx.meta[_WANTS_ALL] = _HELP_ALL in args
+    return ["--help" if word == _HELP_ALL else word for word in args]
+
+
+def wants_all_help(ctx: Any) -> bool:
+    """Return whether ``--help-all`` was given."""
+    return bool(ctx.meta.get(_WANTS_ALL))
+
+
 class Program(TyperGroup):
     """The group of all commands."""
 
@@ -117,7 +128,7 @@ class Program(TyperGroup):
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Parse the arguments. After the name of a command, ``--help-all`` belongs to that command."""
-        return super().parse_args(ctx, with_help_all_as_help(ctx, args) if args[:1] == [HELP_ALL] else args)
+        return super().parse_args(ctx, with_help_all_as_help(ctx, args) if args[:1] == [_HELP_ALL] else args)
 
     def format_help(self, ctx: Any, formatter: Any) -> None:
         """Print the help that was asked for."""
