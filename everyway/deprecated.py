@@ -1,9 +1,9 @@
 """Deprecated names from release 0.1. Each still works, with a ``DeprecationWarning``.
 
 Each warning names the replacement. This module has those of reports. The others are defined in their packages:
-``explorer/deprecated.py``, ``models/language/``, ``told`` in ``proofs/language/``, and a few in
+``explorer/deprecated.py``, ``told`` in ``proofs/language/``, and a few in
 ``counterexamples/trace.py`` and ``counterexamples/terminal.py``. ``Protocol.has_room`` and ``Action.told_unsent`` are
-in ``language/``.
+in ``language/``. Former paths of modules are in ``support/moved_modules.py``.
 """
 
 from __future__ import annotations

@@ -30,7 +30,6 @@ MAY_IMPORT = {
     "executors": {*_BASE, "explorer"},
     "automatic": {*_BASE, "explorer", "executors"},
     "counterexamples": _BASE,
-    "models.claims": {"claims"},  # a released path, which only re-exports
     "models": _BASE,
     "proofs.language": {*_SUPPORT, "language"},
     **{
@@ -83,7 +82,7 @@ PARTS = {
     "live": ("live", "live_plugin"),
     "code": ("code",),
     "recorded": ("recorded", "conforms"),
-    "claims": ("claims", "models.claims"),
+    "claims": ("claims",),
 }
 """The packages and modules of each part. The core is the rest, except for the library and the manual."""
 
@@ -268,7 +267,7 @@ def test_there_is_no_cycle_between_sibling_packages() -> None:
 
     around = {module: packages_around(module) for module in FILES}
     graph: dict[str, set[str]] = {package: set() for package in packages}
-    for module in FILES.keys() - {"everyway.models.claims"}:  # a released path, which only re-exports
+    for module in FILES:
         for target in imports_of(module):
             for parent, package in around[module].items():
                 graph[package] |= {around[target].get(parent, package)} - {package}

@@ -43,8 +43,19 @@ CURRENT_PATHS = {
 ALIASES = {
     f"everyway.invariants.{module}": f"everyway.invariants.machinery.{module}"
     for module in ("property", "refinement", "temporal")
+} | {"everyway.models.claims": "everyway.claims"}
+"""Former paths that give no warning, because programs import ``always``, ``CLAIMS`` and the like from them."""
+
+_FORMER_LANGUAGE = "everyway.models.language"
+"""The path of ``everyway.language`` in release 0.1."""
+_FORMER_LANGUAGE_MODULES = """action behaviour declaration duration errors fairness faults handler message naming
+    network node observer protocol step system timed_system timing world"""
+_FORMER_LANGUAGE_NAMES = {
+    "duration.told_time": "duration.format_time",
+    "fairness.told_fairness": "fairness.describe_fairness",
+    "protocol.Parameter": "model.Parameter",
+    "protocol.parameter": "model.parameter",
 }
-"""Former paths that give no warning, because models import ``always`` and the like from them."""
 
 
 def current_path(name: str) -> str | None:
@@ -65,15 +76,47 @@ class MovedModuleFinder:
 
     def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
         """Return a specification if ``name`` is a former path."""
-        return ModuleSpec(name, self) if current_path(name) else None  # type: ignore[arg-type]
+        is_former = name == _FORMER_LANGUAGE or current_path(name) is not None
+        return ModuleSpec(name, self) if is_former else None  # type: ignore[arg-type]
 
     def create_module(self, spec: ModuleSpec) -> None:
         """Use the default placeholder, which ``exec_module`` replaces."""
 
     def exec_module(self, module: ModuleType) -> None:
         """Register the current module under the former path."""
+        if module.__name__ == _FORMER_LANGUAGE:
+            _fill_former_language(module)
+            return
         current = current_path(module.__name__)
         assert current is not None
         if module.__name__ not in ALIASES:
             warn(f"{module.__name__} is deprecated: import from {current}.")
         sys.modules[module.__name__] = importlib.import_module(current)
+
+
+def _fill_former_language(package: ModuleType) -> None:
+    """Give a package and its modules the public names of ``everyway.language``, and the names that release 0.1 had.
+
+    They are copies, not aliases: importing the module ``action`` through an alias would replace the decorator
+    ``everyway.language.action``.
+    """
+    warn(f"{_FORMER_LANGUAGE} is deprecated: import from everyway.language, or from everyway.")
+    language = importlib.import_module("everyway.language")
+    vars(package).update(
+        {name: getattr(language, name) for name in language.__all__}, __all__=language.__all__
+    )
+    for name in _FORMER_LANGUAGE_MODULES.split():
+        module = sys.modules[f"{_FORMER_LANGUAGE}.{name}"] = ModuleType(f"{_FORMER_LANGUAGE}.{name}")
+        current = vars(_language_module(name))
+        vars(module).update({key: value for key, value in current.items() if not key.startswith("_")})
+        vars(package).setdefault(name, module)
+    for former, current_name in _FORMER_LANGUAGE_NAMES.items():
+        former_module, former_member = former.split(".")
+        home, member = current_name.split(".")
+        value = getattr(_language_module(home), member)
+        setattr(sys.modules[f"{_FORMER_LANGUAGE}.{former_module}"], former_member, value)
+
+
+def _language_module(name: str) -> ModuleType:
+    path = f"everyway.language.{name}"
+    return importlib.import_module(CURRENT_PATHS.get(path, path))

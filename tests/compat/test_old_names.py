@@ -117,6 +117,10 @@ from everyway.models.language.timing import Timing as OldTiming
 from everyway.models.language.protocol import parameter as old_parameter
 from everyway.models.language import Node as OldNode, faults
 assert (OldTiming, OldNode, old_parameter, faults.Faults) == (Timing, Node, parameter, Faults)
+import everyway.models.language.action
+from everyway.models.language.duration import format_time, told_time
+assert told_time is format_time
+assert everyway.models.language.action is everyway.language.action is everyway.language.shared.action
 """
     done = subprocess.run([sys.executable, "-P", "-c", program], capture_output=True, text=True)
     assert done.stderr.splitlines()[0] == (

@@ -255,3 +255,9 @@ def test_the_committed_pictures_are_up_to_date(tmp_path: Path) -> None:
         "live-lost-update.svg"
     ]  # it needs servers, so tests/live/test_live_applications.py checks it
     assert {path.name: path.read_text() for path in tmp_path.iterdir()} == committed
+
+
+def test_the_map_of_the_package_has_every_folder():
+    text = (ROOT / "everyway/README.md").read_text(encoding="utf-8")
+    folders = {path.parent.name for path in ROOT.glob("everyway/*/__init__.py")}
+    assert folders <= set(re.findall(r"`(\w+)/`", text))
