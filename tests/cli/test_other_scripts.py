@@ -21,7 +21,11 @@ class Greeting:
 
 @pytest.mark.parametrize(
     ("encoding", "ascii_only", "expected"),
-    [("cp936", False, "张三 + Андрей"), ("cp1251", False, "?? + Андрей"), ("cp936", True, "?? + ??????")],
+    [
+        ("cp936", False, "张三 + Андрей"),
+        ("cp1251", False, r"\u5f20\u4e09 + Андрей"),
+        ("cp936", True, r"\u5f20\u4e09 + \u0410\u043d\u0434\u0440\u0435\u0439"),
+    ],
 )
 def test_a_terminal_loses_only_what_its_encoding_lacks(encoding, ascii_only, expected):
     report = check(Greeting(), always(lambda count: count == 0, name="silence"))
