@@ -8,6 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from everyway import UsageError, check
 from everyway.cli.target import may_be_target, split_target
 from everyway.support import shell
 
@@ -39,3 +40,12 @@ def test_everyway_knows_its_files_in_a_checkout_without_links(tmp_path):
         [sys.executable, "-c", program, *files], cwd=package / "inspection", text=True
     )
     assert printed.split() == ["RUNTIME", "USER"]
+
+
+@pytest.mark.parametrize("line", ['name = "节点"', "节点 = 1", 'name = f"节点{1}"'])
+def test_a_model_saved_as_gbk_gets_advice(tmp_path, line):
+    (tmp_path / "nodes.py").write_text(f"pass\npass\n{line}\n", encoding="gbk")
+    with pytest.raises(
+        UsageError, match=r"nodes\.py is in another encoding than UTF-8 \(line 3\)\. Save it as UTF-8"
+    ):
+        check(str(tmp_path / "nodes.py"))
