@@ -15,6 +15,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import threading
 import time
 from pathlib import Path
 
@@ -37,6 +38,10 @@ MARKER = "everyway-launcher.lock"
 STATE = "everyway-launcher.json"
 BUILD_INPUTS = ("pyproject.toml", "setup.py", "explorer/*/*.[ch]", "everyway/live/shim.c")
 """Patterns of the files that the installation depends on."""
+PROGRESS = "everyway-launcher.progress"
+"""The file in which setup.py lists the steps of the build."""
+PROGRESS_POLL_SECONDS = 0.5
+MAX_SILENT_SECONDS = 30
 MAX_TEST_PROCESSES = 8
 
 
@@ -148,6 +153,11 @@ def build_digest() -> str:
     return hashlib.sha256(b"\0".join(inputs)).hexdigest()
 
 
+def has_kernels() -> bool:
+    """Return whether each kernel has been compiled."""
+    return all(any(source.parent.glob("_kernel.*")) for source in ROOT.glob("explorer/*/kernel.c"))
+
+
 def is_ready(environment: Path, extras: set[str]) -> bool:
     """Return whether everyway is installed with these extras, and up to date."""
     state = read_state(environment)
@@ -155,7 +165,7 @@ def is_ready(environment: Path, extras: set[str]) -> bool:
         state.get("digest") == build_digest()
         and extras <= set(state["extras"])
         and all(program(environment, name).exists() for name in ("python", "everyway"))
-        and all(any(source.parent.glob("_kernel.*")) for source in ROOT.glob("explorer/*/kernel.c"))
+        and has_kernels()
     )
 
 
@@ -211,6 +221,47 @@ def install(python: Path, extras: set[str], *, repair: bool) -> None:
         raise SetupError("the installation failed; the reason is above. Fix it, and run this command again.")
 
 
+def has_compiler() -> bool:
+    """Return whether one of the compilers that setup.py tries is on the path."""
+    return any(shutil.which(name) for name in [*os.environ.get("CC", "").split()[:1], "cc", "gcc", "clang"])
+
+
+@contextlib.contextmanager
+def showing_progress(environment: Path) -> Iterator[None]:
+    """Print each step of the build once, and the elapsed time after a long silence."""
+    path, is_done = environment / PROGRESS, threading.Event()
+
+    def show() -> None:
+        shown: set[str] = set()  # an installer runs setup.py several times
+        started = last_shown = time.monotonic()
+        is_last = False
+        while not is_last:
+            is_last = is_done.wait(PROGRESS_POLL_SECONDS)
+            now = time.monotonic()
+            *steps, _unfinished = path.read_text("utf-8").split("\n")
+            for step in steps:
+                if step not in shown:
+                    shown.add(step)
+                    report(f"  {step} ...")
+                    last_shown = now
+            if now - last_shown >= MAX_SILENT_SECONDS:
+                minutes, seconds = divmod(int(now - started), 60)
+                report(f"  still working, after {minutes}:{seconds:02} ...")
+                last_shown = now
+
+    path.write_bytes(b"")
+    os.environ["EVERYWAY_LAUNCHER_PROGRESS"] = str(path)
+    thread = threading.Thread(target=show, daemon=True)
+    thread.start()
+    try:
+        yield
+    finally:
+        is_done.set()
+        thread.join()
+        del os.environ["EVERYWAY_LAUNCHER_PROGRESS"]
+        path.unlink()
+
+
 def set_up(extras: set[str]) -> Path:
     """Return an environment in which everyway is installed with these extras, and with those that it had."""
     environment = choose_environment()
@@ -233,10 +284,15 @@ def set_up(extras: set[str]) -> Path:
             state = {}
         wanted = extras | installed
         with_extras = f" with {', '.join(sorted(wanted))}" if wanted else ""
-        report(f"Installing everyway{with_extras} in {environment.name} (a minute or two) ...")
+        if has_compiler() or (state.get("digest") == digest and has_kernels()):
+            report(f"Installing everyway{with_extras} in {environment.name} (a minute or two) ...")
+        else:
+            report(f"Installing everyway{with_extras} in {environment.name} ...")
+            report("There is no C compiler, so one is downloaded. That can take ten minutes.")
         write_state(environment, digest=None, extras=installed, dirty=True)
         try:
-            install(python, wanted, repair=state.get("dirty", False))
+            with showing_progress(environment):
+                install(python, wanted, repair=state.get("dirty", False))
         except SetupError:
             # What worked before still does: a failed download of an extra must not block other commands.
             write_state(environment, digest=state.get("digest"), extras=installed, dirty=True)

@@ -22,6 +22,15 @@ LIBRARY_SUFFIX = ".pyd" if sys.platform == "win32" else ".so"
 FALLBACK_COMPILER = [sys.executable, "-m", "ziglang", "cc", "-mcpu=baseline"]
 PROBE_SOURCE = "#include <stdint.h>\n__attribute__((noinline)) int64_t probe(void) { return 0; }\n"
 PROBE_TIMEOUT_SECONDS = 120
+# Set by launch.py, which always installs in editable mode. It prints the lines that are added to this file.
+LAUNCHER_PROGRESS = os.environ.get("EVERYWAY_LAUNCHER_PROGRESS")
+
+
+def report(step: str) -> None:
+    """Tell the launcher what the build does next. Installers hide the output of a build."""
+    if LAUNCHER_PROGRESS:
+        with open(LAUNCHER_PROGRESS, "a", encoding="utf-8") as file:
+            print(step, file=file)
 
 
 def compile_command(compiler: list[str], source: Path, library: Path) -> list[str]:
@@ -58,8 +67,19 @@ def find_compiler() -> list[str] | None:
     return next(filter(compiler_works, filter(None, [requested, ["cc"], ["gcc"], ["clang"]])), None)
 
 
-def is_compiled_from(library: Path, checksum: int) -> bool:
-    """Return whether this Python can load a library, and it was compiled from the source with this checksum."""
+def checksum_of(extension: Extension) -> int:
+    """Return the checksum of an extension's C file and headers."""
+    return zlib.crc32(b"".join(Path(name).read_bytes() for name in [*extension.sources, *extension.depends]))
+
+
+def library_in_place(extension: Extension) -> Path:
+    """Return where an editable installation keeps an extension's library: beside its source."""
+    return Path(extension.sources[0]).with_name(extension.name.rpartition(".")[2] + LIBRARY_SUFFIX)
+
+
+def is_current(extension: Extension) -> bool:
+    """Return whether this Python can load the library in place, and it was compiled from the present source."""
+    library, checksum = library_in_place(extension), checksum_of(extension)
     read = "import ctypes, sys; print(ctypes.CDLL(sys.argv[1]).everyway_source() & 0xFFFFFFFF)"
     command = [sys.executable, "-S", "-c", read, str(library.resolve())]
     return (
@@ -82,12 +102,13 @@ class BuildKernel(build_ext):
         [source] = map(Path, extension.sources)
         target = Path(self.get_ext_fullpath(extension.name))
         target.parent.mkdir(parents=True, exist_ok=True)
-        checksum = zlib.crc32(b"".join(Path(name).read_bytes() for name in [source, *extension.depends]))
-        in_place = source.with_name(target.name)
-        if self.editable_mode and is_compiled_from(in_place, checksum):  # as when an extra is added
-            shutil.copy(in_place, target)
+        if self.editable_mode and is_current(extension):  # as when an extra is added
+            shutil.copy(library_in_place(extension), target)
             return
-        compiler = [*(SYSTEM_COMPILER or FALLBACK_COMPILER), f"-DSOURCE={checksum}u"]
+        if not SYSTEM_COMPILER:
+            report("building ziglang's own C library, if it is not cached")
+        report(f"compiling {source.as_posix()}")
+        compiler = [*(SYSTEM_COMPILER or FALLBACK_COMPILER), f"-DSOURCE={checksum_of(extension)}u"]
         with tempfile.TemporaryDirectory() as folder:  # on Windows the linker also writes .lib and .pdb files
             library = Path(folder, target.name)
             command = compile_command(compiler, source, library) + [
@@ -129,10 +150,18 @@ def find_extensions() -> list[Extension]:
     return extensions
 
 
+def find_build_requirements() -> list[str]:
+    """Return the fallback compiler if it is needed. Only an editable installation reuses the libraries in place."""
+    if SYSTEM_COMPILER or (LAUNCHER_PROGRESS and all(map(is_current, find_extensions()))):
+        return []
+    report("downloading and unpacking the C compiler ziglang (about 100 MB, 20,000 files)")
+    return ["ziglang>=0.13,<0.18"]
+
+
 setup(
     package_dir={f"everyway.{folder}": folder for folder in FOLDERS},
     packages=find_all_packages(),
     ext_modules=find_extensions(),
     cmdclass={"build_ext": BuildKernel, "bdist_wheel": PlatformWheel},
-    setup_requires=[] if SYSTEM_COMPILER else ["ziglang>=0.13,<0.18"],
+    setup_requires=find_build_requirements(),
 )

@@ -19,7 +19,9 @@ def run_setup(monkeypatch):
     arguments = {}
     setuptools = types.SimpleNamespace(
         setup=arguments.update,
-        Extension=lambda *arguments, **options: arguments,
+        Extension=lambda name, sources, depends=(), **_: types.SimpleNamespace(
+            name=name, sources=sources, depends=depends
+        ),
         CompileError=Exception,
         find_packages=lambda _: [],
         bdist_wheel=object,
@@ -50,6 +52,22 @@ def test_a_compiler_that_produces_no_library_is_replaced_by_zig(monkeypatch, tmp
 def test_a_working_compiler_is_used_even_if_the_one_in_cc_is_missing(monkeypatch):
     monkeypatch.setenv("CC", "no-such-compiler")
     assert run_setup(monkeypatch)["setup_requires"] == []
+
+
+@pytest.mark.skipif(not list(ROOT.glob("explorer/tables/_kernel.*")), reason="needs an editable installation")
+def test_the_launcher_fetches_no_compiler_while_the_kernels_are_current(monkeypatch, tmp_path):
+    for pattern in ("explorer/*/*.[ch]", "explorer/*/_kernel.*", "everyway/live/*shim.*"):
+        for path in ROOT.glob(pattern):
+            (tmp_path / path.relative_to(ROOT)).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(path, tmp_path / path.relative_to(ROOT))
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.delenv("CC", raising=False)
+    monkeypatch.setenv("EVERYWAY_LAUNCHER_PROGRESS", "steps")
+    assert run_setup(monkeypatch)["setup_requires"] == []
+    Path("explorer/reduction/model.h").write_text("/* edited */")
+    assert run_setup(monkeypatch)["setup_requires"] == ["ziglang>=0.13,<0.18"]
+    assert Path("steps").read_text().startswith("downloading and unpacking the C compiler")
 
 
 def test_a_missing_damaged_or_stale_kernel_is_reported(tmp_path):

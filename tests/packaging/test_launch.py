@@ -82,6 +82,20 @@ def test_the_first_command_installs_and_the_second_only_runs(clone):
     assert clone.installations == [INSTALL.format(".")]
 
 
+def test_without_a_compiler_the_launcher_says_so_and_shows_each_step_once(clone):
+    (clone.root / "before-install").write_text(
+        'for step in unpacking unpacking compiling; do echo $step >> "$EVERYWAY_LAUNCHER_PROGRESS"; done'
+    )
+    no_compiler = "import shutil; shutil.which = lambda name: name == 'uv'"
+    assert clone.run("list", prelude=no_compiler)[2].splitlines() == [
+        "Installing everyway in .venv ...",
+        "There is no C compiler, so one is downloaded. That can take ten minutes.",
+        "  unpacking ...",
+        "  compiling ...",
+    ]
+    assert "compiler" not in clone.run("install", "pdf", prelude=no_compiler)[2]
+
+
 def test_extras_are_added_on_demand_and_kept(clone):
     assert clone.run("install", "pdf")[:2] == (0, "")
     (clone.tools / "test_mine.py").touch()
