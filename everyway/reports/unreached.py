@@ -38,6 +38,8 @@ def describe_unreached_in(frontier: Frontier) -> list[str]:
     """Return that line for an automatic search. Other processes may have searched, so this repeats its first checks."""
     if frontier.mistakes or frontier.is_interrupted or frontier.stuck_call or not _is_users(frontier.check):
         return []
+    if frontier.is_out_of_memory:
+        return []  # repeating the checks would exceed the limit
     from everyway.api.explanation import decide_further
 
     deadline = time.monotonic() + MAX_SECONDS
