@@ -8,7 +8,7 @@ import importlib as _importlib
 import sys as _sys
 import typing as _typing
 
-from everyway.support.moved_modules import MovedModuleFinder as _MovedModuleFinder
+from everyway.support.import_finder import import_finder as _import_finder
 
 # pytest imports this package for its plugins in every project, so the names are loaded at their first use.
 _SOURCES = (
@@ -109,7 +109,7 @@ else:
         return sorted({*globals(), *__all__})
 
 
-_sys.meta_path.insert(0, _MovedModuleFinder())
+_sys.meta_path.insert(0, _import_finder)
 
 __version__ = "0.10.0"
 

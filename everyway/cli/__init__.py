@@ -88,7 +88,6 @@ def _show_deprecations() -> None:
 
 def _run() -> None:
     from everyway.explorer.control.unraisable import UnraisableFilter, is_from_interrupted_solver
-    from everyway.inspection.settings import ignoring_settings
     from everyway.support.glyphs import register_error_handler
 
     from .program import app
@@ -110,8 +109,7 @@ def _run() -> None:
         sys.stdout = open(os.devnull, "w", encoding="utf-8")  # noqa: SIM115
     try:
         try:
-            with ignoring_settings():
-                app()
+            app()
         finally:
             sys.stdout.flush()
     except SystemExit as ending:

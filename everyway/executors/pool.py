@@ -14,6 +14,7 @@ from attrs import frozen
 
 from everyway.explorer.control.deadline import AbortedError
 from everyway.explorer.control.memory import ADDRESS_RESERVE_BYTES, DEFAULT_SHARE, available_memory, in_use
+from everyway.inspection.search_path import model_folders, searching
 from everyway.language import UsageError
 from everyway.support.address_space import address_space_left, thread_bytes
 
@@ -70,7 +71,8 @@ def executor_at(place: Place, shared: Any) -> Iterator[Executor | None]:
     from .local import cores, is_picklable, processes
 
     if isinstance(place, ThreadPoolExecutor | ProcessPoolExecutor):  # on this machine, with the same modules
-        yield place
+        with searching([], model_folders):  # a worker that is spawned copies the path, to import the model
+            yield place
         return
     kind = type(shared[0])
     if isinstance(place, Executor | str) and (kind.__module__ == "__main__" or not is_picklable(shared)):

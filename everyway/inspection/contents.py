@@ -25,6 +25,7 @@ from typing import Any
 from everyway.support.errors import ModelError
 
 from .attributes import CachedFunction, attributes_of, per_class, slots_of
+from .interception import original
 
 ATOMS = frozenset({int, str, bool, type(None), bytes})
 """Immutable types that contain no other objects, and whose equal values are indistinguishable."""
@@ -165,7 +166,7 @@ def snapshot(value: Any, is_model_type: IsModelType) -> list[Any]:
     seen: dict[int, tuple[int, Any]] = {}
     waiting = [value]
     while waiting:
-        part = waiting.pop()
+        part = original(waiting.pop())
         kind = type(part)
         if kind in ATOMS:
             found.append((kind, part))

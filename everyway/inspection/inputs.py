@@ -1,33 +1,37 @@
-"""Records the files and environment variables that a model's code reads, so that a later change is noticed.
-
-An audit hook (PEP 578) sees files being opened and folders being listed. Python cannot remove such a hook, so it is
-installed only when the first recording starts. Environment variables raise no audit event; ``os.environ`` is patched
-while a recording lasts.
-"""
+"""Records the files and environment variables that a model's code reads, so that a later change is noticed."""
 
 from __future__ import annotations
 
-import functools
+import glob
 import hashlib
+import io
 import os
 import sys
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import ExitStack, contextmanager, suppress
+from functools import lru_cache, partial
+from importlib.machinery import SourceFileLoader
 from pathlib import Path
+from traceback import walk_stack
 from types import FrameType
 from typing import Any
 
-from everyway.inspection.ownership import (
-    Owner,
-    owner_of,
-    owner_of_file,
-)
+from everyway.inspection.interception import Intercepted, intercepting
+from everyway.inspection.ownership import Owner, owner_of, owner_of_file
 
 Inputs = dict[str, str]
 """The digest of each input, by its path as it was opened, or by ``$NAME`` for an environment variable."""
+Queries = dict[str, Callable[[], object]]
+"""Functions that repeat what an import has read or asked, such as whether a file exists, by their descriptions."""
 
 ABSENT, UNSTABLE = "absent", "changed during the search"
-_EVENTS = frozenset({"open", "os.listdir", "os.scandir", "sqlite3.connect", "exec"})
+_TEST_VARIABLE = "PYTEST_CURRENT_TEST"  # no input, because pytest changes it for each test
+_FLAGS_OF_MODES = {"w": os.O_TRUNC, "x": os.O_EXCL, "a": os.O_APPEND}
+_PATH_QUERIES = {
+    os: "getcwd access readlink",
+    os.path: "realpath getsize getmtime exists lexists islink isfile isdir",
+    Path: "resolve stat exists is_file is_dir",
+}
 _MODEL_CALLERS = (
     "everyway.inspection.",
     "everyway.language.",
@@ -38,6 +42,9 @@ _MODEL_CALLERS = (
 """The modules of everyway that call a model's code. Progress callbacks are called from elsewhere."""
 
 _recordings: list[Inputs] = []
+running_imports: list[Queries] = []
+"""The queries of each import that is being recorded, the innermost last."""
+_interception = ExitStack()
 _created: set[str] = set()
 """Files that the model wrote from scratch during the recordings; reading them back is not an input."""
 
@@ -48,18 +55,23 @@ def recording_inputs(*, enabled: bool = True) -> Iterator[Inputs]:
     if not enabled:
         yield {}
         return
-    _install_audit_hook()
     inputs = dict(_recordings[-1]) if _recordings else {}
     if not _recordings:
-        _Environment.__getitem__ = _recorded_getenv
+        _intercept_reads()
     _recordings.append(inputs)
     try:
         yield inputs
     finally:
         _recordings[:] = [other for other in _recordings if other is not inputs]
         if not _recordings:
-            _Environment.__getitem__ = _getenv
+            _interception.close()
             _created.clear()
+
+
+def record_query(description: str, query: Callable[[], object]) -> None:
+    """Make the module that is being imported depend on the answer to a query."""
+    if running_imports:
+        running_imports[-1][description] = query
 
 
 def merge_inputs(inputs: Inputs, more: Mapping[str, str]) -> None:
@@ -72,7 +84,7 @@ def digest_input(name: str) -> str:
     """Return the digest of an environment variable, a file, or the names of the files in a folder."""
     try:
         if name.startswith("$"):
-            return _digest_text(_getenv(os.environ, name[1:]))
+            return _digest_text(os.environ[name[1:]])
         if os.path.isdir(name):
             return _digest_text("\0".join(sorted(one.name for one in Path(name).iterdir() if one.is_file())))
         if not os.path.isfile(name):
@@ -87,49 +99,74 @@ def _digest_text(text: str) -> str:
     return hashlib.blake2b(text.encode(errors="surrogatepass"), digest_size=16).hexdigest()
 
 
-_Environment: Any = type(os.environ)
-_getenv = _Environment.__getitem__
+def _intercept_reads() -> None:
+    queries = [getattr(owner, name) for owner, names in _PATH_QUERIES.items() for name in names.split()]
+    listeners: dict[Any, Callable[..., None]] = {
+        **{function: partial(_on_query, function) for function in queries},
+        **dict.fromkeys([os.open, os.listdir, os.scandir, io.open_code], _on_path),
+        **dict.fromkeys([open, io.open], _on_open),
+        type(os.environ).__getitem__: _on_variable,
+        type(os.environ).__iter__: _on_environment,
+        SourceFileLoader.get_code: _on_import,
+    }
+    classes: list[type] = [Path, type(os.environ), SourceFileLoader]
+    with suppress(ImportError):
+        import sqlite3
+
+        listeners[sqlite3.connect] = lambda caller, database, *_, **__: _on_path(caller, database)
+    # NumPy's loadtxt keeps ``open`` in a table, and Path.glob of Python 3.13 keeps ``os.scandir`` in a class.
+    if numpy_files := sys.modules.get("numpy.lib._datasource"):
+        listeners[numpy_files.open] = _on_open
+    if globber := vars(glob).get("_StringGlobber"):
+        listeners[vars(globber)["scandir"]] = _on_path
+        classes.append(globber)
+    _interception.enter_context(intercepting(listeners, classes))
 
 
-def _recorded_getenv(environment: Any, name: Any) -> Any:
-    caller = sys._getframe(1)
+def _on_query(function: Any, caller: FrameType, /, *arguments: object, **named: object) -> None:
+    # Only the outermost call counts: Path.exists calls Path.stat, but does not depend on the size of the file.
+    callers = (frame.f_globals.get("__name__") for frame, _ in walk_stack(caller))
+    if running_imports and is_model_reading(caller) and Intercepted.__module__ not in callers:
+        call = f"{function.__name__}({', '.join(map(str, [*arguments, *named.values()]))})"
+        record_query(f"the result of {call}", partial(function, *arguments, **named))
+
+
+def _on_environment(caller: FrameType, environment: Mapping[str, str]) -> None:
+    if running_imports and is_model_reading(caller):
+        record_query("the environment", lambda: {**os.environ, _TEST_VARIABLE: ""})
+
+
+def _on_variable(caller: FrameType, environment: object, key: str | bytes) -> None:
     # A copy of the whole environment says nothing about which variables matter, and some differ in every shell.
-    if caller.f_code.co_name not in ("__iter__", "copy") and is_model_reading(caller):
-        _record(f"${os.fsdecode(name)}")
-    return _getenv(environment, name)
+    is_copied = caller.f_code.co_name in ("__iter__", "copy")
+    if not is_copied and key != _TEST_VARIABLE and is_model_reading(caller):
+        _record(f"${os.fsdecode(key)}")
 
 
-@functools.cache
-def _install_audit_hook() -> None:
-    owner_of_file(__file__)  # now, because the first call lists a folder and would recurse within a hook
-    sys.addaudithook(_audit)
+def _on_import(caller: FrameType, loader: SourceFileLoader, fullname: str | None) -> None:
+    is_users = owner_of_file(loader.path, loader.name) is Owner.USER
+    if is_users and is_model_reading(caller, through_imports=True):
+        _record(loader.path)  # the name of the module may be computed
 
 
-def _audit(event: str, arguments: tuple[Any, ...]) -> None:
-    if event not in _EVENTS or not _recordings:
+def _on_open(caller: FrameType, file: object, mode: str = "r", *_: object, **__: object) -> None:
+    _on_path(caller, file, sum(_FLAGS_OF_MODES.get(letter, 0) for letter in mode))
+
+
+def _on_path(caller: FrameType, path: object = None, flags: int = 0, *_: object, **__: object) -> None:
+    is_own = caller.f_globals is globals()
+    if is_own or not _recordings or not isinstance(path, str | bytes | os.PathLike | None):
         return
-    caller, target = sys._getframe(1), arguments[0]
-    if caller.f_globals is globals():
+    name = os.fsdecode(path or os.curdir)
+    if flags & (os.O_TRUNC | os.O_EXCL) and is_model_reading(caller):
+        _created.add(name)
+    if flags & (os.O_WRONLY | os.O_TRUNC | os.O_APPEND) or name in _created:
         return
-    if target is None:  # as in os.listdir()
-        target = os.curdir
-    if event == "exec":  # a module that is imported by a computed name, or run by its path
-        file = getattr(target, "co_filename", "")
-        is_module = file.endswith(".py") and owner_of_file(file) is Owner.USER
-        if is_module and is_model_reading(caller, through_imports=True):
-            _record(file)
-    elif isinstance(target, (str, bytes, os.PathLike)):
-        path = os.fsdecode(target)
-        flags = arguments[2] if event == "open" else 0
-        if flags & (os.O_TRUNC | os.O_EXCL) and is_model_reading(caller):
-            _created.add(path)
-        if flags & (os.O_WRONLY | os.O_TRUNC | os.O_APPEND) or path in _created:
-            return
-        is_quoted = caller.f_globals.get("__name__") == "tokenize"  # for a warning or a traceback
-        if is_quoted or path.endswith(".pyc") or path.startswith(("/dev/", "/proc/", "/sys/", ":memory:")):
-            return
-        if path.lower().endswith(".sql") or is_model_reading(caller):  # everyway opens schemas for the model
-            _record(os.path.join(os.curdir, path) if path.startswith("$") else path)
+    is_quoted = caller.f_globals.get("__name__") == "tokenize"  # for a warning or a traceback
+    if is_quoted or name.endswith(".pyc") or name.startswith(("/dev/", "/proc/", "/sys/", ":memory:")):
+        return
+    if name.lower().endswith(".sql") or is_model_reading(caller):  # everyway opens schemas for the model
+        _record(os.path.join(os.curdir, name) if name.startswith("$") else name)
 
 
 def is_model_reading(frame: FrameType | None, *, through_imports: bool = False) -> bool:
@@ -137,7 +174,7 @@ def is_model_reading(frame: FrameType | None, *, through_imports: bool = False) 
     has_user_frame = has_library_frame = False
     while frame is not None:
         module, file = str(frame.f_globals.get("__name__")), frame.f_code.co_filename
-        if module.startswith("everyway."):
+        if module.startswith("everyway.") and module != Intercepted.__module__:
             return (has_user_frame or has_library_frame) and module.startswith(_MODEL_CALLERS)
         if file.startswith("<frozen importlib") and not (has_user_frame or through_imports):
             return False
@@ -158,7 +195,7 @@ def _record(name: str) -> None:
         merge_inputs(inputs, {name: digest})
 
 
-@functools.lru_cache(maxsize=256)
+@lru_cache(maxsize=256)
 def _digest_version(name: str, *version: int) -> str:
     """Digest a file once per version, because a handler may open it on every call."""
     return digest_input(name)

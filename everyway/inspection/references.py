@@ -147,6 +147,16 @@ def imports_in_source(
             )
 
 
+def globals_in_source(source: bytes) -> list[str]:
+    """Return the names in the ``global`` statements of a file."""
+    return [
+        name
+        for node in walk_statements(_parse(source))
+        if isinstance(node, ast.Global)
+        for name in node.names
+    ]
+
+
 @lru_cache(maxsize=1)  # loading a file asks for its imports twice
 def _parse(source: bytes) -> ast.Module:
     try:

@@ -1,113 +1,86 @@
-"""Records what a module reads from outside Python while it is imported, so that a change makes it run again.
-
-``inputs.py`` sees the files that are opened and the environment variables that are looked up. Some queries raise no
-audit event, such as whether a file exists. Their functions are wrapped while a module is imported.
-"""
+"""Records the settings that a module reads during its import: its inputs, and the variables of other modules."""
 
 from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
-from functools import partial, wraps
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
+from types import ModuleType
+from typing import Any
 
-from everyway.inspection.inputs import digest_input, is_model_reading, recording_inputs
+from everyway.inspection.inputs import digest_input, record_query, recording_inputs, running_imports
+from everyway.inspection.interception import original
+from everyway.inspection.ownership import Owner, loaded_modules, owner_of
 
-Query = Callable[[], object]
-Settings = dict[Query, object]
-"""The answer that each query had when the import ended."""
-
-_UNAUDITED = (
-    (os, "getcwd"),
-    (os, "access"),
-    (os, "readlink"),
-    (os.path, "realpath"),
-    (os.path, "getsize"),
-    (os.path, "getmtime"),
-    (os.path, "exists"),
-    (os.path, "lexists"),
-    (os.path, "islink"),
-    (os.path, "isfile"),
-    (os.path, "isdir"),
-    (Path, "stat"),
-    (Path, "exists"),
-    (Path, "is_file"),
-    (Path, "is_dir"),
-    (type(os.environ), "__iter__"),
-)
-_queries: list[list[Query]] = []
-"""The queries of each running import, the innermost last."""
-_is_enabled = True
+Settings = dict[str, tuple[Callable[[], object], object]]
+"""Each query by its description, with the answer that it had when the import ended."""
 
 
-@contextmanager
-def ignoring_settings() -> Iterator[None]:
-    """Record nothing in a command, which loads its models once. The audit hook slows down each call of ``id``."""
-    global _is_enabled
-    _is_enabled = False
-    try:
-        yield
-    finally:
-        _is_enabled = True
+class WatchedModule(ModuleType):
+    """The class of the user's modules while one of them is imported. It records which variables are read."""
+
+    def __getattribute__(self, name: str) -> Any:
+        value = super().__getattribute__(name)
+        if not name.startswith("__"):
+            record_variables(self, [name])
+        elif name == "__dict__" and owner_of(sys._getframe(1).f_globals) is Owner.USER:  # as in vars(config)
+            record_variables(self, [one for one in value if not one.startswith("_")])
+        return value
+
+
+def record_variables(module: ModuleType, names: Iterable[str]) -> None:
+    """Make the module that is being imported depend on some variables."""
+    for name in names:
+        record_query(f"{module.__name__}.{name}", partial(identity_of, module, name))
 
 
 @contextmanager
-def recording_settings(settings: Settings) -> Iterator[None]:
+def recording_settings(settings: Settings, watched: Iterable[ModuleType]) -> Iterator[None]:
     """Add what the user's code reads in the context to ``settings``."""
-    if not _is_enabled:
-        yield
-        return
-    queries: list[Query] = []
-    with ExitStack() as stack:
-        inputs = stack.enter_context(recording_inputs())
+    with recording_inputs() as inputs:
         inputs.clear()  # these belong to an enclosing recording
-        if not _queries:
-            for owner, name in _UNAUDITED:
-                function = getattr(owner, name)
-                stack.callback(setattr, owner, name, function)
-                setattr(owner, name, _recorded(function))
-        _queries.append(queries)
-        stack.callback(_queries.pop)
-        yield
-    queries += [partial(digest_input, name) for name in inputs]
-    queries += [partial(_subfolders, name) for name in inputs if os.path.isdir(name)]
+        running_imports.append({})
+        try:
+            for module in watched:
+                module.__class__ = WatchedModule
+            yield
+        finally:
+            queries = running_imports.pop()
+            for module in loaded_modules().values():
+                if type(module) is WatchedModule and not running_imports:
+                    module.__class__ = ModuleType  # type: ignore[assignment]
+    queries.update({name: partial(_contents, name) for name in inputs})
     # The answers are taken afterwards, so that the module's own writes, as by os.environ.setdefault, are no change.
-    settings.update({query: _answer(query) for query in queries})
+    settings.update({description: (query, _answer(query)) for description, query in queries.items()})
 
 
-def record_query(query: Query) -> None:
-    """Make the module that is being imported depend on the answer to a query."""
-    if _queries:
-        _queries[-1].append(query)
+def changed_settings(settings: Settings) -> Iterator[str]:
+    """Yield the descriptions of the settings that have other values now."""
+    for description, (query, then) in settings.items():
+        now = _answer(query)
+        if isinstance(now, dict) and isinstance(then, dict):  # the whole environment
+            yield from sorted(f"${name}" for name, _ in now.items() ^ then.items())
+        elif now != then:
+            yield description
 
 
-def have_changed(settings: Settings) -> bool:
-    """Return whether some query has another answer now."""
-    return any(_answer(query) != answer for query, answer in settings.items())
+def identity_of(module: ModuleType, name: str) -> tuple[int, object]:
+    """Return an answer that is equal only for the same object. Tuples never compare an object with itself."""
+    value = original(vars(module).get(name))
+    return id(value), value
 
 
-def _subfolders(folder: str) -> set[str]:
-    """Return the names of a folder's subfolders, which its digest omits."""
-    return {entry.name for entry in Path(folder).iterdir() if entry.is_dir()} - {"__pycache__"}
+def _contents(name: str) -> tuple[str, set[str]]:
+    """Return the digest of an input, and the subfolders of a folder, which its digest omits."""
+    entries = Path(name).iterdir() if os.path.isdir(name) else ()
+    return digest_input(name), {entry.name for entry in entries if entry.is_dir()} - {"__pycache__"}
 
 
-def _answer(query: Query) -> object:
+def _answer(query: Callable[[], object]) -> object:
     try:
         return query()
     except (OSError, TypeError, ValueError):  # the module has caught the same error
         return None
-
-
-def _recorded(function: Callable[..., object]) -> Callable[..., object]:
-    @wraps(function)
-    def record(*arguments: object, **named: object) -> object:
-        if _queries and is_model_reading(sys._getframe(1)):
-            lists_environment = bool(arguments) and isinstance(arguments[0], type(os.environ))
-            _queries[-1].append(
-                os.environ.copy if lists_environment else partial(function, *arguments, **named)
-            )
-        return function(*arguments, **named)
-
-    return record

@@ -27,6 +27,7 @@ import attrs
 import numpy as np
 
 from everyway.inspection.attributes import attributes_of
+from everyway.inspection.interception import original
 from everyway.inspection.references import (
     closure_of,
     names_in,
@@ -57,6 +58,7 @@ class Fingerprints:
 
     def __call__(self, value: Any, depth: int = 0) -> bytes:
         """Return the digest of a value."""
+        value = original(value)  # the same whether or not inputs are being recorded
         if isinstance(value, Enum):
             return f"{type(value).__qualname__}.{value.name};".encode()
         if type(value) is str:

@@ -12,10 +12,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from everyway.inspection.ownership import (
-    Owner,
-    owner_of_file,
-)
+from everyway.inspection.module_versions import is_users
 from everyway.inspection.source import current_source
 from everyway.language.declaration import call_declaration
 from everyway.language.finding import Basis, Finding
@@ -56,14 +53,8 @@ def unused_promises(system: TransitionSystem, checked: Sequence[Property] = ()) 
 def _modules_of(kind: type) -> Iterator[ModuleType]:
     """Yield the user's modules that define a model's class or one of its bases."""
     for name in dict.fromkeys(base.__module__ for base in kind.__mro__):
-        if _is_users_module(name):
+        if is_users(sys.modules.get(name)):
             yield sys.modules[name]
-
-
-def _is_users_module(name: str) -> bool:
-    module = sys.modules.get(name)
-    file = vars(module).get("__file__") if type(module) is ModuleType else None
-    return isinstance(file, str) and owner_of_file(file, name) is Owner.USER
 
 
 def _listed(model: Any) -> list[Property]:
@@ -122,9 +113,7 @@ def _is_used_elsewhere(module: ModuleType, name: str) -> bool:
     """Return whether a loaded module of the user, or a test near the model, mentions both the module and the name."""
     path = Path(module.__file__ or "").resolve()
     module_name = path.parent.name if path.stem == "__init__" else path.stem
-    files = {
-        Path(sys.modules[other].__file__ or "") for other in list(sys.modules) if _is_users_module(other)
-    }
+    files = {Path(other.__file__ or "") for other in list(sys.modules.values()) if is_users(other)}
     files.update(file for pattern in _TEST_FILES for file in path.parent.glob(pattern))
     for file in files:
         with suppress(OSError, SyntaxError, ValueError):

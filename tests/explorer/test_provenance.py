@@ -76,9 +76,20 @@ CASES = {
     "a variable in a handler": ({"handler": "os.getenv('TOP')"}, "$TOP"),
     "a variable that was not set": ({"handler": "'NEW' not in os.environ"}, "$NEW"),
     "a folder": ({"handler": "list((HERE / 'migrations').iterdir())"}, "migrations"),
+    "a folder, by an imported function": (
+        {"top": "from os import listdir", "handler": "listdir(HERE / 'migrations')"},
+        "migrations",
+    ),
     "a module by its name": ({"nodes": "importlib.import_module('lim' + 'it').top() * 0"}, "limit.py"),
     "an installed package": ({"top": "import vendored", "handler": "vendored.top()"}, "package vendored"),
     "a schema": ({"top": USERS, "more": "'db': sqlite(Users, HERE / 'schema.sql')"}, "schema.sql"),
+    "a file that production code reads": (
+        {
+            "top": "from io import open\nasync def read():\n    open(HERE / 'top.json').close()",
+            "more": "'c': client(read)",
+        },
+        "top.json",
+    ),
     "production code": (
         {"more": "'c': client(importlib.import_module('lim' + 'it').work)"},
         "limit.py",
@@ -179,7 +190,7 @@ def test_a_model_that_is_edited_while_it_is_checked_is_refused(project, tmp_path
 
 
 def test_changed_handler_results_are_noticed_whatever_their_cause(project, tmp_path):
-    made = project({"handler": "(HERE / 'flag').exists()"})  # Python reports this to no audit hook
+    made = project({"handler": "(HERE / 'flag').exists()"})  # a checkpoint does not record this
     (made.folder / "flag").touch()
     search(made.model(), tmp_path / "search")
     climb_up(made.model(), tmp_path / "climb")

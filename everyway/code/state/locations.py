@@ -27,6 +27,7 @@ from everyway.inspection.attributes import (
     read_slot,
     slots_of,
 )
+from everyway.inspection.interception import original
 
 from .snapshot import ValueSnapshot, is_known_type
 
@@ -148,9 +149,11 @@ class Namespace(Entries):
     def differences(self) -> dict[str, Any]:
         """Return the variables that differ from their initial values, ignoring Python's own caches."""
         first, now = self.initial_entries(), self._variables()
-        names = [name for name in {**first, **now} if not _is_bookkeeping(name)]
+        values = {name: now.get(name, UNSET) for name in {**first, **now} if not _is_bookkeeping(name)}
         return {
-            name: now.get(name, UNSET) for name in names if now.get(name, UNSET) is not first.get(name, UNSET)
+            name: value
+            for name, value in values.items()
+            if value is not first.get(name, UNSET) and original(value) is not original(first.get(name, UNSET))
         }
 
     def has_changed(self) -> bool:

@@ -1,0 +1,65 @@
+"""Reports the calls of some functions while a block runs, and leaves no trace afterwards, unlike an audit hook."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from functools import update_wrapper
+from types import FunctionType, MethodType, ModuleType
+from typing import Any
+
+
+class Intercepted:
+    """Stands for a function. It passes the caller's frame and the arguments to a listener before each call.
+
+    A module that is imported meanwhile may keep it in a class or a table. So it binds and compares like the function.
+    """
+
+    __wrapped__: Callable[..., Any]
+
+    def __init__(self, function: Callable[..., Any], listener: Callable[..., None]) -> None:
+        update_wrapper(self, function)
+        self._listener = listener
+
+    def __call__(self, /, *arguments: object, **named: object) -> Any:
+        """Call the listener, and then the function."""
+        self._listener(sys._getframe(1), *arguments, **named)
+        return self.__wrapped__(*arguments, **named)
+
+    def __get__(self, instance: object, owner: type | None = None) -> Callable[..., Any]:
+        is_method = instance is not None and isinstance(self.__wrapped__, FunctionType)
+        return MethodType(self, instance) if is_method else self
+
+    def __eq__(self, other: object) -> bool:
+        return self.__wrapped__ is original(other)
+
+    def __hash__(self) -> int:
+        return hash(self.__wrapped__)
+
+
+def original(value: Any) -> Any:
+    """Return the function that a value stands for, or else the value itself."""
+    return value.__wrapped__ if type(value) is Intercepted else value
+
+
+@contextmanager
+def intercepting(listeners: Mapping[Any, Callable[..., None]], classes: Iterable[type]) -> Iterator[None]:
+    """Replace the functions that have listeners in all modules, and in these classes and their bases."""
+    bases = [base for kind in classes for base in kind.__mro__]
+    wrappers = [Intercepted(function, listener) for function, listener in listeners.items()]
+    try:
+        _replace({id(wrapper.__wrapped__): wrapper for wrapper in wrappers}, bases)
+        yield
+    finally:
+        _replace({id(wrapper): wrapper.__wrapped__ for wrapper in wrappers}, bases)
+
+
+def _replace(by_id: Mapping[int, object], classes: Iterable[type]) -> None:
+    # Each module is searched because of statements like ``from os import listdir``.
+    modules = [module for module in list(sys.modules.values()) if type(module) is ModuleType]
+    for owner in [*modules, *classes]:
+        if not by_id.keys().isdisjoint(map(id, vars(owner).values())):  # several times as fast as the loop
+            for name, value in vars(owner).copy().items():
+                if id(value) in by_id:
+                    setattr(owner, name, by_id[id(value)])
