@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ctypes
 import math
+import mmap
 import os
 import pickle
 import signal
@@ -14,7 +15,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import Executor, Future, ProcessPoolExecutor
 from contextlib import contextmanager, suppress
 from functools import partial
-from multiprocessing import get_all_start_methods, get_context
+from multiprocessing import current_process, get_all_start_methods, get_context
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -67,9 +68,8 @@ class ForkPool(ProcessPoolExecutor):
     def __init__(self, workers: int) -> None:
         context = get_context("fork")
         self._submitted = 0
-        self._cancelled = context.RawValue(
-            ctypes.c_int64, 0
-        )  # no lock, which a killed worker could leave held
+        # Anonymous shared memory has no lock, which a killed worker could leave held, and no file that stays open.
+        self._cancelled = ctypes.c_int64.from_buffer(mmap.mmap(-1, ctypes.sizeof(ctypes.c_int64)))
         """The tasks up to this number are cancelled."""
         super().__init__(workers, context, _init_worker, (self._cancelled, os.getpid()))
 
@@ -95,7 +95,9 @@ def processes(number: int, shared: Any) -> Iterator[Executor | None]:
             there is no pool.
     """
     pool = None
-    if number >= 2 and "fork" in get_all_start_methods() and is_picklable(shared):
+    # A daemonic process, such as a worker of multiprocessing.Pool, may have no children.
+    can_fork = "fork" in get_all_start_methods() and not current_process().daemon
+    if number >= 2 and can_fork and is_picklable(shared):
         with suppress(OSError, NotImplementedError):  # a sandbox may have no shared memory or semaphores
             pool = ForkPool(number)
     if pool is None:

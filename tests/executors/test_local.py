@@ -6,6 +6,8 @@ import os
 import subprocess
 import sys
 import time
+from concurrent.futures import ProcessPoolExecutor
+from multiprocessing import get_context
 
 import psutil
 import pytest
@@ -14,6 +16,7 @@ from testkit.transfer import Transfer
 from everyway.executors import pool as workers
 from everyway.executors.local import cores, processes
 from everyway.explorer.control.interrupts import is_cancelled
+from everyway.testing import load_module
 
 needs_fork = pytest.mark.skipif(not hasattr(os, "fork"), reason="workers are forked")
 V1 = "4:memory:/other\n3:cpu,cpuacct:/jobs/one\n"
@@ -109,9 +112,7 @@ def test_workers_end_when_their_parent_is_killed():
 
 
 @needs_fork
-@pytest.mark.parametrize(
-    "name", ["multiprocessing.sharedctypes.RawValue", "multiprocessing.synchronize.Lock", "os.fork"]
-)
+@pytest.mark.parametrize("name", ["mmap.mmap", "multiprocessing.synchronize.Lock", "os.fork"])
 def test_tasks_run_in_this_process_if_workers_cannot_start(name, monkeypatch):
     def refuse(*_, **__):
         raise PermissionError
@@ -119,3 +120,23 @@ def test_tasks_run_in_this_process_if_workers_cannot_start(name, monkeypatch):
     monkeypatch.setattr(name, refuse)
     with processes(2, (Transfer(),)) as pool:
         assert pool is None
+
+
+def has_workers():
+    with processes(2, (Transfer(),)) as pool:
+        return pool is not None
+
+
+@needs_fork
+def test_a_worker_of_a_pool_uses_one_process():
+    with get_context("fork").Pool(1) as pool:
+        assert (has_workers(), pool.apply(has_workers)) == (True, False)
+
+
+@pytest.mark.slow
+def test_a_spawned_worker_can_import_a_model_that_was_named_by_its_path(tmp_path):
+    (tmp_path / "spawned_model.py").write_text("def answer():\n    return 42")
+    module = load_module(tmp_path / "spawned_model.py")
+    with ProcessPoolExecutor(1, get_context("spawn")) as own, workers.executor_at(own, ()) as executor:
+        assert executor.submit(module.answer).result() == 42
+    assert str(tmp_path) not in sys.path
