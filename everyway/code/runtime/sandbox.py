@@ -24,6 +24,7 @@ from typing import Any, NoReturn, TypeVar
 from everyway.code import task_sets
 from everyway.code.choices import current_choices, use_choices
 from everyway.code.programming_errors import PROGRAMMING_ERRORS, is_caught_blindly
+from everyway.code.runtime.audit_hook import AuditHook
 from everyway.code.state.memory import Memory
 from everyway.inspection.ownership import (
     Owner,
@@ -137,7 +138,6 @@ class Sandbox:
     @contextmanager
     def entered(self) -> Iterator[None]:
         """Return a context for running the code: no logging, no real clock, nothing outside the process."""
-        _install_audit_hook()
         outer, logged, collects = _current(), logging.root.manager.disable, gc.isenabled()
         depth, choices = sys.get_coroutine_origin_tracking_depth(), current_choices()
         patches: list[tuple[MutableMapping[str, Any], str, Any]] = [
@@ -153,6 +153,7 @@ class Sandbox:
 
         def leave() -> None:
             _state.sandbox = outer
+            _audit_hook.release(self)
             use_choices(choices)
             for space, name, value in originals:
                 if value is _ABSENT:
@@ -171,6 +172,7 @@ class Sandbox:
             sys.set_coroutine_origin_tracking_depth(3)
             for space, name, value in patches:
                 space[name] = value
+            _audit_hook.acquire(self)
             _state.sandbox = self
             yield
 
@@ -323,15 +325,14 @@ def _current() -> Sandbox | None:
     return getattr(_state, "sandbox", None)
 
 
-@cache
-def _install_audit_hook() -> None:
-    def audit(event: str, arguments: tuple[Any, ...]) -> None:
-        if event in _OUTSIDE and (sandbox := _current()) is not None:
-            is_read = event == "open" and not arguments[2] & (os.O_WRONLY | os.O_RDWR)
-            if not is_read and not (arguments and "__pycache__" in str(arguments[0])):
-                sandbox.refuse(f"{_OUTSIDE[event]}.\n{_USE_A_NODE}")
+def _audit(event: str, arguments: tuple[Any, ...]) -> None:
+    if event in _OUTSIDE and (sandbox := _current()) is not None:
+        is_read = event == "open" and not arguments[2] & (os.O_WRONLY | os.O_RDWR)
+        if not is_read and not (arguments and "__pycache__" in str(arguments[0])):
+            sandbox.refuse(f"{_OUTSIDE[event]}.\n{_USE_A_NODE}")
 
-    sys.addaudithook(audit)
+
+_audit_hook = AuditHook(_audit)
 
 
 @cache
