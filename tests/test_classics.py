@@ -58,7 +58,7 @@ def test_base():
 
 
 def test_two_phase_commit():
-    assert_holds("2pc", phases(P1="PREPARED", P2="INITIAL"))
+    assert_holds("2pc", phases(P1="PREPARED", P2="INITIAL"), crashes=0)
     assert_violated("2pc", "non-blocking", crashes=1, length=2)
     assert_holds("2pc", "agreement", crashes=1)
     assert_violated("2pc", a_commit_reaches_somebody, crashes="1:C", length=5)
@@ -79,7 +79,7 @@ def test_three_phase_commit():
 
 def test_acid():
     assert_violated("acid", "no fractured read", variant="textbook", length=11)
-    assert_holds("acid", ["agreement", "no fractured read"])
+    assert_holds("acid", ["agreement", "no fractured read"], crashes=0)
 
 
 def test_local_message_table():
@@ -90,12 +90,12 @@ def test_local_message_table():
 def test_paxos():
     assert_violated(paxos.AsNoted(learners=0), "a value is chosen")
     assert_violated(paxos.IgnoreHighest(learners=0), "agreement")
-    assert_holds(paxos.Paxos(learners=0), ["agreement", paxos.a_chosen_value_is_adopted])
+    assert_holds(paxos.Paxos(learners=0), ["agreement", paxos.a_chosen_value_is_adopted], crashes=0)
     assert_violated("duel", "something is accepted")
 
 
 def test_raft():
     assert_violated(raft.AsNoted(), "election safety", length=6)
-    assert_holds(raft.Raft(entries=0), [raft.a_vote_is_split, raft.can_elect])
+    assert_holds(raft.Raft(entries=0), [raft.a_vote_is_split, raft.can_elect], crashes=0)
     assert_violated(raft.Raft(terms=1), raft.all_equal_at_commit, length=6)
     assert_violated(raft.NoUpToDateCheck(), "leader completeness", length=9)

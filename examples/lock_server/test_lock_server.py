@@ -11,7 +11,7 @@ pytestmark = pytest.mark.filterwarnings("ignore:.*no timeout ever fired")
 
 
 def test_mutual_exclusion_holds_without_faults() -> None:
-    report = assert_holds(LockService(clients=3), deadlock=False)
+    report = assert_holds(LockService(clients=3), crashes=0, deadlock=False)
     assert report.is_complete
 
 
@@ -20,9 +20,10 @@ def test_a_restarted_server_grants_the_lock_twice() -> None:
 
 
 def test_a_holder_on_disk_survives_the_restart() -> None:
-    assert_holds(DurableLockService(), "mutual exclusion", crashes=at_most(1, "server"), restarts=1)
+    # Clients repeat their requests, so the check needs a bound on the copies in flight.
+    assert_holds(DurableLockService(), "mutual exclusion", crashes=at_most(1, "server"), restarts=1, copies=2)
 
 
 def test_a_queue_forms() -> None:
-    report = assert_holds(LockService(), there_is_a_queue)
+    report = assert_holds(LockService(), there_is_a_queue, crashes=0)
     assert report["there is a queue"].length == 4

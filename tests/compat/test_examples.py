@@ -8,7 +8,7 @@ import zipfile
 from pathlib import Path
 
 import pytest
-from releases import COMMITS, RELEASES
+from releases import COMMITS, RELEASES, since
 
 ROOT = Path(__file__).resolve().parents[2]
 CORRECTED = {
@@ -35,9 +35,9 @@ def extract_examples(commit, folder):
     zipfile.ZipFile(io.BytesIO(done.stdout)).extractall(folder)
 
 
-def is_unchanged(example):
-    """Return whether an example is in this tree as it is, where the test suite runs it anyway."""
-    pairs = [(old, ROOT / "examples" / example.name / old.name) for old in example.iterdir()]
+def is_unchanged(example, later):
+    """Return whether a later tree has the same example, so that the tests run it anyway."""
+    pairs = [(old, later / "examples" / example.name / old.name) for old in example.iterdir()]
     return all(new.is_file() and new.read_bytes() == old.read_bytes() for old, new in pairs)
 
 
@@ -45,7 +45,11 @@ def is_unchanged(example):
 @pytest.mark.parametrize("release", RELEASES)
 def test_the_examples_of_a_release_pass(release, tmp_path):
     extract_examples(COMMITS[release], tmp_path)
-    examples = [one for one in sorted((tmp_path / "examples").iterdir()) if not is_unchanged(one)]
+    later = ROOT
+    if release != RELEASES[-1]:
+        later = tmp_path / "next"
+        extract_examples(COMMITS[since(release)[1]], later)
+    examples = [one for one in sorted((tmp_path / "examples").iterdir()) if not is_unchanged(one, later)]
     if not examples:
         return
     for name, wrong, right in CORRECTED.get(release, ()):

@@ -19,7 +19,7 @@ def test_assert_holds_returns_the_report():
 
 
 def test_all_promises_are_checked_by_default():
-    assert len(assert_holds(TwoPhaseCommit()).verdicts) == 5
+    assert len(assert_holds(TwoPhaseCommit(), crashes=0).verdicts) == 5
 
 
 def test_properties_are_given_by_name_or_as_objects():
@@ -82,7 +82,7 @@ def test_a_length_is_only_pinned_breadth_first():
 
 def test_a_name_is_understood_with_any_hyphens():
     for name in ("commit validity", "commit-validity", "commit_validity", "Commit Validity"):
-        assert_holds(TwoPhaseCommit(), name)
+        assert_holds(TwoPhaseCommit(), name, crashes=0)
 
 
 def test_a_misspelt_promise_is_a_usage_error():
@@ -122,7 +122,7 @@ def test_a_system_has_its_own_faults():
 
 
 def test_a_class_is_instantiated_with_its_defaults():
-    assert_holds(TwoPhaseCommit, "agreement")
+    assert_holds(TwoPhaseCommit, "agreement", crashes=0)
 
 
 def test_misspelt_timeouts_and_networks_are_usage_errors():
