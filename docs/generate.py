@@ -75,6 +75,7 @@ PICTURES = {
     "proof-adopt-any": "prove paxos --variant adopt-any",
     "row": "check backend.py:Row --max-states 1000",
     "cron": "check backend.py:Cron --max-states 1000",
+    "late-close": "check disks.py:Sessions --crashes 0",
     "cache": "check backend.py:Cache --max-states 1000",
 }
 """The pictures of the documentation, each with the command that draws it."""

@@ -138,6 +138,23 @@ def test_each_backend_pattern_has_its_bug_and_its_fix() -> None:
         assert check(module.NumberedCron(), faults=Faults(crashes=1, restarts=1)).outcome is Outcome.HOLDS
 
 
+@pytest.mark.parametrize(
+    ("model", "faults", "length"),
+    [
+        ("Disk", {"crashes": 1}, 2),
+        ("SyncingDisk", {"crashes": 0}, 3),
+        ("RewritingDisk", {"crashes": "any", "restarts": "any"}, None),
+        ("Sessions", {"crashes": 0}, 3),
+        ("CheckedSessions", {"crashes": 0}, None),
+    ],
+)
+def test_the_disk_and_the_connection_have_their_bugs_and_their_fixes(model, faults, length):
+    with saved_as_module(read_page("how-to/disks.md")) as module:
+        report = check(getattr(module, model)(), **faults)
+    broken = [verdict.length for verdict in report.verdicts if verdict.outcome is not Outcome.HOLDS]
+    assert broken == ([] if length is None else [length])
+
+
 def read_page(name):
     return (ROOT / "docs" / name).read_text(encoding="utf-8")
 
