@@ -237,6 +237,9 @@ class Acid(Protocol):
     def promises(self) -> Iterable[Property]:
         return [agreement, no_fractured_read, durability, the_new_is_read, reads_end]
 
+    def extra_promises(self) -> Iterable[Property]:
+        return [a_distributed_deadlock]
+
 
 # Variants. Each changes one thing in the protocol above.
 
@@ -307,7 +310,3 @@ class NoTimeOut(Acid):
     def nodes(self) -> dict[NodeId, Node]:
         servers, _ = self.names
         return {**super().nodes(), "C": Patient(participants=frozenset(servers))}
-
-
-ON_REQUEST = (a_distributed_deadlock,)
-"""Promises and goals that no model lists. They are checked only when a caller names them."""

@@ -303,6 +303,9 @@ class BaseStore(Protocol):
             eventual,
         ]
 
+    def extra_promises(self) -> Iterable[Property]:
+        return [every_write_has_arrived, a_concurrent_write_is_lost, the_replicas_agree_again]
+
     def __str__(self) -> str:
         return re.sub(r"\d+ writes?\b", r"\g<0> per writer", super().__str__())
 
@@ -497,12 +500,16 @@ class Endless(BaseStore):
 
     variant = "endless"
     network = Network.FIFO
+    _ignored_parameters = ("replicas", "writes")
 
     def nodes(self) -> dict[NodeId, Node]:
         return {"R1": Source("R2"), "R2": Copy()}
 
     def promises(self) -> Iterable[Property]:
         return [no_quiescence, recoverable(copies_agree), possible(copies_differ)]
+
+    def extra_promises(self) -> Iterable[Property]:
+        return []
 
 
 # Algebraic laws of merge functions.
@@ -800,7 +807,3 @@ class Sticky(SessionStore):
     def client(self, replicas: tuple[NodeId, ...], writes: int) -> Client:
         home = replicas[0] if writes else replicas[-1]
         return self.client_class((home,), writes, self.reads)
-
-
-ON_REQUEST = (a_concurrent_write_is_lost, the_replicas_agree_again)
-"""Promises and goals that no model lists. They are checked only when a caller names them."""

@@ -234,3 +234,4 @@ class NoElection(Bully):
 
     variant = "no-election"
     process_class = Meek
+    _ignored_parameters = ("elections",)

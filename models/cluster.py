@@ -360,6 +360,7 @@ class Stateful(Cluster):
     variant = "stateful"
     tones: ClassVar[dict[str, str]] = {"NEW": "good", "HAS NEW": "good", "HAS OLD": "stop"}
     server_class: ClassVar[type[DataServer]] = DataServer
+    _ignored_parameters = ("functions",)
 
     def nodes(self) -> dict[NodeId, Node]:
         names = tuple(f"S{k}" for k in range(1, self.copies + 1))

@@ -403,6 +403,9 @@ class LeaderWorkers(Protocol):
             all_is_done,
         ]
 
+    def extra_promises(self) -> Iterable[Property]:
+        return [roles, no_leader_no_assignment, no_leader_no_effect, the_work_goes_on, reassign]
+
 
 # Variants. Each changes one thing in the protocol above.
 
@@ -673,7 +676,3 @@ class AsNoted(Backup):
     """As commonly taught: the leader has backups and an election, but neither majorities nor epochs."""
 
     variant = "as-noted"
-
-
-ON_REQUEST = (roles, no_leader_no_assignment, no_leader_no_effect, the_work_goes_on, reassign)
-"""Promises and goals that no model lists. They are checked only when a caller names them."""

@@ -352,6 +352,9 @@ class Outbox(Protocol):
             everything_is_carried_out,
         ]
 
+    def extra_promises(self) -> Iterable[Property]:
+        return [in_order, everything_is_settled, a_message_comes_twice]
+
 
 # Variants. Each changes one thing in the protocol above.
 
@@ -484,6 +487,7 @@ class DatabaseFirst(Outbox):
     variant = "database-first"
     broker_class = Addressed
     producer_class = Announcing
+    _ignored_parameters = ("relays",)
 
     def promises(self) -> Iterable[Property]:
         return [no_phantom, exactly_once, eventual, everything_is_carried_out]
@@ -580,7 +584,3 @@ class Poison(Outbox):
 
     def promises(self) -> Iterable[Property]:
         return [row_iff_message, no_loss, no_phantom, exactly_once, eventual, an_order_is_published]
-
-
-ON_REQUEST = (in_order, everything_is_settled, a_message_comes_twice)
-"""Promises and goals that no model lists. They are checked only when a caller names them."""

@@ -379,6 +379,17 @@ class Raft(Protocol):
         ]
         return [*safety, an_entry_is_applied_everywhere] if self.entries else safety
 
+    def extra_promises(self) -> Iterable[Property]:
+        return [
+            can_elect,
+            can_commit,
+            one_leader_at_a_time,
+            all_equal_at_commit,
+            a_vote_is_split,
+            an_election_is_tied,
+            eventual_equality,
+        ]
+
     def unused_at_this_size(self) -> Iterable[type | str]:
         if not self.entries:
             return ["take_command", Appended, Refused]
@@ -453,6 +464,7 @@ class WithoutTerms(Raft):
 
     variant = "notes-no-terms"
     server_class = TermlessServer
+    _ignored_parameters = ("refusals",)
 
     def state_constraint(self, world: World) -> bool:
         """Some live server can still become a candidate."""
@@ -711,18 +723,7 @@ class HeartbeatTimer(Raft):
 
     variant = "heartbeat-timer"
     server_class = BeatingServer
+    _ignored_parameters = ("heartbeats",)
 
     def promises(self) -> Iterable[Property]:
         return [election_safety, the_leader_is_kept, a_leader_is_elected]
-
-
-ON_REQUEST = (
-    can_elect,
-    can_commit,
-    one_leader_at_a_time,
-    all_equal_at_commit,
-    a_vote_is_split,
-    an_election_is_tied,
-    eventual_equality,
-)
-"""Promises and goals that no model lists. They are checked only when a caller names them."""

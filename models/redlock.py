@@ -283,6 +283,9 @@ class Redlock(Protocol):
     def promises(self) -> Iterable[Property]:
         return [mutual_exclusion, everybody_gets_it, the_lock_is_free]
 
+    def extra_promises(self) -> Iterable[Property]:
+        return [nobody_gets_it]
+
 
 # Variants. Each changes one thing in the protocol above.
 
@@ -403,7 +406,3 @@ class NoElapsedCheck(Redlock):
 
     variant = "no-elapsed-check"
     client_class = CarefreeClient
-
-
-ON_REQUEST = (nobody_gets_it,)
-"""Promises and goals that no model lists. They are checked only when a caller names them."""

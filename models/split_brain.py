@@ -345,6 +345,9 @@ class SplitBrain(Protocol):
             promised.append(a_piece_goes_on)
         return [*promised, heal_recovers] if self.heal else promised
 
+    def extra_promises(self) -> Iterable[Property]:
+        return [one_leader_at_every_instant, two_leaders, two_leaders_for_a_while, no_leader]
+
 
 # Variants. Each changes one thing in the protocol above.
 
@@ -514,6 +517,9 @@ class AnonymousElection:
         """Yield the next round."""
         others = [tuple(sorted(state[:k] + state[k + 1 :])) for k in range(len(state))]
         yield "a round", tuple(self.rule(own, rest) for own, rest in zip(state, others, strict=True))
+
+    def extra_promises(self) -> Iterable[Property]:
+        return [all_stay_alike, anonymous_election]
 
 
 @always
@@ -705,6 +711,9 @@ class Election(Protocol):
     def promises(self) -> Iterable[Property]:
         return [two_are_elected, election_possible, somebody_is_elected]
 
+    def extra_promises(self) -> Iterable[Property]:
+        return [election_terminates]
+
 
 class Forgetful(Voter):
     """Rejoins the election after a restart."""
@@ -717,15 +726,3 @@ class ForgottenVotes(Election):
 
     variant = "forgotten-votes"
     voter_class = Forgetful
-
-
-ON_REQUEST = (
-    one_leader_at_every_instant,
-    two_leaders,
-    two_leaders_for_a_while,
-    no_leader,
-    all_stay_alike,
-    anonymous_election,
-    election_terminates,
-)
-"""Promises and goals that no model lists. They are checked only when a caller names them."""

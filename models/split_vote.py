@@ -129,6 +129,5 @@ class SplitVote(Protocol):
     def promises(self) -> Iterable[Property]:
         return [a_leader_is_elected]
 
-
-ON_REQUEST = (somebody_wins,)
-"""Promises and goals that no model lists. They are checked only when a caller names them."""
+    def extra_promises(self) -> Iterable[Property]:
+        return [somebody_wins]

@@ -20,7 +20,7 @@ from typing import ClassVar, Literal
 
 from attrs import evolve, frozen
 
-from everyway.invariants import Property, atomic_commit
+from everyway.invariants import Broken, Property, always, atomic_commit, broken, possible
 from everyway.invariants.atomic_commit import Decision, Vote
 from everyway.language import (
     LATER,
@@ -441,6 +441,23 @@ class LonelyParticipant(Participant):
                     return self.conclude(Decision.COMMIT).named("commit alone")
 
 
+@possible
+def the_abort_came_too_late(world: World) -> bool:
+    """The coordinator and P2 have aborted, but P1 has committed while its abort message is still in flight."""
+    is_under_way = any(envelope.to == "P1" for envelope in world.in_flight(Abort))
+    is_aborted = getattr(world["C"], "decision", None) is Decision.ABORT
+    phases = [node.phase for node in world.nodes(Participant)]
+    return is_aborted and is_under_way and phases == [Phase.COMMITTED, Phase.ABORTED]
+
+
+@always
+def agreement_despite_a_late_abort(world: World) -> bool | Broken:
+    """No participant commits while the others have aborted and its own abort is in flight."""
+    if the_abort_came_too_late.predicate(world):
+        return broken("P1 committed although C and P2 aborted", world.nodes())
+    return True
+
+
 class AsNoted(ThreePhaseCommit):
     """As commonly taught: a yes vote may be withdrawn, and a precommitted participant commits on a timeout."""
 
@@ -460,6 +477,9 @@ class AsNoted(ThreePhaseCommit):
             non_blocking if promise is atomic_commit.non_blocking else promise
             for promise in super().promises()
         ]
+
+    def extra_promises(self) -> Iterable[Property]:
+        return [agreement_despite_a_late_abort]
 
 
 class AsNotedAbort(AsNoted):

@@ -15,7 +15,7 @@ from typing import ClassVar
 
 from attrs import evolve, frozen
 
-from everyway.invariants import Property, atomic_commit
+from everyway.invariants import Property, atomic_commit, possible, recoverable
 from everyway.invariants.atomic_commit import Decision, Vote
 from everyway.language import (
     REMOVED,
@@ -213,9 +213,28 @@ class TwoPhaseCommit(Protocol):
     def promises(self) -> Iterable[Property]:
         return commit_promises.promises
 
+    def extra_promises(self) -> Iterable[Property]:
+        return [a_commit_reaches_somebody, one_no_aborts_all]
+
     def unused_at_this_size(self) -> Iterable[type | str]:
         # Without faults, a single participant is told to abort only after it has aborted.
         return [Abort] if self.participants == 1 else []
+
+
+@recoverable
+def a_commit_reaches_somebody(world: World) -> bool | str:
+    """Once the coordinator has decided to commit, some participant can commit."""
+    if world["C"].decision is not Decision.COMMIT:
+        return True
+    has_committed = any(node.phase is Phase.COMMITTED for node in world.nodes(Participant))
+    return has_committed or "C has committed, but all participants wait for ever"
+
+
+@possible
+def one_no_aborts_all(world: World) -> bool:
+    """All participants have aborted, although all but one voted yes."""
+    objectors = [node for node in world.nodes(Participant) if node.vote is not Vote.YES]
+    return len(objectors) == 1 and all(node.phase is Phase.ABORTED for node in world.nodes(Participant))
 
 
 def as_transaction_commit(world: World) -> tuple[str, ...]:

@@ -8,7 +8,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from everyway.invariants import Broken, always, broken, every_step, leads_to, possible
+from everyway.invariants import always, every_step, leads_to, possible
 from everyway.invariants.atomic_commit import (
     Decision,
     Vote,
@@ -21,7 +21,6 @@ from everyway.invariants.atomic_commit import (
 from everyway.language import Action, Event, Faults, Kind, Observer, World, at_most
 from everyway.models.commit_promises import decision_stability
 from everyway.models.three_phase_commit import (
-    Abort,
     AsNoted,
     AsNotedAbort,
     Binding,
@@ -32,6 +31,8 @@ from everyway.models.three_phase_commit import (
     Policy,
     ThreePhaseCommit,
     Yes,
+    agreement_despite_a_late_abort,
+    the_abort_came_too_late,
 )
 
 from .claim import Calculation, Ruling, holds, make_claim, reachable, violated
@@ -93,22 +94,6 @@ def who_is_ready_and_times_out_commits(before: World, action: Action, after: Wor
 def committed_alone(world: World) -> bool:
     """A participant has committed, and the coordinator has not decided."""
     return Phase.COMMITTED in _phases(world) and not getattr(world["C"], "decision", None)
-
-
-@possible
-def the_abort_came_too_late(world: World) -> bool:
-    """The coordinator and P2 have aborted, but P1 has committed while its abort message is still in flight."""
-    is_under_way = any(envelope.to == "P1" for envelope in world.in_flight(Abort))
-    is_aborted = getattr(world["C"], "decision", None) is Decision.ABORT
-    return is_aborted and is_under_way and _phases(world) == [Phase.COMMITTED, Phase.ABORTED]
-
-
-@always
-def agreement_despite_a_late_abort(world: World) -> bool | Broken:
-    """No participant commits while the others have aborted and its own abort is in flight."""
-    if the_abort_came_too_late.predicate(world):
-        return broken("P1 committed although C and P2 aborted", world.nodes())
-    return True
 
 
 @frozen

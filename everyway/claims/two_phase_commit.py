@@ -42,7 +42,9 @@ from everyway.models.two_phase_commit import (
     Phase,
     TwoPhaseCommit,
     Yes,
+    a_commit_reaches_somebody,
     as_transaction_commit,
+    one_no_aborts_all,
 )
 
 from .claim import Calculation, Ruling, holds, make_claim, reachable, unreachable, violated
@@ -142,22 +144,6 @@ def committed_while_the_coordinator_is_down(world: World) -> bool:
 def all_are_prepared_and_it_is_down(world: World) -> bool:
     """The coordinator is down, and every participant is prepared."""
     return not world.is_up("C") and all(node.phase is Phase.PREPARED for node in participants(world))
-
-
-@recoverable
-def a_commit_reaches_somebody(world: World) -> Any:
-    """Once the coordinator has decided to commit, some participant can commit."""
-    if world["C"].decision is not Decision.COMMIT:
-        return True
-    has_committed = any(node.phase is Phase.COMMITTED for node in participants(world))
-    return has_committed or "C has committed, but all participants wait for ever"
-
-
-@possible
-def one_no_aborts_all(world: World) -> bool:
-    """All participants have aborted, although all but one voted yes."""
-    objectors = [node for node in participants(world) if node.vote is not Vote.YES]
-    return len(objectors) == 1 and all(node.phase is Phase.ABORTED for node in participants(world))
 
 
 @possible

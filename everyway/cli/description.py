@@ -7,10 +7,13 @@ from typing import TYPE_CHECKING, Any
 
 import attrs
 
+from everyway.counterexamples.labels import is_built_in
 from everyway.explorer.check import promised
+from everyway.explorer.resolvers.library_copies import source_files
+from everyway.explorer.resolvers.promises import extra_promises
 from everyway.invariants import MODULES
 from everyway.invariants.machinery.property import Property, claim_of
-from everyway.language import Model, Protocol, Shared, System, UsageError, role_of
+from everyway.language import Model, Parameter, Protocol, Shared, System, UsageError, role_of
 from everyway.language.declaration import call_declaration
 from everyway.language.faults import FAULTS
 from everyway.language.handler import Handler, Occasion, handlers_of, message_types
@@ -20,6 +23,7 @@ from everyway.language.variables import describe_initial
 from everyway.models.catalogue import GROUPS, SUMMARIES
 from everyway.reports.wording import docstring, first_sentence
 from everyway.support.naming import enumerated, hyphenated, shown
+from everyway.support.printable import printable
 from everyway.support.spelling import spell_variant
 
 from .parameters import default_instance, flag_of, settable_parameters
@@ -52,7 +56,7 @@ def print_list(console: Console) -> None:
 
 
 def print_model(kind: type, word: str, console: Console, taken: Collection[str] = ()) -> None:
-    """Print a model's variables, roles, messages, parameters, promises and variants.
+    """Print a model's variables, roles, messages, parameters, promises, variants and source files.
 
     Args:
         kind: the model's class.
@@ -70,7 +74,10 @@ def print_model(kind: type, word: str, console: Console, taken: Collection[str] 
             f"{kind.__name__} is a plain transition system: it has no roles, messages or parameters to show."
         )
     system = System(default_instance(kind))
-    promises = list(promised(system))  # first, so that a model error precedes any output
+    promises, extras = (
+        promised(system),
+        extra_promises(system),
+    )  # first, so that a model error precedes any output
     _print_title(console, kind)
     _print_variables(console, call_declaration(system.protocol, "variables"))
     _print_roles(console, system)
@@ -80,7 +87,9 @@ def print_model(kind: type, word: str, console: Console, taken: Collection[str] 
     if kind.declares_state_constraint():
         text = " ".join((kind.state_constraint.__doc__ or "").split("\n\n")[0].split())
         say(console, f"State constraint: {text or 'defined by the model.'}", "dim", column=2)
+    _print_extra_promises(console, extras)
     _print_variants(console, kind)
+    _print_source(console, kind)
     how = f" --variant {spell_variant(kind.variant)}" if kind.variant else ""
     console.print()
     say(
@@ -106,7 +115,7 @@ def print_model(kind: type, word: str, console: Console, taken: Collection[str] 
 def _print_shared(kind: type[Shared], word: str, console: Console, taken: Collection[str]) -> None:
     """Print the description of a shared-variable model."""
     system = default_instance(kind)
-    promises = list(promised(system))
+    promises, extras = promised(system), extra_promises(system)
     variables = call_declaration(system, "variables")
     _print_title(console, kind)
     _print_variables(console, variables)
@@ -120,7 +129,9 @@ def _print_shared(kind: type[Shared], word: str, console: Console, taken: Collec
     )
     print_parameters(console, kind, taken)
     _print_promises(console, promises, declares_final=hasattr(system, "is_final"))
+    _print_extra_promises(console, extras)
     _print_variants(console, kind)
+    _print_source(console, kind)
     how = f" --variant {spell_variant(kind.variant)}" if kind.variant else ""
     console.print()
     say(console, f"Check it: everyway check {word}{how}", "dim")
@@ -139,12 +150,25 @@ def _print_title(console: Console, kind: type[Model]) -> None:
 
 
 def _print_variants(console: Console, kind: type[Model]) -> None:
-    variants = kind.variants()
-    if variants and not kind.variant:
+    variants = {name: first_sentence(variant) for name, variant in kind.variants().items()}
+    rows = [
+        (spell_variant(name), text) for name, text in variants.items() if not text.startswith("Deprecated")
+    ]
+    if rows and not kind.variant:
         _heading(console, "Variants", "--variant NAME")
-        _print_rows(
-            console, [(spell_variant(name), first_sentence(variant)) for name, variant in variants.items()]
-        )
+        _print_rows(console, rows)
+
+
+def _print_source(console: Console, kind: type[Model]) -> None:
+    """Print the model's files. A path is never wrapped, so that it can be copied."""
+    files = source_files(kind)
+    if files:
+        hint = "to change a rule, edit a copy: everyway learn change-a-rule" if is_built_in(kind) else ""
+        _heading(console, "Source", hint)
+        for file in files:
+            console.print(
+                f"  {printable(str(file))}", soft_wrap=True, markup=False, highlight=False, emoji=False
+            )
 
 
 def _heading(console: Console, words: str, hint: str = "") -> None:
@@ -213,7 +237,7 @@ def print_parameters(console: Console, kind: type, taken: Collection[str], whose
         return
     _heading(console, "Parameters", whose)
     rows = []
-    for parameter in settable_parameters(kind):
+    for parameter in _effective_parameters(kind):
         option = flag_of(parameter)
         text = ", ".join(parameter.choices) or _KINDS.get(parameter.kind, parameter.kind.__name__)
         needed = (
@@ -226,12 +250,28 @@ def print_parameters(console: Console, kind: type, taken: Collection[str], whose
     _print_rows(console, rows or [("none", "")])
 
 
+def _effective_parameters(kind: type[Model]) -> list[Parameter]:
+    """Return a model's parameters, without the library's former ones, and those that a variant inherits in vain."""
+    effective = attrs.fields_dict(kind).keys() - getattr(kind, "_ignored_parameters", ())
+    return [parameter for parameter in settable_parameters(kind) if parameter.name in effective]
+
+
 _KINDS: dict[type, str] = {int: "whole number", float: "number", bool: "yes or no", str: "text"}
 
 
 def _print_promises(console: Console, promises: Sequence[Property], declares_final: bool) -> None:
     _heading(console, "Promises", "--property NAME")
-    rows = [(claim_of(prop), f"{prop.promise} ({prop.kind.value})".strip()) for prop in promises]
+    rows = list(map(_describe_promise, promises))
     if declares_final:
         rows.append(("no deadlock", "Every state in which nothing can happen is final."))
     _print_rows(console, rows or [("none", "")])
+
+
+def _print_extra_promises(console: Console, promises: Sequence[Property]) -> None:
+    if promises:
+        _heading(console, "Extra promises", "checked only with --property NAME")
+        _print_rows(console, map(_describe_promise, promises))
+
+
+def _describe_promise(prop: Property) -> tuple[str, str]:
+    return claim_of(prop), f"{prop.promise} ({prop.kind.value})".strip()
