@@ -110,7 +110,7 @@ class Receiver(Node):
     def take(self, packet: Packet, sender: NodeId) -> Steps:
         if not self.is_new(packet):
             return self.send(sender, Acknowledgement(packet.bit)).because(
-                f"item {packet.item} was already delivered"
+                f"it expects bit {int(self.expected)}"
             )
         taken = self.become(delivered=(*self.delivered, packet.item), expected=not packet.bit)
         return taken.send(sender, Acknowledgement(packet.bit)).named(f"deliver item {packet.item}")

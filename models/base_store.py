@@ -624,7 +624,7 @@ class Keeper(Node):
         if message.version > self.version:
             return self.become(version=message.version)
         if message.version < self.version:
-            return self.send(other, Spread(self.version)).because("the other replica is behind")
+            return self.send(other, Spread(self.version))
 
     @timeout
     def tell_again(self) -> Steps:

@@ -114,9 +114,7 @@ class Acceptor(Node):
     @on(Propose)
     def accept(self, _: Propose, proposer: NodeId) -> Steps:
         if self.promised != proposer:
-            return (
-                self.send(proposer, Refused()).named("refuse").because(f"{self.promised} has a higher number")
-            )
+            return self.send(proposer, Refused()).named("refuse").because(f"it has promised {self.promised}")
         return self.become(accepted=proposer).send(proposer, Accepted())
 
     def __str__(self) -> str:
@@ -236,7 +234,7 @@ class NumberingAcceptor(Acceptor):
     def accept(self, request: Any, proposer: NodeId) -> Steps:
         if request.number < self.highest:
             refusal = self.become(outbid=self.outbid | {proposer}).send(proposer, Refused())
-            return refusal.named("refuse").because(f"{request.number} < {self.highest}")
+            return refusal.named("refuse").because(f"it has promised {self.highest}")
         return self.become(accepted=proposer).send(proposer, Accepted())
 
     def __str__(self) -> str:

@@ -97,7 +97,7 @@ class Producer(Node):
         order = len(self.rows) + 1
         if order <= self.orders:
             stored = self.become(rows=self.rows | {order}, outbox=self.outbox | {order})
-            return stored.named(f"take order {order}").because("one transaction stores it and its message")
+            return stored.named(f"take order {order}")
 
     @choice
     def forward(self) -> Steps:
@@ -127,7 +127,7 @@ class Producer(Node):
     def publish_again(self) -> Steps:
         for relay, order in enumerate(self.sending):
             if order:
-                yield self.send(self.broker, Publish(order, relay)).because(f"{order} is not confirmed")
+                yield self.send(self.broker, Publish(order, relay))
 
     @property
     def sent_items(self) -> tuple[int, ...]:
@@ -171,7 +171,7 @@ class Broker(Node):
     @timeout(awaiting="consumer")
     def deliver_again(self) -> Steps:
         if self.is_out:
-            return self.send(self.consumer, Deliver(self.queue[0])).because("not acknowledged")
+            return self.send(self.consumer, Deliver(self.queue[0]))
 
     def __str__(self) -> str:
         return f"KEEPS {', '.join(map(str, self.queue))}" if self.queue else "EMPTY"
@@ -201,9 +201,7 @@ class Consumer(Node):
     def carry_out(self) -> Steps:
         if self.taken and not self.is_done:
             if self.knows(self.taken):
-                return (
-                    self.become(is_done=True).named(f"skip {self.taken}").because("it was already processed")
-                )
+                return self.become(is_done=True).named(f"skip {self.taken}")
             done = self.become(effects=(*self.effects, self.taken), is_done=True)
             return done.named(f"carry out {self.taken}")
 

@@ -423,8 +423,7 @@ class CredulousServer(Server):
     @on(RequestVote)
     def vote(self, request: RequestVote, candidate: NodeId) -> Steps:
         server = self.hear_of(request.term)
-        reply = Step(server).send(candidate, Vote(server.term, granted=request.term == server.term))
-        return reply.because("without checking for an earlier vote")
+        return Step(server).send(candidate, Vote(server.term, granted=request.term == server.term))
 
 
 @by_default(terms=1, entries=0)

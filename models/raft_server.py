@@ -199,7 +199,9 @@ class Server(Node):
             return Step(self.hear_of(vote.term))
         if self.state is State.CANDIDATE and vote.term == self.term and self.counts(vote):
             votes = self.votes | {voter}
-            return self.lead() if self.is_majority(votes) else self.become(votes=votes)
+            if self.is_majority(votes):
+                return self.lead().because(f"{len(votes)} of {len(self.members)} votes")
+            return self.become(votes=votes)
 
     def counts(self, vote: Vote) -> bool:
         """Return whether an answer counts as a vote."""
@@ -223,7 +225,7 @@ class Server(Node):
         """Return the step that makes it leader and sends the first heartbeat."""
         progress = frozenset(Progress(peer, len(self.log) + 1) for peer in self.others)
         leader = evolve(self, state=State.LEADER, votes=frozenset(), progress=progress)
-        return leader.replicate(Step(leader)).named("become leader").because("a majority has voted")
+        return leader.replicate(Step(leader)).named("become leader")
 
     def hear_of(self: S, term: int) -> S:
         """Return the server after it sees a term. A newer term makes it a follower."""

@@ -141,7 +141,7 @@ class Client(Node):
         if len(granted) < self.quorum:
             return self.become(granted=granted)
         if not self.is_in_time():
-            return self.leave(Phase.TOO_LATE).named("give up").because("the validity time has elapsed")
+            return self.leave(Phase.TOO_LATE).named("give up")
         return self.enter(Phase.HOLDING).named("take lock")
 
     def is_in_time(self) -> bool:
@@ -163,7 +163,7 @@ class Client(Node):
         if self.phase is Phase.ASKING:
             return self.leave(Phase.GAVE_UP).named("give up")
         if self.phase is Phase.HOLDING:
-            return self.leave(Phase.DONE).named("stop holding").because("the validity time has elapsed")
+            return self.leave(Phase.DONE).named("stop holding")
 
     @property
     def silent(self) -> frozenset[NodeId]:
@@ -301,7 +301,7 @@ class JumpyServer(Server):
         """The clock jumps ahead, and the key runs out before its time."""
         if self.jumps_left and self.key is not None:
             jumped = self.become(key=None, jumps_left=self.jumps_left - 1)
-            return jumped.because(f"the clock jumps: {self.key}'s key runs out")
+            return jumped.because(f"it had {self.key}'s key")
 
 
 class ClockJump(Redlock):
@@ -348,7 +348,7 @@ class ShyServer(Server):
     @timeout
     def speak_again(self) -> Steps:
         if self.is_silent:
-            return self.become(is_silent=False).because("all keys have run out")
+            return self.become(is_silent=False)
 
     def __str__(self) -> str:
         return "SILENT" if self.is_silent else super().__str__()

@@ -166,9 +166,6 @@ class Role(Enum):
 class Member(Node):
     """Follows the lowest-numbered reachable node, which may be itself. Refuses to serve without a majority."""
 
-    enough: ClassVar[str] = "enough"
-    """How diagrams describe a side that keeps serving."""
-
     everybody: View
     state: Role = volatile(Role.FOLLOWS)
     view: View = volatile(frozenset())
@@ -178,10 +175,7 @@ class Member(Node):
         """Notice that the network has changed."""
         role = self.role_among(message.nodes)
         reached = f"reaches {len(message.nodes)} of {len(self.everybody)}"
-        verdict = self.enough if self.is_enough(message.nodes) else "too few"
-        return self.become(view=message.nodes, state=role).because(
-            f"{reached}, which is {verdict}, and {role.value}"
-        )
+        return self.become(view=message.nodes, state=role).because(f"{reached}, and {role.value}")
 
     @restart
     def come_back(self) -> Steps:
@@ -354,8 +348,6 @@ class SplitBrain(Protocol):
 
 class NotSmaller(Member):
     """Keeps serving unless its side has fewer than half of the nodes."""
-
-    enough = "not the smaller side"
 
     def is_enough(self, view: View) -> bool:
         return 2 * len(view) >= len(self.everybody)

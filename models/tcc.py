@@ -88,7 +88,7 @@ class Service(Process):
             yield self.become(state=State.RESERVED, free=self.free - 1).answer(Reserved())
             yield self.answer(Refused()).named("refuse").because("sold out to others")
         elif self.state is State.CANCELLED:
-            yield self.answer(Refused()).named("refuse").because("it is cancelled already")
+            yield self.answer(Refused()).named("refuse")
 
     @on(Confirm)
     def confirm(self) -> Steps:

@@ -132,7 +132,8 @@ class Coordinator(Node):
             if answered < self.participants:
                 return self.become(answered=answered)
             ready = self.become(phase=Phase.PRECOMMITTED, answered=frozenset())
-            return ready.send(self.participants, PreCommit()).named("precommit").because("all voted yes")
+            count = f"{len(answered)} of {len(self.participants)} voted yes"
+            return ready.send(self.participants, PreCommit()).named("precommit").because(count)
 
     @on(No)
     def give_up(self) -> Steps:
