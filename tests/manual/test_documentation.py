@@ -195,10 +195,11 @@ def test_a_diff_must_match_one_place():
         apply_listing("b\nb\n", "diff", "-b\n+c\n")
 
 
-def test_the_translated_lessons_have_the_same_statements_commands_and_pictures():
+@pytest.mark.parametrize("page", ["classics", "change-a-rule"])
+def test_the_translated_lessons_have_the_same_statements_commands_and_pictures(page):
     english, chinese = (
-        re.findall(r"(?m)^## |^> |^everyway .*|[\w-]+\.svg", read_page(name))
-        for name in ("learn/classics.md", "learn/classics.zh.md")
+        re.findall(r"(?ms)^## |^> |^```.*?^```|[\w-]+\.svg", read_page(f"learn/{page}{suffix}"))
+        for suffix in (".md", ".zh.md")
     )
     assert chinese == english
 

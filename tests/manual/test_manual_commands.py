@@ -31,7 +31,7 @@ from everyway.language import FAULT_KINDS
 
 ROOT = Path(__file__).resolve().parents[2]
 GENERATED = {"api.md", "options.md", "claims.md", "library.md"}
-TRANSLATED = {"classics.zh.md"}
+TRANSLATED = {"classics.zh.md", "change-a-rule.zh.md"}
 """``test_documentation.py`` checks that these have the commands of their originals."""
 README = ROOT / "README.md"
 LESSONS = ROOT / "docs/learn/classics.md"
@@ -40,6 +40,8 @@ PAGES = [
     *sorted(page for page in ROOT.glob("docs/**/*.md") if page.name not in GENERATED | TRANSLATED),
 ]
 WITHOUT_NOTICES = {README, LESSONS, ROOT / "docs/learn/tutorial.md", ROOT / "docs/learn/results.md"}
+COPIED_FILES = {"change-a-rule.md": ROOT / "models/two_phase_commit.py"}
+"""The file that a page tells its reader to copy, and then edits."""
 NOTICE = re.compile(r"^notice", re.M)
 BLOCK = re.compile(r"^```(\w*)\n(.*?)^```\n", re.S | re.M)
 INLINE = re.compile(r"`(everyway [^`]+)`")
@@ -86,7 +88,8 @@ def inline_commands(text: str, code: str) -> Iterator[Command]:
 
 
 def commands(page: Path) -> list[Command]:
-    found, code = [], ""
+    found = []
+    code = COPIED_FILES[page.name].read_text(encoding="utf-8") if page.name in COPIED_FILES else ""
     parts = BLOCK.split(page.read_text(encoding="utf-8"))
     for text, language, block in zip(parts[::3], [*parts[1::3], ""], [*parts[2::3], ""], strict=True):
         found += inline_commands(text, code)
@@ -202,7 +205,7 @@ def violated_promises(output: str) -> set[str]:
 def exit_codes_that_fit_the_text(command: Command) -> set[int]:
     if shown := re.search(r'"exit_code": (\d)', "".join(command.output)):
         return {int(shown[1])}
-    if re.search(r"\b(violated|refute[ds])\b", command.claim):
+    if re.search(r"\b(violated|refute[ds]|not proved)\b", command.claim):
         return {1}
     if re.search(r"\b(holds|prove[ds])\b", command.claim):
         return {0}
