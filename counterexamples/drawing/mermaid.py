@@ -7,7 +7,6 @@ arrives or is lost, and names the step that sent it unless that is the previous 
 from __future__ import annotations
 
 import re
-import textwrap
 from collections.abc import Iterable, Iterator
 from itertools import groupby
 
@@ -31,6 +30,7 @@ _SYNTAX = re.compile(
     r"""
       [#;%]        # comments, directives, and the end of a statement
     | [<&$`]       # HTML, formulas, and the fence of a Markdown block
+    | \\           # from version 13 on, the start of a line break
     | [ﬂ¶]         # Mermaid's internal spelling of entity codes
     | (?<=wrap):   # the prefixes "wrap:" and "nowrap:"
     """,
@@ -58,8 +58,20 @@ def _escape(*lines: str) -> str:
 
 def _label(texts: Iterable[str], width: int = _LINE_CHARS) -> str:
     """Return a label in which each text begins a line. Empty texts take no room."""
-    wrapper = textwrap.TextWrapper(width, break_on_hyphens=False)
-    return _escape(*(line for text in texts for line in wrapper.wrap(printable(text))))
+    return _escape(*(line for text in texts for line in _wrap(printable(text), width)))
+
+
+def _wrap(text: str, width: int) -> list[str]:
+    """Break a text into lines of at most ``width`` cells. A Chinese character takes two."""
+    from rich.cells import cell_len, chop_cells  # importing everyway must not load rich
+
+    lines: list[str] = []
+    for word in re.findall(r"[^ ]+", text):
+        if lines and cell_len(f"{lines[-1]} {word}") <= width:
+            lines[-1] += f" {word}"
+        else:
+            lines += chop_cells(word, width)
+    return lines
 
 
 def _indent(statements: Iterable[str]) -> list[str]:

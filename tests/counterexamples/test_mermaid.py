@@ -179,3 +179,12 @@ def test_the_suffix_selects_mermaid(tmp_path):
 
 def test_a_system_without_nodes_shows_its_changes():
     assert statements(SAMPLES["jugs"](), "Note over n1: 1.") == ["Note over n1: 1. fill big<br/>big 0 → 5"]
+
+
+def test_a_backslash_is_escaped():
+    assert "\\" not in to_mermaid(counterexample(Echo(r"C:\notes")))
+
+
+def test_a_chinese_character_counts_twice_in_the_width_of_a_line():
+    [arrow] = [line for line in to_mermaid(counterexample(Echo("夜" * 25))).splitlines() if "->>" in line]
+    assert arrow.endswith(f": {'夜' * 18}<br/>{'夜' * 7}")
