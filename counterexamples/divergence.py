@@ -1,10 +1,15 @@
-"""Finds the step of a run that a related protocol would not take, such as the base protocol of a variant."""
+"""Finds the step of a run that a related protocol would not take, such as the base of a variant or a copy."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from importlib import import_module
+from pathlib import Path
 from typing import Any
 
+from attrs import evolve
+
+from everyway.inspection.ownership import namespace_of
 from everyway.invariants.machinery.property import Property
 from everyway.language.action import Action
 from everyway.language.arguments import adjustable_parameters, given_parameters
@@ -17,6 +22,7 @@ from everyway.language.shared import Act
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.language.world import World
+from everyway.support.library_files import original_of
 
 from .causes.experiments import Experiments
 from .divergence_note import describe_reaction, describe_refusal
@@ -26,11 +32,17 @@ from .parts import Location, values_of, with_value
 from .story import told
 from .trace import Divergence
 
+STANDARD_PROTOCOL, LIBRARY_MODEL = "In the standard protocol", "In the library's model"
+"""The first words of the note on a variant's step, and on that of a copy."""
+
 
 def base_system(system: TransitionSystem) -> Any:
     """Return a variant's base protocol with the same sizes and faults."""
+    return _with_class(system, type(model_of(system)).textbook())
+
+
+def _with_class(system: TransitionSystem, kind: type) -> Any:
     model = model_of(system)
-    kind: type = type(model).textbook()
     sizes = {size: value for size, value in adjustable_parameters(model).items() if type(value) is int}
     arguments = sizes | given_parameters(model)
     values = {field: arguments[field] for field in constructor_fields(kind) if field in arguments}
@@ -43,18 +55,35 @@ def base_system(system: TransitionSystem) -> Any:
 def divergence_from_base(
     system: TransitionSystem, prop: Property, run: Sequence[Transition]
 ) -> Divergence | None:
-    """Return the step of a variant's counterexample that its base protocol would not take; None for other models."""
+    """Return the step of a counterexample that the base protocol would not take; None if the model has no base.
+
+    The base of a variant is its standard protocol, and that of a user's copy is the library's model.
+    """
     model = model_of(system)
-    if not (isinstance(model, Model) and type(model).variant):
+    if not isinstance(model, Model):
         return None
+    kind = type(model)
     try:
-        base = base_system(system)
+        if kind.variant:
+            base, lead = base_system(system), STANDARD_PROTOCOL
+        elif original := _library_original(kind):
+            base, lead = _with_class(system, original), LIBRARY_MODEL
+        else:
+            return None
         if isinstance(system, System) and _handler_names(system).isdisjoint(_handler_names(base)):
             return None  # it is another design, whose very first step differs
-        follower = _closest_follower(run, base, by_label=is_built_in(type(model)))
-        return _decisive_divergence(run, follower, Experiments(system, prop, run, None))
+        follower = _closest_follower(run, base, by_label=is_built_in(kind))
+        found = _decisive_divergence(run, follower, Experiments(system, prop, run, None))
     except Exception:  # the base was not checked: it may be abstract, or reject these faults or parameters
         return None
+    return evolve(found, note=f"{lead}, {found.note}.") if found and found.note else found
+
+
+def _library_original(kind: type) -> type | None:
+    """Return the library's model of which a user's class is a copy, if any."""
+    file = namespace_of(kind).get("__file__")
+    name = original_of(Path(file)) if file and not is_built_in(kind) else None
+    return getattr(import_module(name), kind.__name__, None) if name else None
 
 
 def _handler_names(system: System) -> set[str]:
@@ -139,7 +168,9 @@ def _decisive_divergence(
     while (number := len(base.taken)) < len(run):
         instead = base.reaction(run[number])
         if instead is None:
-            return Divergence(number, "", note=describe_refusal(base.system, run[number][0]))
+            return Divergence(
+                number, "", note=describe_refusal(base.system, base.taken[-1][1], run[number][0])
+            )
         values = base.differing_values(instead, run[number])
         note = describe_reaction(base.system, base.taken[-1][1], instead[0], values, run[number])
         divergence = Divergence(number, told(instead[0], base.system), note=note)

@@ -57,8 +57,13 @@ def stopped_messages(trace: Trace) -> tuple[Stopped, ...]:
 
 
 def dangling_messages(trace: Trace) -> tuple[Stopped, ...]:
-    """Return ``stopped_messages``, and those that a crash cut off, a timeout overtook, or were sent in vain."""
-    endings = [*_overtaken_messages(trace), *_named_or_cut_off(trace), *_futile_messages(trace)]
+    """Return ``stopped_messages``, and those that a crash cut off, another step overtook, or were sent in vain."""
+    endings = [
+        *_overtaken_messages(trace),
+        *_late_at_divergence(trace),
+        *_named_or_cut_off(trace),
+        *_futile_messages(trace),
+    ]
     if not endings and all(message.fate is Fate.IN_FLIGHT for message in trace.messages):
         # Without any arrow, it would seem that the nodes do not communicate.
         endings = [(message, message.sent_by, _IN_FLIGHT) for message in trace.messages]
@@ -174,6 +179,21 @@ def _overtaken_messages(trace: Trace) -> Iterator[_Ending]:
         for message in awaited or incoming[-1:] or earlier[-1:]:
             if message.fate is Fate.IN_FLIGHT:  # otherwise it has an arrow already
                 yield message, step.number, _IN_FLIGHT
+
+
+def _late_at_divergence(trace: Trace) -> Iterator[_Ending]:
+    """Yield the last message that is on its way to a node while the node departs from its base protocol."""
+    if trace.divergence is None or _keeps_delivered_messages(
+        trace
+    ):  # on a set network, most messages are surplus
+        return
+    step = trace.steps[trace.divergence.step - 1]
+    incoming = [
+        message
+        for message in trace.messages
+        if message.fate is Fate.IN_FLIGHT and message.to == step.node and message.sent_by < step.number
+    ]
+    yield from ((message, step.number, _IN_FLIGHT) for message in incoming[-1:])
 
 
 def _named_or_cut_off(trace: Trace) -> Iterator[_Ending]:

@@ -107,6 +107,13 @@ def _reaction(action: Action, system: TransitionSystem | None) -> str:
     )
 
 
+def predicate_of(action: Action, system: TransitionSystem) -> str:
+    """Return a step's name as the predicate of a sentence, such as "votes yes"; empty if it is no verb phrase."""
+    phrase = conjugate(action.label)
+    is_identifier = action.label == spaced(action.handler) and not _is_prose(action, system)
+    return "" if is_identifier or phrase == action.label else phrase
+
+
 def _is_prose(action: Action, system: TransitionSystem | None) -> bool:
     if not isinstance(system, System) or action.node is None:
         return False

@@ -30,7 +30,7 @@ def idle_handlers(
 def own_guard(system: TransitionSystem, call: HandlerCall) -> list[Evaluation]:
     """Return the conditions that made a call refuse, without those inside the helpers that its guard calls."""
     guard = call.last_test[-1].skipped if call.last_test else None
-    lines = _lines_of_handler(system, call)
+    lines = lines_of_handler(system, call)
     if guard is None:
         return [test for test in call.last_test if test.site[:2] in lines]
     site, skipped_outcome = guard
@@ -40,7 +40,8 @@ def own_guard(system: TransitionSystem, call: HandlerCall) -> list[Evaluation]:
     return own or [Evaluation(site, not skipped_outcome)]
 
 
-def _lines_of_handler(system: TransitionSystem, call: HandlerCall) -> set[Place]:
+def lines_of_handler(system: TransitionSystem, call: HandlerCall) -> set[Place]:
+    """Return the lines of the handler or the action that a call has run, without those of its helpers."""
     owner = initial_nodes(system)[call.node] if call.node else model_of(system)
     handler = getattr(type(owner), call.handler, None)
     code = getattr(handler and inspect.unwrap(handler), "__code__", None)

@@ -11,15 +11,17 @@ import re
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
-from enum import Enum
+from enum import Enum, IntEnum
 from pathlib import Path
+from types import GeneratorType
 from typing import Any
 
 from attrs import define, evolve, field, frozen
 
 from everyway.counterexamples.expressions import format_comparison, format_value, shorten_value
 from everyway.counterexamples.trace import StepCondition
-from everyway.language.step import Step
+from everyway.language.node import Node
+from everyway.language.step import LATER, Step
 from everyway.language.variables import Cells, Now
 from everyway.support.naming import order_key
 
@@ -33,6 +35,19 @@ _ENDS_WITH_LITERAL = re.compile(r""" (==|is) ("[^"]*"|'[^']*'|\d+|None|True|Fals
 _ORDERINGS = frozenset({"<", "<=", ">", ">="})
 
 
+class Effect(IntEnum):
+    """What a condition decides, from the most direct effect on a step to the least direct."""
+
+    STEP = 0
+    """Whether a step is taken, or which."""
+    STATE = 1
+    """A value within a function that builds steps, or the node that a helper returns."""
+    NOTHING = 2
+    """That a function returns None. This is a refusal, unless the handler goes on to take a step."""
+    VALUE = 3
+    """Any other result of a helper, or an operand of another condition."""
+
+
 @frozen(eq=False)
 class Evaluation:
     """One evaluation of a condition that is not made of ``and``, ``or`` or ``not``."""
@@ -44,6 +59,12 @@ class Evaluation:
     operators: tuple[str, ...] = ()
     skipped: Branch | None = None
     """The branch that was not taken because of it, unless that does nothing."""
+    effect: Effect = Effect.STEP
+
+    @property
+    def is_ordering(self) -> bool:
+        """Whether it compares with ``<``, ``<=``, ``>`` or ``>=``."""
+        return not _ORDERINGS.isdisjoint(self.operators)
 
     @property
     def is_borderline(self) -> bool:
@@ -124,9 +145,9 @@ class Log:
 
     def deciding(self) -> tuple[Evaluation, ...]:
         """Return the evaluations that decided something, in order. Of a loop, the last with each outcome is kept."""
-        latest: dict[Branch, Evaluation] = {}
+        latest: dict[tuple[Site, bool, Effect], Evaluation] = {}
         for evaluation in reversed(_flatten(self.stack)):
-            latest.setdefault((evaluation.site, evaluation.is_true), evaluation)
+            latest.setdefault((evaluation.site, evaluation.is_true, evaluation.effect), evaluation)
         return tuple(reversed(latest.values()))
 
 
@@ -165,6 +186,25 @@ def _push(evaluations: Sequence[Evaluation]) -> None:
     _log().outcomes.update((evaluation.site, evaluation.is_true) for evaluation in evaluations)
 
 
+def _with_effect(evaluations: Sequence[Evaluation], effect: Effect) -> list[Evaluation]:
+    """Return evaluations with an effect, except those whose effect is already less direct."""
+    return [one if one.effect >= effect else evolve(one, effect=effect) for one in evaluations]
+
+
+def _set_effect(start: int, effect: Effect) -> None:
+    stack = _log().stack
+    for position in range(start, len(stack)):
+        if isinstance(record := stack[position], _Group):
+            stack[position] = _Group(_with_effect(record.evaluations, effect))
+
+
+def _is_control(value: Any) -> bool:
+    """Return whether a value is a handler's reaction, or a Boolean, which is represented by its conditions."""
+    if isinstance(value, (list, tuple)):
+        return any(isinstance(item, Step) for item in value)
+    return value is LATER or isinstance(value, (Step, GeneratorType, bool))
+
+
 def _snapshot(value: Any) -> Any:
     """Copy a collection that the handler may still change."""
     if type(value) in (list, set):
@@ -183,16 +223,16 @@ def operand(value: Any) -> Any:
     return value
 
 
-def comparison(start: int, result: Any, site: Site, operators: tuple[str, ...]) -> Any:
+def comparison(start: int, outcome: Any, site: Site, operators: tuple[str, ...]) -> Any:
     """Record a comparison, unless it has no truth value, as between arrays."""
     records = _pop(start)
-    evaluations = _flatten(records)
-    if isinstance(result, bool) or getattr(result, "shape", None) == ():
+    evaluations = _with_effect(_flatten(records), Effect.VALUE)
+    if isinstance(outcome, bool) or getattr(outcome, "shape", None) == ():
         values = tuple(record.value for record in records if isinstance(record, _Operand))
-        evaluations.append(Evaluation(site, bool(result), values, operators))
+        evaluations.append(Evaluation(site, bool(outcome), values, operators))
         _log().count += 1
     _push(evaluations)
-    return result
+    return outcome
 
 
 def truth(start: int, value: Any, site: Site, is_tested: bool) -> Any:
@@ -204,6 +244,7 @@ def truth(start: int, value: Any, site: Site, is_tested: bool) -> Any:
     if isinstance(value, bool):
         evaluations = evaluations or [Evaluation(site, value)]
     elif is_tested:
+        evaluations = evaluations if _is_control(value) else _with_effect(evaluations, Effect.VALUE)
         evaluations.append(Evaluation(site, bool(value), (_snapshot(value),)))
     _log().count += 1
     _push(evaluations)
@@ -242,6 +283,30 @@ def branch(start: int, value: Any, site: Site, acts_if_true: bool, acts_if_false
         evaluations = [evolve(evaluation, skipped=(site, not outcome)) for evaluation in evaluations]
     _push(evaluations)
     return outcome
+
+
+def chosen(start: int, value: Any) -> Any:
+    """Record what a conditional expression has decided."""
+    if value is not None and not _is_control(value):
+        _set_effect(start, Effect.STATE)
+    return value
+
+
+def filtered(start: int, outcome: bool) -> bool:
+    """Record the condition of a comprehension, which selects values."""
+    _set_effect(start, Effect.STATE)
+    return outcome
+
+
+def result(start: int, value: Any) -> Any:
+    """Record what the conditions of a function have decided, given the height of the stack at its call."""
+    if isinstance(value, Node):
+        _set_effect(start, Effect.STATE)
+    elif value is None or (isinstance(value, list) and not value):
+        _set_effect(start, Effect.NOTHING)
+    elif not _is_control(value):
+        _set_effect(start, Effect.VALUE)
+    return value
 
 
 def building(method: Callable[..., Any], place: Place) -> Callable[..., Any]:

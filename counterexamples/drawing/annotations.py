@@ -29,6 +29,7 @@ def step_notes(trace: Trace) -> dict[int, str]:
     if trace.divergence and trace.divergence.note:
         number = trace.divergence.step
         notes[number] = f"{trace.divergence.note} {notes.get(number, '')}".strip()
+    notes = _refusal_notes(trace) | notes
     if split:
         return notes
     last = len(trace.steps)
@@ -38,13 +39,25 @@ def step_notes(trace: Trace) -> dict[int, str]:
     return notes
 
 
+def _refusal_notes(trace: Trace) -> dict[int, str]:
+    """If a run is stuck from its start, return a note at the step whose message is refused, with the reason."""
+    if trace.steps:
+        return {}
+    notes: dict[int, str] = {}
+    for waiting in trace.waiting:
+        if waiting.sent_by:
+            notes.setdefault(waiting.sent_by, f"{waiting}.")
+    return notes
+
+
 def frame_of(trace: Trace) -> Frame:
     """Return the texts around a picture of a run. The name of the promise appears once."""
     from .frame import Frame  # the terminal uses this module too, and needs no SVG
 
     name = capitalized(trace.property)
     # The summary begins with the number of steps, which does not count a continuation.
-    scope = f"{trace.subject} · {'stuck after ' if trace.continuation else ''}{trace.summary}"
+    summary = f"stuck after {trace.summary}" if trace.continuation else trace.summary
+    scope = f"{trace.subject} · {summary.replace('stuck after 0 steps', 'stuck from the start')}"
     if trace.description is None:  # such as a run that explains logs
         return Frame(
             trace.title, trace.promise, describe_ending(trace), trace.notes, scope, trace.is_violation
@@ -60,7 +73,8 @@ def frame_of(trace: Trace) -> Frame:
         promise = f"{name}: {promise}" if promise else f"Promise: {trace.property}"
     elif trace.is_violation:
         promise = trace.expectation
-    notes = (*map(str, trace.waiting), *notes)
+    noted = _refusal_notes(trace)
+    notes = (*(str(waiting) for waiting in trace.waiting if waiting.sent_by not in noted), *notes)
     if trace.variant:
         notes += (f"This variant — {trace.variant}",)
     if trace.is_unconfirmed:

@@ -328,7 +328,7 @@ def _conditions(trace: Trace, step: TraceStep) -> tuple[str, ...]:
         return ()
     texts = [condition.located for condition in step.deciding]
     if step.lines and not (step.is_ignored and step.deciding):
-        texts.insert(0, cite(step.lines))
+        texts.insert(0, cite(step.main_lines or step.lines))
     return tuple(
         line for text in texts for line in clipped(text, SMALL_SIZE, STORY_WIDTH - 46, _MAX_ROW_LINES)
     )

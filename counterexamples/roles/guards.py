@@ -37,9 +37,10 @@ class Condition:
     def of(cls, evaluation: Evaluation) -> Condition:
         """Return an evaluation without its values."""
         *_, source = evaluation.site
-        is_ordering = not {"<", "<=", ">", ">="}.isdisjoint(evaluation.operators)
         has_numbers = all(isinstance(value, (int, float)) for value in evaluation.values)
-        return cls(source, evaluation.is_true, is_ordering and has_numbers, evaluation.skipped is None)
+        return cls(
+            source, evaluation.is_true, evaluation.is_ordering and has_numbers, evaluation.skipped is None
+        )
 
     @property
     def opposite(self) -> Condition:
@@ -80,7 +81,7 @@ class Alternative:
     def of(cls, actions: Sequence[Action], calls: Iterable[Sequence[HandlerCall]]) -> Alternative:
         """Summarize some steps, given for each the calls of its handler."""
         paths = [
-            dict.fromkeys(Condition.of(evaluation) for call in of_step for evaluation in call.evaluations)
+            dict.fromkeys(Condition.of(evaluation) for call in of_step for evaluation in call.guards)
             for of_step in calls
         ]
         sometimes = frozenset(condition for path in paths for condition in path)

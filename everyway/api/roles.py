@@ -110,7 +110,7 @@ def derive_diagram(
         add_run(steps, run.states, (step.action for step in run.steps))
     machines = role_machines(system, steps, named)
     return RoleDiagram(
-        f"The roles of {narration.subject(system)}",
+        f"The roles of {narration.subject_of_run(system)}",
         machines,
         _describe_search(searched, search),
         search.is_complete,

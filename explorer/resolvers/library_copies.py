@@ -3,36 +3,32 @@
 Some of the library's models span several files. A copy of ``raft.py`` still imports ``everyway.models.raft_server``,
 so an edit in a copy of ``raft_server.py`` would have no effect, and the broken rule would pass.
 
-Copies are recognized by their text, because users rename them. A file that the user has written may import the
-library whatever else is in its folder.
+Only copies are refused. A file that the user has written may import the library whatever else is in its folder.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from contextlib import suppress
-from functools import cache, lru_cache
+from collections.abc import Iterator
+from functools import lru_cache
 from pathlib import Path
 
 from everyway.inspection.module_versions import import_graph, is_users
 from everyway.inspection.ownership import find_module
 from everyway.inspection.references import imports_in_source
 from everyway.language import UsageError
-
-MODELS = "everyway.models"
-PACKAGES = (MODELS, "everyway.invariants", "everyway.invariants.consistency")
-"""The packages whose files a user may copy."""
-MIN_SHARED_FRACTION = 1 / 4
-"""A copy has this fraction of its original's distinctive lines. It may lack the variants, which are up to half."""
-MIN_DISTINCTIVE_CHARS = 20
-MAX_COPY_BYTES = 500_000
-_NOT_COPIED = ("__init__", "catalogue", "claims", "deprecated")
-"""The modules that define no rule or promise."""
+from everyway.support.library_files import (
+    MODELS,
+    PACKAGES,
+    edited_original_of,
+    library_files,
+    original_of,
+    read_source,
+)
 
 
 def source_files(kind: type) -> list[Path]:
     """Return the file of a model, and the user's files and library models that it imports, directly or not."""
-    library = _library_files()
+    library = library_files()
     own = _users_files(kind)
     if kind.__module__ in library:
         own = {library[kind.__module__]: MODELS}
@@ -42,20 +38,20 @@ def source_files(kind: type) -> list[Path]:
 
 def edited_namesakes(kind: type, folder: Path) -> list[Path]:
     """Return the edited copies of a library model's files in a folder that have kept their file names."""
-    if not any((folder / file.name).is_file() for file in _library_files().values()):
+    if not any((folder / file.name).is_file() for file in library_files().values()):
         return []  # the usual case, which needs no parsing
     namesakes = [folder / file.name for file in source_files(kind)]
-    return [file for file in namesakes if _edited_original_of(file)]
+    return [file for file in namesakes if edited_original_of(file)]
 
 
 def refuse_ignored_copies(kind: type) -> None:
     """Raise ``UsageError`` if a copy of a library file imports another one that is edited in the same folder."""
     for file, package in _users_files(kind).items():
         imports = _library_imports(file, package)
-        if not imports or _original_of(_read(file)) is None:
+        if not imports or original_of(file) is None:
             continue
         for copy in _neighbours(file):
-            name = _edited_original_of(copy)
+            name = edited_original_of(copy)
             if name is not None and name in imports and copy != file:
                 raise UsageError(_describe(file, imports[name], name, copy), code="import")
 
@@ -75,21 +71,6 @@ def _describe(file: Path, importer: Path, name: str, copy: Path) -> str:
     )
 
 
-# Imports.
-
-
-@cache
-def _library_files() -> Mapping[str, Path]:
-    """Return the library's files by their module names, without importing them."""
-    root = Path(__file__).parents[2]
-    files = {}
-    for package in PACKAGES:
-        for file in sorted(root.joinpath(*package.split(".")[1:]).glob("*.py")):
-            if file.stem not in _NOT_COPIED:
-                files[f"{package}.{file.stem}"] = file.resolve()
-    return files
-
-
 def _package_of(name: str) -> str:
     return name.rpartition(".")[0]
 
@@ -103,11 +84,11 @@ def _users_files(kind: type) -> dict[Path, str | None]:
 
 def _library_imports(start: Path, package: str | None) -> dict[str, Path]:
     """Return the library's modules that a file imports, directly or not, each with the nearest file that imports it."""
-    library = _library_files()
+    library = library_files()
     importers: dict[str, Path] = {}
     pending = [(start, package)]
     for file, own_package in pending:
-        for name in _imports(_read(file), own_package):
+        for name in _imports(read_source(file), own_package):
             if name not in importers:
                 importers[name] = file
                 pending.append((library[name], _package_of(name)))
@@ -121,55 +102,10 @@ def _imports(source: bytes, package: str | None) -> tuple[str, ...]:
         return ()  # this saves parsing most of a user's files
     named = list(imports_in_source(source, package))
     whole = {"everyway.invariants.consistency"}.intersection(named)
-    return tuple(name for name in _library_files() if name in named or _package_of(name) in whole)
-
-
-# Copies.
+    return tuple(name for name in library_files() if name in named or _package_of(name) in whole)
 
 
 def _neighbours(file: Path) -> Iterator[Path]:
     """Yield the Python files in a file's folder, and in a copy of the package ``consistency`` there."""
     for folder in (file.parent, file.parent / "consistency"):
         yield from sorted(folder.glob("*.py"))
-
-
-def _edited_original_of(file: Path) -> str | None:
-    """Return the library's module of which a file is a copy, unless it is an exact one."""
-    source = _read(file)
-    name = _original_of(source)
-    if name is None or _read(_library_files()[name]).splitlines() == source.splitlines():
-        return None
-    return name
-
-
-@lru_cache(maxsize=256)
-def _original_of(source: bytes) -> str | None:
-    """Return the library's module of which some source is a copy, if any. Of similar modules, it is the closest."""
-    lines = _distinctive_lines(source)
-    shared = {name: len(original & lines) / len(original) for name, original in _library_lines().items()}
-    closest = max(shared, key=shared.__getitem__)
-    return closest if shared[closest] >= MIN_SHARED_FRACTION else None
-
-
-@cache
-def _library_lines() -> Mapping[str, frozenset[bytes]]:
-    return {name: _distinctive_lines(_read(file)) for name, file in _library_files().items()}
-
-
-def _distinctive_lines(source: bytes) -> frozenset[bytes]:
-    """Return the lines that unrelated files are unlikely to share: the long ones, except for imports."""
-    lines = (line.strip() for line in source.splitlines())
-    return frozenset(
-        line
-        for line in lines
-        if len(line) >= MIN_DISTINCTIVE_CHARS and not line.startswith((b"from ", b"import "))
-    )
-
-
-def _read(file: Path) -> bytes:
-    """Return the start of a file; nothing if it is no regular file or cannot be read."""
-    with suppress(OSError):
-        if file.is_file():
-            with file.open("rb") as stream:
-                return stream.read(MAX_COPY_BYTES)
-    return b""

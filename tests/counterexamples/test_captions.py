@@ -199,10 +199,9 @@ def test_shared_variables_stand_beside_the_changed_fields():
 MIGRATION = """\
      app migrator
   1  ┃   ●  migrator: read (faulty_models.py:51)   row None → 0
-  2  ●   ┃  app: write (:40 :41)   old = 1, last = 1
-  3  ┃   ●  migrator: copy (:56 :57)   new = 0
-     ┃   ┃      :55 now.last is true: 1
-> 4  ┃   ●  migrator: cut_over (:62 :63)   flag = new
+  2  ●   ┃  app: write (:40)   old = 1, last = 1
+  3  ┃   ●  migrator: copy (:56)   new = 0    :55 now.last is true: 1
+> 4  ┃   ●  migrator: cut_over (:62)   flag = new
      ┃   ┃      :61 now.new is not None is true: 0"""
 
 

@@ -147,13 +147,14 @@ class Overbooked(Seats):
         return now.free > -2
 
 
-def test_an_action_cites_its_writes_in_every_format():
+def test_a_diagram_cites_the_first_write_of_an_action_and_json_cites_all():
     trace = counterexample(Overbooked())
     assert cited(trace) == 3 * [["now.free -= 1", "now.held[guest] += 1"]]
     line = trace.steps[0].lines[0].line
-    citation = f"test_cited_lines.py:{line} :{line + 1}"
-    for text in (to_text(trace), to_svg(trace), json.dumps(run_in_brief(trace, True))):
-        assert citation in text
+    for text in (to_text(trace), to_svg(trace)):
+        assert f"test_cited_lines.py:{line}" in text
+        assert f" :{line + 1}" not in text
+    assert f"test_cited_lines.py:{line} :{line + 1}" in json.dumps(run_in_brief(trace, True))
     assert trace_as_json(trace)["steps"][0]["lines"][0] == {"file": "test_cited_lines.py", "line": line}
 
 

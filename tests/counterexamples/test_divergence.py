@@ -1,15 +1,18 @@
 """A variant's counterexample marks the difference that matters, and says what the base protocol does instead."""
 
+import inspect
+
 import pytest
 from attrs import frozen
 
 from everyway import Shared, action, always, check
 from everyway.counterexamples.drawing.annotations import step_notes
-from everyway.models import paxos, raft
+from everyway.models import acid, outbox, paxos, raft, two_phase_commit
+from everyway.testing import load_module
 
 
-def counterexample(model, *promise):
-    report = check(model, *promise)
+def counterexample(model, *promise, **options):
+    report = check(model, *promise, **options)
     return report.trace(report.shown())
 
 
@@ -54,20 +57,59 @@ def test_a_harmless_difference_is_passed_over():
             return 2
 
     divergence = counterexample(Casual()).divergence
-    assert (divergence.step, divergence.note) == (2, "Without this variant, till sets total = 1.")
+    assert (divergence.step, divergence.note) == (2, "In the standard protocol, this step sets total = 1.")
 
 
 def test_raft_does_not_grant_the_second_vote():
     trace = counterexample(raft.AsNoted(), "election-safety")
-    assert trace.divergence.note == "Without this variant, raft does not act on request-vote here."
+    assert trace.divergence.note == "In the standard protocol, S2 ignores this request-vote."
 
 
 @pytest.mark.slow
 def test_paxos_marks_the_prepare_request_that_overwrites_a_chosen_value():
     trace = counterexample(paxos.NotesAdopt(proposers=3, learners=0), "agreement")
     assert step_notes(trace) == {
-        9: "Without this variant, paxos keeps accepted = (1, v1).",
+        9: "In the standard protocol, A3 keeps accepted = (1, v1).",
         16: "The violation occurs here.",
     }
     labels = [trace.steps[number - 1].label for number in (2, 6, 7, 9)]
     assert labels == ["recorded (1, v1)", "accepted (1, v1)", "accepted (1, v1)", "recorded (2, v2)"]
+
+
+def test_the_note_has_the_name_of_the_standard_step():
+    trace = counterexample(outbox.AsNoted(orders=1), "exactly-once", losses=1)
+    assert trace.divergence.note == "In the standard protocol, C skips 1."
+
+
+def test_the_note_tells_a_deferred_message_from_an_ignored_one():
+    trace = counterexample(acid.AsNoted(), "no-fractured-read")
+    assert trace.divergence.note == "In the standard protocol, S2 makes this read wait."
+
+
+def edited_copy(module, old, new, folder):
+    source = inspect.getsource(module)
+    assert old in source
+    (folder / "mine.py").write_text(source.replace(old, new, 1), encoding="utf-8")
+    return load_module(folder / "mine.py")
+
+
+def test_an_edited_copy_marks_the_step_that_the_library_would_not_take(tmp_path):
+    mine = edited_copy(two_phase_commit, "yes_votes == self.participants", "len(yes_votes) >= 1", tmp_path)
+    trace = counterexample(mine.TwoPhaseCommit(), "agreement")
+    assert trace.marked == (3, 4)
+    assert list(map(str, trace.steps[2].deciding)) == ["len(yes_votes) >= 1 is true: 1 >= 1"]
+    assert trace.divergence.note == "In the library's model, C does not send commit to P1 and P2."
+
+
+def test_an_unedited_copy_does_not_diverge(tmp_path):
+    mine = edited_copy(two_phase_commit, "", "", tmp_path)
+    assert counterexample(mine.TwoPhaseCommit(), "agreement", crashes=1, wipes=1).divergence is None
+
+
+@pytest.mark.slow
+def test_no_step_of_paxos_claims_a_rule_that_the_copy_lacks(tmp_path):
+    mine = edited_copy(paxos, "proposal.number >= self.promised", "proposal.number >= 1", tmp_path)
+    trace = counterexample(mine.Paxos(learners=0), "agreement")
+    illegal = trace.steps[trace.divergence.step - 1]
+    assert illegal.story == "A1 receives accept (1, v1) from P1: accept"
+    assert list(map(str, illegal.deciding)) == ["proposal.number >= 1 is true: 1 >= 1"]

@@ -189,5 +189,5 @@ class Workshop(Shared):
 def test_a_deadlock_shows_the_guard_of_an_action_that_never_runs():
     report = check(Workshop())
     assert waiting(report.trace(report.shown())) == [
-        'work is disabled: now.route == "long" is false: short == long; part == 1 is false: 0 == 1'
+        'work(1) is disabled: now.route == "long" is false: short == long'
     ]

@@ -9,7 +9,7 @@ from everyway import Message, Node, Protocol, always, check, choice, durable, on
 from everyway.counterexamples.drawing.layout import lay_out_picture
 from everyway.counterexamples.drawing.svg import to_svg
 from everyway.counterexamples.terminal import to_text
-from everyway.models import base_store, duel, paxos, split_brain, three_phase_commit
+from everyway.models import acid, base_store, duel, paxos, raft, split_brain, three_phase_commit
 
 
 def run_of(model, promise, **faults):
@@ -44,7 +44,7 @@ def test_a_modelled_network_is_drawn_with_crashes_and_restarts():
 @pytest.mark.parametrize(
     ("model", "promise", "faults", "texts"),
     [
-        (duel.Numbered(), "somebody prevails", {}, ["(1 < 2)", "(2 < 3)"]),
+        (duel.Numbered(), "somebody prevails", {}, ["(it has promised 2)", "(it has promised 3)"]),
         (paxos.AsNoted(proposers=1, learners=0), "can finish", {}, ["1 > 1", "only the network's faults"]),
         (
             three_phase_commit.AsNoted(),
@@ -69,6 +69,26 @@ def test_a_modelled_network_is_drawn_with_crashes_and_restarts():
 def test_a_picture_has_the_facts_of_its_lesson(model, promise, faults, texts):
     picture = text_of(run_of(model, promise, **faults))
     assert [text for text in texts if text not in picture] == []
+
+
+def test_strict_paxos_marks_the_step_whose_proposal_is_refused():
+    trace = run_of(paxos.AsNoted(proposers=1, learners=0), "can finish")
+    [(number, lines)] = lay_out_picture(trace).notes.items()
+    assert number == 6
+    assert " ".join(lines).endswith("accept.proposal.number > self.promised is false: 1 > 1.")
+    assert "stuck from the start" in text_of(trace)
+
+
+def test_the_fractured_read_has_the_late_commit():
+    layout = lay_out_picture(run_of(acid.AsNoted(), "no fractured read"))
+    assert [(group.step, group.text) for group in layout.stopped] == [(10, "commit to S2 is still in flight")]
+
+
+def test_a_run_of_raft_does_not_deny_its_heartbeats():
+    assert (
+        run_of(raft.Raft(terms=1, entries=0), "a leader is elected").subject
+        == "raft, 3 servers, 1 term, 0 entries"
+    )
 
 
 class Copy(Message): ...

@@ -191,10 +191,10 @@ def test_arrows_with_one_trigger_differ_by_their_condition_or_else_by_their_name
 
 def test_paxos_shows_its_majority_and_its_numbers():
     proposer, acceptor = role_diagram(Paxos(proposers=1, learners=0), crashes=0).machines
-    assert guards(proposer) == {("preparing", "Promise", "proposed"): "a majority has promised"}
+    assert guards(proposer) == {("preparing", "Promise", "proposed"): "2 of 3 have promised"}
     assert guards(acceptor) == {
-        ("", "Prepare", ""): "highest number it knows",
-        ("", "Accept", ""): "knows no higher promise",
+        ("", "Prepare", ""): "number > promised",
+        ("", "Accept", ""): "proposal.number >= promised and proposal != accepted",
     }
 
 
@@ -202,7 +202,7 @@ def test_paxos_shows_its_majority_and_its_numbers():
 def test_raft_shows_its_majority_and_its_terms():
     (server,) = role_diagram("raft", entries=0, crashes=0).machines
     assert guards(server) == {
-        ("candidate", "Vote", "leader"): "a majority has voted",
+        ("candidate", "Vote", "leader"): "2 of 3 votes",
         ("candidate", "RequestVote", "follower"): "term > self.term",
         ("leader", "RequestVote", "follower"): "term > self.term",
         ("leader", "Append", "follower"): "term > self.term",

@@ -1,9 +1,10 @@
 """Which steps show a condition without `--verbose`."""
 
+import pytest
 from attrs import frozen
 from testkit.causes import counterexample
 
-from everyway import Message, Node, Protocol, always, choice, durable, eventually, on, recoverable
+from everyway import Message, Node, Protocol, Step, always, choice, durable, eventually, on, recoverable
 from everyway.counterexamples.terminal import to_text
 
 
@@ -125,7 +126,82 @@ def test_a_setting_does_not_hide_the_comparison_that_decides_a_marked_step():
             return {"gate": SwitchedGate(), "shard": Shard(pool=0)}
 
     assert shown(counterexample(Switched(), ack_is_true)) == [
-        (False, "self.pool > 0 is false: 0 > 0"),
         (True, "self.fixed is false"),
         (True, "self.acks >= limit is false: 0 >= 1"),
     ]
+
+
+@frozen
+class HelpedGate(Gate):
+    """Its helpers test more than its guard does."""
+
+    log: tuple = durable(())
+    listeners: tuple = ()
+
+    def last_or_zero(self):
+        return self.log[-1] if len(self.log) > 0 else 0
+
+    def last_or_none(self):
+        if len(self.log) == 0:
+            return None
+        return self.log[-1]
+
+    @property
+    def size(self):
+        return 0 if self.log == () else len(self.log)
+
+
+def fills_a_field(self):
+    if self.acks < 5:
+        return self.become(acks=1, log=(self.last_or_zero(),))
+
+
+def fills_in_none(self):
+    if self.acks < 5:
+        return self.become(acks=1, log=(self.last_or_none(),))
+
+
+def computes_an_operand(self):
+    if self.size < 5:
+        return self.become(acks=1)
+
+
+def asks_for_a_type(self):
+    if self.acks < 5:
+        step = self.become(acks=1)
+        return step.named("count") if isinstance(step, Step) else step
+
+
+def asks_for_a_setting(self):
+    if self.acks < 5:
+        step = self.become(acks=1)
+        return step.send(self.listeners, Done()) if self.listeners else step
+
+
+def rules_out_another_case(self):
+    if self.acks > 0:
+        return self.become(acks=0)
+    return self.become(acks=1) if self.acks < 5 else self.stay()
+
+
+@pytest.mark.parametrize(
+    "handler",
+    [
+        fills_a_field,
+        fills_in_none,
+        computes_an_operand,
+        asks_for_a_type,
+        asks_for_a_setting,
+        rules_out_another_case,
+    ],
+)
+def test_a_marked_step_shows_its_guard_and_no_incidental_test(handler):
+    class Helped(HelpedGate):
+        count = on(Done)(handler)
+
+    class Helping(Protocol):
+        def nodes(self):
+            return {"gate": Helped(), "shard": Shard(pool=0)}
+
+    [guard] = counterexample(Helping(), ack_is_true).steps[-1].deciding
+    assert (guard.values, guard.is_true) == ("0 < 5", True)
