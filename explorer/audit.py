@@ -19,7 +19,7 @@ from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.finding import Basis, Finding
 from everyway.language.system import System
 from everyway.language.time.timing import Timing
-from everyway.language.transition_system import TransitionSystem
+from everyway.language.transition_system import TransitionSystem, short_lookahead
 from everyway.support.errors import ModelError
 from everyway.support.naming import counted, hyphenated
 
@@ -153,11 +153,12 @@ def is_claim(verdict: Verdict) -> bool:
 def compare(sample: Sample, verdicts: Sequence[Verdict], search: Explored | None = None) -> Audit:
     """Compare the claims among some verdicts with a sample that has evaluated them, and with the search if given."""
     claims = [verdict.property for verdict in verdicts if is_claim(verdict)]
-    findings = tuple(dict.fromkeys(_unheeded_messages(sample, verdicts)))
-    if claims:
-        findings += tuple(awaited_choices(sample))
-    if search is not None:
-        findings += tuple(reset_timers(sample, _unsuspected_handlers(verdicts, search)))
+    with short_lookahead(sample.system):
+        findings = tuple(dict.fromkeys(_unheeded_messages(sample, verdicts)))
+        if claims:
+            findings += tuple(awaited_choices(sample))
+        if search is not None:
+            findings += tuple(reset_timers(sample, _unsuspected_handlers(verdicts, search)))
     refuted = {prop: found for prop in claims if (found := sample.refutation(prop)) is not None}
     difference = ""
     if refuted:

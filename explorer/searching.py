@@ -12,7 +12,7 @@ from weakref import WeakKeyDictionary, proxy
 
 from everyway.inspection.places import place_in_model
 from everyway.invariants.machinery.property import Property, PropertyKind
-from everyway.language.transition_system import TransitionSystem
+from everyway.language.transition_system import TransitionSystem, short_lookahead
 from everyway.support.address_space import raising_memory_errors
 from everyway.support.errors import ModelError
 from everyway.support.naming import counted
@@ -49,8 +49,9 @@ def schedule_of_error(error: ModelError) -> Path:
 def add_schedule_to_error(error: ModelError, system: TransitionSystem, path: Path) -> bool:
     """If the last state of the path raises an error, make the path the run of ``error`` and return True."""
     try:
-        for _ in system.steps(path[-1].state):
-            pass
+        with short_lookahead(system):
+            for _ in system.steps(path[-1].state):
+                pass
     except Exception:  # any type: a plain system may return something that is not iterable
         if len(path) > 1:
             _schedules[error] = path

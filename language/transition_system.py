@@ -29,6 +29,8 @@ MIN_LOOKAHEAD_EXPANSIONS = 3_000
 """Number of worlds that a look-ahead may always expand: enough for its first path and for a retry cycle."""
 LOOKAHEAD_EXPANSIONS_PER_STATE = 2
 """A state may be expanded once for livelocks, and once for retry cycles."""
+LOOKAHEAD_STATES = 5_000
+"""The size of a look-ahead that confirms, shrinks or explains a run."""
 
 
 class TransitionSystem(Protocol):
@@ -159,10 +161,21 @@ def check_hashable(state: Any) -> None:
         ) from None
 
 
-def bounded_lookahead(system: object, max_states: float) -> AbstractContextManager[None]:
+def bounded_lookahead(system: object, max_states: float = LOOKAHEAD_STATES) -> AbstractContextManager[None]:
     """Return a context in which a look-ahead beyond about ``max_states`` states raises ``LookaheadLimitError``."""
     if not isinstance(system, System) or not system.has_late_timeouts:
         return nullcontext()
     return system.bottom_components.limited_to(
         MIN_LOOKAHEAD_EXPANSIONS + LOOKAHEAD_EXPANSIONS_PER_STATE * max_states
     )
+
+
+def short_lookahead(system: object) -> AbstractContextManager[None]:
+    """Return a context in which ``steps`` omits the late timeouts that only a long look-ahead would find.
+
+    It is for hints and for the description of a run, which must not take minutes in a model that never comes to rest.
+    The steps that remain are real.
+    """
+    if not isinstance(system, System) or not system.has_late_timeouts:
+        return nullcontext()
+    return system.bottom_components.shortened()

@@ -27,8 +27,9 @@ from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.invariants.machinery.temporal import has_goal
 from everyway.language.action import is_fault
 from everyway.language.fairness import fairness_classes
+from everyway.language.semantics.livelocks import LookaheadLimitError
 from everyway.language.system import System
-from everyway.language.transition_system import SearchedSystem
+from everyway.language.transition_system import SearchedSystem, bounded_lookahead
 from everyway.language.world import World
 from everyway.support.naming import counted
 
@@ -55,7 +56,8 @@ def whole_space(check: Check, trace: Trace | None) -> StateGraph:
     if trace is not None and trace.is_violation:
         promises = tuple(promise for promise in promises if promise.name == trace.property)
     try:
-        space = _enumerate(SearchedSystem(check.system))
+        with bounded_lookahead(check.system, MAX_STATES):
+            space = _enumerate(SearchedSystem(check.system))
         if trace is not None and trace.loop is not None:
             statuses = dict.fromkeys(_hopeless_states(check, space, promises[0]), Status.DOOMED)
             statuses.update(dict.fromkeys(trace.states[trace.loop :], Status.BAD))
@@ -63,6 +65,8 @@ def whole_space(check: Check, trace: Trace | None) -> StateGraph:
             statuses = _statuses(check, space, promises)
     except NotDrawable:
         raise
+    except LookaheadLimitError:
+        raise NotDrawable(f"the unreduced space exceeds {MAX_STATES} states") from None
     except Exception as error:  # the model's code runs here, also in states that the search has not visited
         raise NotDrawable(f"the model raises {type(error).__name__} elsewhere in the space") from error
     edges = tuple(_edges(check, space, trace))

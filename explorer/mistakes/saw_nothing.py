@@ -25,7 +25,7 @@ from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.invariants.machinery.state_constraint import apply_constraints
 from everyway.language.finding import Finding
 from everyway.language.semantics.livelocks import LookaheadLimitError
-from everyway.language.transition_system import SearchedSystem, TransitionSystem
+from everyway.language.transition_system import SearchedSystem, TransitionSystem, bounded_lookahead
 from everyway.support.errors import ModelError
 from everyway.support.naming import enumerated
 
@@ -123,7 +123,8 @@ def random_steps(system: TransitionSystem) -> Iterator[tuple[Any, Any, Any]]:
         state = next(searched.initial())
         for _ in range(MAX_WALK_STEPS):
             try:
-                steps = searched.recovery_steps(state, repairs=True)
+                with bounded_lookahead(system, max_states=0):
+                    steps = searched.recovery_steps(state, repairs=True)
             except LookaheadLimitError:
                 return
             if not steps:

@@ -15,7 +15,7 @@ from everyway.language.faults import UNLIMITED, Timeouts
 from everyway.language.message import Envelope
 from everyway.language.shared import Act
 from everyway.language.system import System
-from everyway.language.transition_system import TransitionSystem
+from everyway.language.transition_system import TransitionSystem, short_lookahead
 
 Transition = tuple[Any, Any]
 """An action and the state that it leads to. A run begins with None and its first state."""
@@ -33,11 +33,21 @@ def ends_in(step: Transition, state: object) -> bool:
 
 
 def steps_to_match(system: TransitionSystem, state: Any) -> Iterator[Transition]:
-    """Yield all steps of a state, some of them twice, so that a fault is found without the look-ahead of timeouts."""
-    # A fault without a limit spends no budget. It may then have the target of a late timeout, which must come first.
-    if isinstance(system, System) and system.has_late_timeouts and UNLIMITED not in state.left:
-        yield from system.steps_without_lookahead(state)
+    """Yield all steps of a state, some of them twice. The full look-ahead of late timeouts comes last."""
+    if isinstance(system, System) and system.has_late_timeouts:
+        yield from likely_steps(system, state)
     yield from system.steps(state)
+
+
+def likely_steps(system: TransitionSystem, state: Any) -> Iterable[Transition]:
+    """Return the steps of a state that are found with little or no look-ahead."""
+    if not isinstance(system, System):
+        return system.steps(state)
+    if UNLIMITED not in state.left:
+        return system.steps_without_lookahead(state)
+    # A fault without a limit spends no budget. It may then have the target of a late timeout, which must come first.
+    with short_lookahead(system):
+        return list(system.steps(state))
 
 
 def steps_for(system: TransitionSystem, state: Any, wanted: object) -> Iterable[Transition]:
@@ -48,7 +58,7 @@ def steps_for(system: TransitionSystem, state: Any, wanted: object) -> Iterable[
 
 
 def needs_lookahead(system: TransitionSystem, run: Iterable[Transition]) -> bool:
-    """Return whether a run has a late timeout in a state in which ordinary steps are enabled."""
+    """Return whether a run has a late timeout that fires in a livelock or in a retry cycle."""
     return isinstance(system, System) and any(
         action.is_late and (action, after) not in system.steps_without_lookahead(before)
         for (_, before), (action, after) in pairwise(run)

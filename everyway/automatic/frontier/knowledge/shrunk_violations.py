@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import Any
 
@@ -32,11 +33,13 @@ from everyway.language import EverywayError, System
 from everyway.language.action import is_fault
 from everyway.language.arguments import argument_of
 from everyway.language.faults import FAULTS, Faults
+from everyway.language.semantics.livelocks import LookaheadLimitError
 from everyway.language.semantics.runs import (
     Transition,
     follow,
 )
 from everyway.language.time.timed_system import TimedSystem
+from everyway.language.transition_system import bounded_lookahead
 
 from .evidence import Evidence, LoweredViolation
 from .withheld_copies import is_real
@@ -236,7 +239,11 @@ def _add_shrunk(
     def should_stop() -> bool:
         return time.monotonic() > deadline + OVERTIME_SECONDS
 
-    shrink = partial(_shrink, evidence, found, loop, should_stop)
+    def shrink() -> tuple[Counterexample, int | None] | None:
+        with suppress(LookaheadLimitError), bounded_lookahead(found.system):
+            return _shrink(evidence, found, loop, should_stop)
+        return None
+
     smaller = try_until(deadline + 2 * OVERTIME_SECONDS, shrink)
     shrunk, loop = smaller or (found, loop)
     config = _configuration_of(evidence, shrunk)
