@@ -20,7 +20,7 @@ from everyway.language.protocol import Protocol
 from everyway.language.semantics.runs import Transition, follow, similarity
 from everyway.language.shared import Act
 from everyway.language.system import System
-from everyway.language.transition_system import TransitionSystem, model_of
+from everyway.language.transition_system import TransitionSystem, model_of, short_lookahead
 from everyway.language.world import World
 from everyway.support.library_files import original_of
 
@@ -126,7 +126,8 @@ class _Follower:
 
     def reaction(self, wanted: Transition) -> Transition | None:
         """Return the next step that has the same event as a step of the run, and resembles it most."""
-        steps = self.system.steps(self.taken[-1][1])
+        with short_lookahead(self.system):
+            steps = list(self.system.steps(self.taken[-1][1]))
         reactions = [step for step in steps if _event(step[0]) == _event(wanted[0])]
         return max(reactions, key=lambda step: _resemblance(step, wanted), default=None)
 

@@ -23,7 +23,8 @@ Other kinds of search:
 Analyses around a search:
 
 - ``mistakes/``: examines the model for vacuous promises, slips and impure code.
-- ``growth.py``, ``bottleneck.py``: the part of the state that keeps growing, or that makes a search slow.
+- ``growth.py``, ``bottleneck.py``: the part of the state that kept growing in a search, or that made it slow.
+- ``growth_probe.py``: finds what grows without end, by the random runs of ``weighted_runs.py``.
 - ``distance.py``: each state's distance to a violation.
 - ``provenance/``: whether a stored search is still valid.
 

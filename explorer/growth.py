@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Sized
 from functools import cache
-from numbers import Real
 from typing import Any
 
 import attrs
@@ -13,6 +12,7 @@ from attrs import frozen
 
 from everyway.language.network import Link, Mailbox
 from everyway.language.node import Node
+from everyway.language.semantics.bound import Bound, size_of
 from everyway.language.world import World
 from everyway.support.naming import shown, truncate
 
@@ -22,7 +22,23 @@ MIN_INCREASES = 5
 """A part grows steadily if its largest size increases at this many depths, and in each quarter of a search's depth."""
 MIN_DEPTH = 12
 """In a shallower search, a counter with a small bound may still be rising."""
-_FIELD_SEPARATOR = ", field "
+WORK_PER_ELEMENT, FREE_ELEMENTS = 1.2e-5, 12
+"""The work of a call of the model for each element of a collection beyond the free ones, in units of about a second."""
+SUGGESTED_RISES = 3
+FIELD_SEPARATOR = ", field "
+
+
+@frozen
+class GrowingPart:
+    """A part that a ``Bound`` can name, with its initial size and each larger one that it had in a long run."""
+
+    name: str
+    sizes: tuple[float, ...]
+
+
+def bound_after(rises: int, parts: Iterable[GrowingPart]) -> Bound:
+    """Return the bound that lets each part grow some number of times, or as often as it was seen to."""
+    return Bound(tuple((part.name, part.sizes[: rises + 1][-1]) for part in parts))
 
 
 @frozen
@@ -36,6 +52,13 @@ class Growth:
     """The most recent new value, as text."""
     is_message_count: bool = attrs.field(default=False, kw_only=True, eq=False, repr=False)
     """Whether the part is the number of messages in a link or a mailbox."""
+    parts: tuple[GrowingPart, ...] = attrs.field(default=(), kw_only=True, eq=False, repr=False)
+    """If long runs have shown the growth: this part, and the others that they could raise without it."""
+
+    @property
+    def bound(self) -> Bound:
+        """A small bound on all of the ``parts``."""
+        return bound_after(SUGGESTED_RISES, self.parts)
 
     @classmethod
     def of(cls, component: str, values: int, latest: Any) -> Growth:
@@ -47,14 +70,19 @@ class Growth:
     @property
     def name(self) -> str:
         """The part as the subject of a sentence, such as "S1.term" or "the number of messages to B"."""
-        owner, is_field, field = self.component.partition(_FIELD_SEPARATOR)
+        owner, is_field, field = self.component.partition(FIELD_SEPARATOR)
         if is_field:
             return f"{owner.removeprefix('node ')}.{field}"
         return f"the number of {owner}" if self.is_message_count else owner
 
     def as_json(self) -> dict[str, Any]:
         """Return the growth as JSON-serialisable values."""
-        return {"component": self.component, "values": self.values, "latest": self.latest}
+        return {
+            "component": self.component,
+            "values": self.values,
+            "latest": self.latest,
+            "bound": dict(self.bound.limits),
+        }
 
     def __str__(self) -> str:
         return f"{self.component} kept growing: {self.values:,} distinct values, lately {self.latest}"
@@ -65,6 +93,9 @@ class MessageCount:
     """The size of a link or a mailbox."""
 
     count: int
+
+    def __len__(self) -> int:
+        return self.count
 
     def __str__(self) -> str:
         return f"{self.count} messages"
@@ -113,7 +144,7 @@ def steadily_growing(values: Iterable[tuple[str, Any, int]], depth: int) -> Grow
     """
     if depth < MIN_DEPTH:
         return None
-    size = cache(_size)
+    size = cache(size_of)
     seen: dict[str, set[Any]] = defaultdict(set)
     largest: dict[str, Any] = {}
     increases: dict[str, set[int]] = defaultdict(set)
@@ -138,17 +169,11 @@ def steadily_growing(values: Iterable[tuple[str, Any, int]], depth: int) -> Grow
     return Growth.of(name, len(seen[name]), largest[name])
 
 
-def _size(value: Any) -> Any:
-    """Return the largest number, or length of a collection, anywhere in a value."""
-    if isinstance(value, Real):
-        return abs(value)
-    if isinstance(value, (str, bytes)):
-        return 0
-    if isinstance(value, Collection):
-        items = value.items() if isinstance(value, Mapping) else value
-        return max([len(value), *map(_size, items)])
-    fields = attrs.astuple(value, recurse=False) if attrs.has(type(value)) else ()
-    return max(map(_size, fields), default=0)
+def extra_work_per_call(state: Any) -> float:
+    """Return how much longer a call of the model takes because of the longest mailbox, field or variable of a state."""
+    values = (value for _, value in state_parts(state) if not isinstance(value, str))
+    longest = max((len(value) for value in values if isinstance(value, Sized)), default=0)
+    return WORK_PER_ELEMENT * max(0, longest - FREE_ELEMENTS)
 
 
 def state_parts(state: Any) -> Iterator[tuple[str, Any]]:
@@ -172,8 +197,8 @@ def component_parts(name: str, value: Any) -> Iterator[tuple[str, Any]]:
     if isinstance(value, Node):
         for field, part in state_parts(value):
             if field != "id":
-                yield f"{name}{_FIELD_SEPARATOR}{field}", part
+                yield f"{name}{FIELD_SEPARATOR}{field}", part
     elif isinstance(value, (Link, Mailbox)):
-        yield name, MessageCount(len(value.content()))
+        yield name, MessageCount(value.count)
     else:
         yield name, value

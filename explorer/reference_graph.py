@@ -45,6 +45,10 @@ class ReferenceGraph(BoundedSearch):
         """The states, by their numbers."""
         return self._states.states
 
+    def world(self, number: int) -> Any:
+        """Return the state with a number."""
+        return self.states[number]
+
     def path_to(self, number: int) -> Path:
         """Return the path by which a state was first reached."""
         return self._states.path_to(number)

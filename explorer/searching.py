@@ -11,7 +11,7 @@ from typing import Any, Self
 from weakref import WeakKeyDictionary, proxy
 
 from everyway.inspection.places import place_in_model
-from everyway.invariants.machinery.property import Property, PropertyKind
+from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
 from everyway.language.transition_system import TransitionSystem, short_lookahead
 from everyway.support.address_space import raising_memory_errors
 from everyway.support.errors import ModelError
@@ -20,7 +20,7 @@ from everyway.support.naming import counted
 from .control.limits import Limits
 from .control.memory import MemoryBudget
 from .control.stop_reason import StopReason
-from .engine import Allowance, Explored
+from .engine import UNLIMITED, Allowance, Explored
 from .implicit import is_implicit
 from .statistics import Statistics, describe_limit
 from .time_limit import ProgressCallback, SearchAborted, TimeLimit
@@ -89,7 +89,7 @@ class BoundedSearch(Explored):
         self.time_limit = TimeLimit(self.limits.max_seconds, on_progress, self.statistics)
         self._stop_when_decided = stop_when_decided
         self._max_states_with_violation = math.inf
-        self._max_work_with_all_violated = math.inf
+        self._allowance = UNLIMITED
         self._estimate_work: Callable[[], float] = lambda: 0.0
         numbered = list(enumerate(self.properties))
         self._awaited = [(at, prop) for at, prop in numbered if not is_implicit(prop)] or numbered
@@ -133,7 +133,7 @@ class BoundedSearch(Explored):
                 asked once. If it refutes all promises, this search gives up, and the portfolio tries the next engine.
         """
         self._refutes_quickly = refutes_quickly
-        self._max_work_with_all_violated = allowance.max_work_with_all_violated
+        self._allowance = allowance
         search = proxy(self)  # a reference cycle would keep the states alive
         self._estimate_work = lambda: work_of(search)
 
@@ -166,12 +166,13 @@ class BoundedSearch(Explored):
         if not self.stopped_by and self._stop_when_decided and self._is_decided():
             self.stopped_by = StopReason.DECIDED
         self.statistics.work = self._estimate_work()
-        self.statistics.has_violation = bool(self.found) and self._has_counterexample()
+        self.statistics.violated = self._violated() if self.found else ()
+        self.statistics.has_violation = bool(self.statistics.violated)
         is_large = self.statistics.states >= self._max_states_with_violation
         self.statistics.is_cut_after_violation &= bool(self.stopped_by)  # a search may have started over
-        if not self.stopped_by and is_large and self.statistics.has_violation:
+        if not self.stopped_by and is_large and self.statistics.violated:
             self._stop_after_violation()
-        if not self.stopped_by and self.statistics.work >= self._max_work_with_all_violated:
+        if not self.stopped_by and self.statistics.work >= self._allowance.max_work_with_all_violated:
             self._stop_if_all_violated()
         if not self.stopped_by:
             self.time_limit.stop_for_reserve(self._has_counterexample)
@@ -181,9 +182,13 @@ class BoundedSearch(Explored):
         return bool(self.stopped_by)
 
     def _has_counterexample(self) -> bool:
-        return any(
-            prop.kind is not PropertyKind.POSSIBLE and (at in self.found or prop in self.found)
+        return bool(self._violated())
+
+    def _violated(self) -> tuple[str, ...]:
+        return tuple(
+            claim_of(prop)
             for at, prop in enumerate(self.properties)
+            if prop.kind is not PropertyKind.POSSIBLE and (at in self.found or prop in self.found)
         )
 
     def _stop_after_violation(self) -> None:
@@ -194,8 +199,8 @@ class BoundedSearch(Explored):
         claims = [(at, prop) for at, prop in self._awaited if prop.kind is not PropertyKind.POSSIBLE]
         left = [prop for at, prop in claims if at not in self.found and prop not in self.found]
         needs_graph = all(prop.kind in (PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL) for prop in left)
-        if not left:
-            if self.statistics.has_violation:
+        if not left or (self.statistics.violated and self._allowance.seems_endless()):
+            if self.statistics.violated:
                 self._stop_after_violation()
         elif (refutes := self._refutes_quickly) is not None:
             self._refutes_quickly = None

@@ -118,6 +118,8 @@ class Statistics:
     """The engines that the portfolio tried, in order."""
     has_violation: bool = field(default=False, eq=False, repr=False)
     """For progress reports: whether the running search has found a violation, which is not yet confirmed."""
+    violated: tuple[str, ...] = field(default=(), eq=False, repr=False, kw_only=True)
+    """The promises of these violations."""
     waiting_timers: frozenset[Timer] = field(default=frozenset(), eq=False, repr=False)
     """After a complete search: the timers that are kept waiting until a run leaves ``within_boundary``."""
     is_cut_after_violation: bool = field(default=False, eq=False, repr=False, kw_only=True)

@@ -397,6 +397,17 @@ class Link:
         """Return all messages in flight."""
         return self.messages.content() + self.calls.content()
 
+    @property
+    def count(self) -> int:
+        """The length of ``content``, without sorting it."""
+        messages = self.messages
+        count = (
+            sum(copies for _, copies in messages.counts)
+            if isinstance(messages, Bag)
+            else len(messages.content())
+        )
+        return count + len(self.calls.content())
+
 
 @frozen(cache_hash=True)
 class Mailbox:
@@ -433,6 +444,11 @@ class Mailbox:
     def content(self) -> tuple[Envelope, ...]:
         """Return all messages in flight, by sender; in a queue the oldest first."""
         return self._content
+
+    @property
+    def count(self) -> int:
+        """The length of ``content``."""
+        return sum(link.count for _, link in self.links)
 
     @cached_property
     def _content(self) -> tuple[Envelope, ...]:  # cached, because many states share a mailbox

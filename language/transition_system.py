@@ -11,16 +11,17 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any, Protocol
 
 from everyway.inspection.places import member_place
-from everyway.support.errors import ModelError
+from everyway.support.errors import ModelError, UsageError
 
 from .action import is_fault, is_repair
 from .assumption import Assumption
-from .boundary import boundary_of
+from .boundary import bound_of, boundary_of, bounded_copy
 from .faults import Faults
 from .finding import Finding
 from .message import NodeId
 from .model import Model, Parameter
 from .node import Node
+from .semantics.bound import Bound
 from .shared import Shared
 from .system import System
 from .time.rules import Timing
@@ -82,6 +83,23 @@ def parameters_of(system: TransitionSystem) -> Sequence[Parameter]:
 def has_parts(system: TransitionSystem) -> bool:
     """Return whether the states consist of nodes or variables, as the tables and the decision diagrams need."""
     return isinstance(system, (System, Shared))
+
+
+def with_bound(system: TransitionSystem, bound: Bound) -> Any:
+    """Return a system with another bound. It shares the results of the handlers.
+
+    Raises ``UsageError`` for a plain system, whose states have no named parts.
+    """
+    if bound == bound_of(system):
+        return system
+    if isinstance(system, System):
+        return system.replace(bound=bound)
+    if isinstance(system, Shared):
+        return bounded_copy(system, bound)
+    raise UsageError(
+        f"bound is for protocols and shared variables. Give {type(system).__name__} a method "
+        "within_boundary(self, state) instead."
+    )
 
 
 @contextmanager

@@ -35,6 +35,7 @@ def step_notes(trace: Trace) -> dict[int, str]:
     last = len(trace.steps)
     if trace.is_violation and trace.loop is None and last and (trace.blamed or trace.is_stuck):
         effect = "Stuck from here on." if trace.is_stuck else "The violation occurs here."
+        effect = "No progress from here on." if trace.stall else effect
         notes[last] = f"{notes[last]} {effect}" if last in notes else effect
     return notes
 
@@ -77,6 +78,9 @@ def frame_of(trace: Trace) -> Frame:
     notes = (*(str(waiting) for waiting in trace.waiting if waiting.sent_by not in noted), *notes)
     if trace.variant:
         notes += (f"This variant — {trace.variant}",)
+    if trace.stall:
+        ending = "Undecided: progress may still come later."
+        return Frame(trace.headline, trace.description, ending, notes, scope, is_violation=None)
     if trace.is_unconfirmed:
         notes += ("The promise is undecided: this violation may depend on the bound on copies of a message.",)
         return Frame(f"Unconfirmed run: {headline}", promise, ending, notes, scope, is_violation=None)

@@ -138,32 +138,20 @@ class Report(OldReportAttributes):
         return []
 
     def _replay(self, verdict: Verdict) -> Trace:
-        from everyway.counterexamples.replay import replayed
+        from .traces import trace_for
 
         if not verdict.has_run:
             raise UsageError(f"there is no schedule to show for '{verdict.property.name}'.")
-        if verdict.path is None:
-            from everyway.counterexamples.closest_run import closest_run
-
-            return closest_run(self.system, verdict.property, self.check.timing)
-        return replayed(
-            self.system,
-            verdict.property,
-            [(visit.action, visit.state) for visit in verdict.path],
-            is_violation=verdict.outcome is Outcome.VIOLATED,
-            is_shortest=verdict.is_shortest,
-            remark=verdict.why,
-            loop=verdict.loop,
-            timing=self.check.timing,
-            times=verdict.times,
-        )
+        return trace_for(self.check, verdict, remark=verdict.why)
 
     def unconfirmed_trace(self, verdict: Verdict) -> Trace | None:
-        """Return the run that broke an undecided promise, but may need a withheld copy; None if there is none."""
+        """Return the run against an undecided promise that has stalled, or may need a withheld copy; else None."""
         seen = verdict.unconfirmed
         if seen is None or seen.verdict.path is None or seen.verdict.outcome is not Outcome.VIOLATED:
             return None
-        check = evolve(self.check, system=self.system.replace(copies=seen.copies))
+        check = self.check
+        if seen.verdict.stall is None:
+            check = evolve(check, system=self.system.replace(copies=seen.copies))
         trace = evolve(self, check=check).trace(seen.verdict)
         return evolve(trace, is_unconfirmed=True)
 

@@ -10,7 +10,7 @@ import typer
 from attrs import frozen
 
 from everyway.automatic.frontier.checks.work import DEFAULT_WORK
-from everyway.language import FAULT_KINDS, Model, Protocol, System, UsageError
+from everyway.language import FAULT_KINDS, Model, Protocol, Shared, System, UsageError
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.naming import enumerated
 from everyway.support.quantity import parse_duration
@@ -141,6 +141,12 @@ def wants_automatic_search(given: GivenOptions, run: RunOptions, subject: Any) -
     if {"--verbose", "--json"} <= given.roles.keys():
         return False  # programs rely on this, which selected a single check up to release 0.3
     return not given.has_bounds and isinstance(subject, Protocol)
+
+
+def is_plain(given: GivenOptions, subject: Any) -> bool:
+    """Return whether a single check was selected only because the model has nothing but shared variables."""
+    is_for_program = {"--verbose", "--json"} <= given.roles.keys()
+    return isinstance(subject, Shared) and not (given.has_bounds or is_for_program)
 
 
 def untried_faults(given: GivenOptions, system: TransitionSystem) -> str:

@@ -39,6 +39,7 @@ Search:
       --quick           End when the table of faults is final
       --search bfs|dfs  Order of one check; name its faults too [default: bfs]
       --max-depth N     Longest run of one check; name its faults too
+      --bound PART=N    Limit of a counter in one check, as client.attempt=4
 
 Output:
       --diagram FILE    Save the run as a diagram (.svg, .png, .pdf, .mmd)

@@ -15,10 +15,11 @@ from everyway.api.report import Report, is_safety
 from everyway.explorer import Outcome, Verdict
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.copies import needs_copies
-from everyway.explorer.mistakes.vacuity import Unused, established
+from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED, Unused, established
 from everyway.invariants.machinery.needs import qualifier_of
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import System
+from everyway.language.boundary import own_boundary
 from everyway.reports.check_json import as_json
 from everyway.reports.empty_promises import describe_empty_promises
 from everyway.reports.notices import describe_notices
@@ -214,7 +215,7 @@ def _findings(report: Report, runs: Sequence[ShownRun]) -> Sections:
     return {
         "empty": describe_empty_promises(report.check, holding, report.patience),
         "never ran": describe_unreached(report),
-        "assumes": other_assumptions(report.assumptions),
+        "assumes": other_assumptions([one for one in report.assumptions if one.code != SEARCH_BOUNDED]),
         "notice": describe_notices(report.check, certain, shown),
         "so far": provisional if is_news else [],
     }
@@ -251,13 +252,15 @@ def _conclusion(report: Report) -> str:
         text = "The model promises nothing, so there was nothing to decide"
     elif faults := describe_faults(report.system):
         text += f" with {faults}"
+    if report.check.bound and report.statistics.pruned:
+        text += f"{',' if describe_faults(report.system) else ''} while {report.check.bound}"
     unit = "zone" if report.check.timing else "state"
     states = counted(
         report.statistics.states, f"reduced {unit}" if report.statistics.engine == "reduced" else unit
     )
     if report.is_complete:
         states = f"only {states}" if report.statistics.states == 1 else f"all {states}"
-    if report.statistics.pruned:
+    if report.statistics.pruned and own_boundary(report.system) is not None:
         states += " within the model's boundary"
     seconds = max(report.statistics.seconds, time.monotonic() - report.began)
     text += f" ({states}, {seconds:.1f} s)"

@@ -125,12 +125,13 @@ def describe_whole_search(subject: Any, report: Report, words: Sequence[str], pr
 
 
 def _result(found: Break, *, has_passed: bool) -> ResultLine:
-    from everyway.reports.frontier_verdict import what_breaks
+    from everyway.reports.frontier_verdict import describe_stall, what_breaks
 
     options = [f"--{kind} {count}" for kind, count in found.combination.faults.items()]
     if found.combination.copies is not None:
         options.append(f"--copies {found.combination.copies}")
     doubt = " in an unconfirmed run" if found.verdict.outcome is Outcome.UNKNOWN else ""
     contrast = "holds without faults, but " if has_passed else "undecided without faults, but "
-    text = f"{contrast}{what_breaks([found], 'it')}{doubt}: add {' '.join(options)}"
+    effect = describe_stall(found, "it") if found.verdict.stall else what_breaks([found], "it") + doubt
+    text = f"{contrast}{effect}: add {' '.join(options)}"
     return ResultLine(KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE, claim_of(found.verdict.property), text)

@@ -14,6 +14,7 @@ from everyway.automatic.frontier.frontier import Break, Frontier, Standing
 from everyway.automatic.frontier.space.inference import REPAIRABLE
 from everyway.counterexamples.explanation import explain_variant
 from everyway.explorer import Outcome
+from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import System, World
 from everyway.reports.dead_nodes import (
@@ -26,7 +27,7 @@ from everyway.reports.empty_promises import describe_empty_promises
 from everyway.reports.frontier_brief_json import frontier_in_brief
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_table import cell, columns, footnotes, rows, title
-from everyway.reports.frontier_verdict import describe_outcome, what_breaks
+from everyway.reports.frontier_verdict import describe_outcome, states_bound, what_breaks
 from everyway.reports.frontier_wording import (
     LineKind,
     advise_on_switches,
@@ -166,6 +167,9 @@ def printing_frontier(
         if not named or _is_same(named[0], opening.drawn):
             to_draw = []
         drawn = [*to_draw, *(found for found in frontier.mistakes if _is_same(found, opening.drawn))]
+    unstated = [
+        one for one in frontier.findings if not (one.code == SEARCH_BOUNDED and states_bound(frontier))
+    ]
     unbroken = [standing.property for standing in frontier.standings if not standing.breaks]
     remarks = {
         "undecided": undecided_faults(frontier) if rows(frontier) or not frontier.mistakes else (),
@@ -174,7 +178,7 @@ def printing_frontier(
         "strength": strength_lines(strength),
         "timing": timing_lines(timing),
         "faults": [*exempt_nodes(frontier), *impossible_faults(frontier)],
-        "assumes": [*late_rules, *other_assumptions(frontier.findings), *unstated_exemptions(frontier)],
+        "assumes": [*late_rules, *other_assumptions(unstated), *unstated_exemptions(frontier)],
         "empty": []
         if frontier.is_interrupted or frontier.stuck_call
         else describe_empty_promises(frontier.check, unbroken),

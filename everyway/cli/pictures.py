@@ -140,7 +140,8 @@ def save_trace_pictures(
     for path in options.diagram:
         if unconfirmed is not None:
             save(unconfirmed, path, _theme(options))
-            lines.append(f"saved {path}: an unconfirmed run for '{unconfirmed.property}'")
+            kind = "a run without progress" if unconfirmed.stall else "an unconfirmed run"
+            lines.append(f"saved {path}: {kind} for '{unconfirmed.property}'")
         elif trace is not None:
             save(trace, path, _theme(options))
             lines.append(f"saved {path}: {trace.headline}")

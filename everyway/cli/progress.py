@@ -3,23 +3,24 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
 from typing import Protocol
 
 from everyway.explorer import Growth, ProgressCallback, Statistics
 from everyway.explorer.control.memory import format_size
-from everyway.explorer.mistakes.growth_probe import describe_growth
+from everyway.explorer.growth_probe import describe_growth
+from everyway.language.transition_system import TransitionSystem
 from everyway.support.glyphs import has_symbols
-from everyway.support.naming import counted
+from everyway.support.naming import counted, enumerated
 from everyway.support.printable import printable
 
 from .summary import print_section
 from .terminal import console
 
 ADVICE_SECONDS = 2.0
-"""A search that has run this long also shows that it has a violation, or else its bottleneck."""
+"""A search that has run this long also shows its bottleneck."""
 
 
 class ShowStatus(Protocol):
@@ -58,10 +59,21 @@ def progress(is_wanted: bool = True) -> Iterator[ProgressCallback | None]:
         yield None if show is None else partial(_show_search, show)
 
 
-def print_growth(growth: Growth, scope: str = "", *, is_wanted: bool = True) -> None:
-    """Say on stderr that a counter seems to have no bound."""
-    if is_wanted:
-        print_section(console(sys.stderr), "so far", [scope + describe_growth(growth)], "yellow")
+def print_note(text: str) -> None:
+    """Say on stderr what a running search has found."""
+    print_section(console(sys.stderr), "so far", [text], "yellow")
+
+
+def print_growth(growth: Growth, system: TransitionSystem) -> None:
+    """Say that a part of the state seems to grow without end, and how to bound it."""
+    print_note(describe_growth(growth, system))
+
+
+def print_violated(names: Sequence[str]) -> None:
+    """Say which promises a search that goes on has found violated."""
+    print_note(
+        f"violated: {enumerated(list(names))}. The search goes on for the other promises; Ctrl-C shows the run now"
+    )
 
 
 def _show_search(show: ShowStatus, statistics: Statistics, frontier: int) -> None:
@@ -79,6 +91,4 @@ def _show_search(show: ShowStatus, statistics: Statistics, frontier: int) -> Non
 def _advice(statistics: Statistics) -> str:
     if statistics.seconds < ADVICE_SECONDS:
         return ""
-    if statistics.has_violation and not statistics.engine:  # the other engines need time to produce a run
-        return "a violation has been found; Ctrl-C ends the search and shows its run"
     return str(statistics.bottleneck or "")

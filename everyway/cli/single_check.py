@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable
-from functools import partial
 from pathlib import Path
 from time import monotonic
 from typing import TYPE_CHECKING, Annotated, Any, cast
@@ -45,12 +44,12 @@ from everyway.cli.preparation import (
     check_of,
     engine_of,
 )
-from everyway.cli.progress import print_growth, progress
+from everyway.cli.progress import print_growth, print_violated, progress
 from everyway.cli.ranks import MPI_PREFIX
 from everyway.cli.terminal import console, results
 from everyway.cli.time_bounds import declared_timing, timing_of
 from everyway.cli.trust import suggesting_resume
-from everyway.explorer import DEFAULT_MAX_STATES, CheckOptions, Limits, Outcome
+from everyway.explorer import DEFAULT_MAX_STATES, CheckOptions, Growth, Limits, Outcome
 from everyway.explorer.check import Search
 from everyway.explorer.control.deadline import AbortedError, overtime, run_until
 from everyway.explorer.control.interrupts import interruptible
@@ -59,6 +58,7 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.searching import RESUMABLE_REASONS
 from everyway.explorer.time_limit import reserving
 from everyway.language import Protocol
+from everyway.language.transition_system import TransitionSystem
 from everyway.reports.check_json import exit_code
 from everyway.reports.wording import describe_missing_restarts
 from everyway.support.address_space import describe_lack_of_memory
@@ -67,6 +67,10 @@ from everyway.support.shell import wrap_command
 
 if TYPE_CHECKING:
     from everyway.explorer.large.ranks import Ranks
+
+
+class NeedsBoundError(BaseException):
+    """Ends a single check, so that the automatic search can take over. Like Ctrl-C, it is no error of the model."""
 
 
 @frozen(eq=False, repr=False)
@@ -116,8 +120,12 @@ def run_single_check(
     as_test: list[Path],
     on: str,
     ranks: Ranks | None,
+    stops_at_growth: bool = False,
 ) -> int:
-    """Run one check and print its report; return the exit code. ``on`` is the value of ``--on``."""
+    """Run one check and print its report; return the exit code. ``on`` is the value of ``--on``.
+
+    With ``stops_at_growth``, it raises ``NeedsBoundError`` if the states seem to grow without end.
+    """
     max_states = options.max_states
     if max_states is None and not (options.spill or ranks or on):  # these options are for larger searches
         max_states = DEFAULT_MAX_STATES
@@ -137,14 +145,23 @@ def run_single_check(
         stored["spill"] = str(options.spill.resolve())
     if ranks is not None and not on:  # keep the same limits if it is resumed without MPI
         stored["words"] = [*stored["words"], "--on", f"{MPI_PREFIX}1"]
-    found = _search(request, keywords, stored, ranks)
+    on_growth = _stop_at_growth if stops_at_growth else None if request.report.quiet else print_growth
+    found = _search(request, keywords, stored, ranks, on_growth)
     with interruptible():  # a block of its own, so that an interrupted search is still explained
         _print_report(request, found, time, as_test, may_sample=ranks is None)
     return exit_code(found)
 
 
+def _stop_at_growth(growth: Growth, system: TransitionSystem) -> None:
+    raise NeedsBoundError
+
+
 def _search(
-    request: CheckRequest, keywords: CheckOptions, stored_request: dict[str, Any], ranks: Ranks | None
+    request: CheckRequest,
+    keywords: CheckOptions,
+    stored_request: dict[str, Any],
+    ranks: Ranks | None,
+    on_growth: Callable[[Growth, TransitionSystem], None] | None,
 ) -> Report:
     """Build the check and run it, with a display of its progress."""
     began = monotonic()
@@ -161,7 +178,8 @@ def _search(
         return run(
             asked,
             on_progress=show_progress,
-            on_growth=partial(print_growth, is_wanted=shows_progress),
+            on_growth=on_growth,
+            on_violation=print_violated if shows_progress else None,
             checkpoints=request.checkpointing.folder,
             resumes=request.checkpointing.resumes,
             request=stored_request,

@@ -104,7 +104,10 @@ def _print_shown_run(run: ShownRun, out: Console, *, is_verbose: bool) -> None:
 
     title = describe_violation(run.verdict.property, run.trace, run.faults)
     is_undecided = run.verdict.outcome is Outcome.UNKNOWN
-    if is_undecided:
+    if run.trace.stall:
+        faults = f" {run.faults.replace('by', 'after', 1)}" if run.faults else ""
+        title = f"{run.trace.property}: undecided{faults}: {run.trace.stall}. {run.trace.sentence}"
+    elif is_undecided:
         is_goal = run.verdict.property.kind is PropertyKind.POSSIBLE
         status = "undecided" if is_goal else "undecided, unconfirmed run"
         title = f"{run.trace.property}: {status}: {run.verdict.why}. {run.trace.sentence}"

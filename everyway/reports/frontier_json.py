@@ -50,6 +50,7 @@ def as_json(frontier: Frontier) -> dict[str, Any]:
         "schema": SCHEMA,
         "model": asked["model"],
         "bounds": asked["bounds"],
+        "bound": dict(frontier.bound.limits),
         "exempt": asked["exempt"],
         "outcome": frontier.outcome.value,
         "exit_code": exit_code(frontier),

@@ -17,6 +17,7 @@ from everyway.counterexamples.drawing.document import document
 from everyway.counterexamples.drawing.svg import to_svg
 from everyway.explorer import Outcome
 from everyway.explorer.control.deadline import try_until
+from everyway.explorer.mistakes.vacuity import depends_on_runs
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.support.naming import counted, enumerated
 
@@ -203,7 +204,8 @@ def _row(frontier: Frontier, standing: Standing, kind: str) -> str:
     """Return the row of one kind of fault; that of restarts is about crashes after which the node restarts."""
     labels = {"crashes": "crashes without restart", "restarts": "crashes with restart"}
     if kind in frontier.impossible:
-        cells = f'<td class="impossible" colspan="{len(_COUNTS)}">cannot occur</td>'
+        words = "does not occur alone" if depends_on_runs(frontier.impossible[kind]) else "cannot occur"
+        cells = f'<td class="impossible" colspan="{len(_COUNTS)}">{words}</td>'
     elif kind == "crashes" and standing.relies_on_restarts:
         cells = f'<td class="impossible" colspan="{len(_COUNTS)}">assumed away</td>'
     else:

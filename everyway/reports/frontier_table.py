@@ -53,6 +53,8 @@ def title(frontier: Frontier) -> str:
         ):
             always.append("premature")
     besides = f", on top of any number of {enumerated([plural(kind) for kind in always])}" if always else ""
+    if frontier.bound:  # the bound may still rise after the table is printed
+        besides += f", up to a bound on {enumerated([name for name, _ in frontier.bound.limits])}"
     return f"How many faults of one kind each promise survives{besides}:"
 
 

@@ -33,6 +33,19 @@ def what_breaks(breaks: Sequence[Break], subject: str) -> str:
     return f"{causes} {'breaks' if first.combination.fault_count == 1 else 'break'} {subject}"
 
 
+def describe_stall(found: Break, subject: str = "") -> str:
+    """Return a clause on a run that has stalled, with the faults that it needs."""
+    subject = subject or quoted(claim_of(found.verdict.property))
+    if not found.combination.faults:
+        return f"{subject} may be broken {needs(found)}, with {found.verdict.why}"
+    return f"{_describe_cause(found.combination)} may break {subject}, with {found.verdict.why}"
+
+
+def states_bound(frontier: Frontier) -> bool:
+    """Return whether the verdict states the bound, which it does if it says that no bug was found."""
+    return bool(frontier.bound) and f"while {frontier.bound}" in describe_outcome(frontier)
+
+
 def _describe_cause(combination: Combination) -> str:
     if combination == Combination({"losses": combination.fault_count}):
         return counted(combination.fault_count, "lost message")
@@ -55,7 +68,12 @@ def _bugs(frontier: Frontier) -> Iterator[str]:
 def _without_bug(frontier: Frontier) -> Iterator[str]:
     undecided = [standing for standing in frontier.standings if standing.outcome is Outcome.UNKNOWN]
     exemptions = list(frontier.scope.exemptions(occurring_faults(frontier)))
-    assuming = f", assuming that {enumerated(exemptions, 'and that')}" if exemptions else ""
+    assuming = f" while {frontier.bound}" if frontier.bound else ""
+    assuming += f", assuming that {enumerated(exemptions, 'and that')}" if exemptions else ""
+    stall = next((found for found in frontier.unconfirmed if found.verdict.stall), None)
+    if stall is not None:
+        yield f"Undecided: {describe_stall(stall)}"
+        return
     limits = "; ".join(_known_limits(frontier))
     if limits:
         yield f"{limits}, as the model declares"
@@ -81,6 +99,8 @@ def _describe_undecided(frontier: Frontier, undecided: Sequence[Standing]) -> st
     if frontier.unconfirmed:
         found = frontier.unconfirmed[0]
         return f"{what_breaks([found], quoted(claim_of(found.verdict.property)))} in an unconfirmed run"
+    if frontier.too_wide_bound:
+        return f"no search finished for {_names(undecided)}, even while {frontier.too_wide_bound}"
     if frontier.growth is not None:
         return f"no search finished for {_names(undecided)}, because {frontier.growth.name} keeps growing"
     return f"{_names(undecided)} could be neither confirmed nor refuted"

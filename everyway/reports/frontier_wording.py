@@ -25,8 +25,7 @@ from everyway.explorer import Check, Outcome
 from everyway.explorer.audit import AUDIT_FAILED
 from everyway.explorer.control.memory import memory_settings
 from everyway.explorer.copies import MAX_COPIES
-from everyway.explorer.mistakes.growth_probe import describe_growth
-from everyway.explorer.mistakes.vacuity import cannot_occur
+from everyway.explorer.mistakes.vacuity import cannot_occur, depends_on_runs
 from everyway.explorer.timed.search import DECIDED
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import FAULT_KINDS, Network, System
@@ -38,7 +37,7 @@ from everyway.support.naming import counted, enumerated, singular_of
 from everyway.support.reserved_names import is_reserved_option
 from everyway.support.shell import command_line
 
-from .wording import fairness_arguments, outside_arguments, short_subject
+from .wording import bound_arguments, fairness_arguments, outside_arguments, short_subject
 
 if TYPE_CHECKING:
     from everyway.automatic.mutation.strength import Strength
@@ -84,7 +83,14 @@ def impossible_faults(frontier: Frontier) -> list[str]:
     for kind, reason in frontier.impossible.items():
         if cannot_occur([kind], reason) not in frontier.notices:
             by_reason.setdefault(reason, []).append(kind)
-    return [cannot_occur(kinds, reason) for reason, kinds in by_reason.items()]
+    return [_describe_absent(kinds, reason) for reason, kinds in by_reason.items()]
+
+
+def _describe_absent(kinds: Sequence[str], reason: str) -> str:
+    if not depends_on_runs(reason):
+        return cannot_occur(kinds, reason)
+    # A mix of faults that was searched only with reductions, or not at all, may still allow them.
+    return f"{enumerated([plural(kind) for kind in kinds])} do not occur on their own: {reason}"
 
 
 def undecided_faults(frontier: Frontier) -> list[str]:
@@ -186,6 +192,8 @@ def extent_sections(frontier: Frontier) -> dict[str, list[str]]:
         return {}
     covered = _listed(frontier.covered, has_faults=bool(frontier.kinds))
     left = _listed(frontier.not_covered, has_faults=bool(frontier.kinds))
+    if not covered and frontier.growth is not None:
+        covered = f"a part of the runs, with {counted(frontier.states, 'state')} in all"
     prefix = "up to " if any(one.size for one in frontier.covered) else ""
     return {
         "covered": [prefix + covered] if covered else [],
@@ -484,8 +492,6 @@ def obstacle_lines(frontier: Frontier) -> Iterator[str]:
     """Yield what kept a search from using its budget well."""
     if frontier.stuck_call:
         yield f"{frontier.stuck_call} in time: look for an endless loop"
-    if frontier.growth is not None:
-        yield describe_growth(frontier.growth)
     if frontier.is_out_of_memory:
         yield f"the memory limit ended some checks: {memory_settings()} sets another limit"
 
@@ -550,7 +556,7 @@ def deciding_commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]
         options += [word for prop in undecided for word in ("-p", frontier.check.word_for(prop.name))]
     else:
         options += outside_arguments(frontier.check)
-    yield command_line(["everyway", "check", *words, *options, *copies])
+    yield command_line(["everyway", "check", *words, *options, *copies, *bound_arguments(system)])
 
 
 def advise_on_switches(frontier: Frontier) -> Iterator[str]:
@@ -572,6 +578,7 @@ def whole_search_command(check: Check, words: Sequence[str], promises: Sequence[
         *timeouts,
         *fairness_arguments(system),
         *_copies_arguments(system),
+        *bound_arguments(system),
     ]
     if options:
         options.append("--climb")
@@ -648,7 +655,7 @@ def _parameter_arguments(system: TransitionSystem) -> Iterator[str]:
         if is_implied or not isinstance(given, int | float | str | Enum):
             continue
         value = given.name.lower().replace("_", "-") if isinstance(given, Enum) else given
-        if name in (*FAULT_KINDS, "copies") or is_reserved_option("check", name):
+        if name in (*FAULT_KINDS, "copies", "bound") or is_reserved_option("check", name):
             yield from ("--param", f"{name}={value}")
         elif isinstance(value, bool):
             yield f"--{'' if value else 'no-'}{name.lstrip('_').replace('_', '-')}"
@@ -663,6 +670,7 @@ def _copies_arguments(system: TransitionSystem) -> list[str]:
 def _check_arguments(found: Break) -> Iterator[str]:
     yield from _parameter_arguments(found.check.system)
     yield from _copies_arguments(found.check.system)
+    yield from bound_arguments(found.check.system)
     for name, count in (found.combination.faults or {"crashes": 0}).items():
         yield from (f"--{name}", str(count))
     yield from ["-p", found.check.word_for(found.verdict.property.name)]

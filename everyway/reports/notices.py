@@ -12,7 +12,7 @@ from everyway.explorer import Check, Finding
 from everyway.explorer.mistakes.vacuity import DEAD_ACTION, IDLE_HANDLER, IDLE_TIMEOUTS, UNSENT_MESSAGE
 from everyway.language.handler import Occasion, handlers_for
 from everyway.language.node import role_of
-from everyway.language.transition_system import initial_nodes
+from everyway.language.transition_system import initial_nodes, short_lookahead
 from everyway.support.errors import ModelError
 from everyway.support.naming import enumerated
 
@@ -84,7 +84,8 @@ def _furthest_calls(check: Check) -> dict[tuple[str, str], HandlerCall]:
     from everyway.counterexamples.sample_runs import sample_runs
 
     try:
-        runs = list(itertools.islice(sample_runs(check.system, check.timing), MAX_RUNS))
+        with short_lookahead(check.system):
+            runs = list(itertools.islice(sample_runs(check.system, check.timing), MAX_RUNS))
     except ModelError:  # in a state that the search did not need
         return {}
     with probing(check.system) as prober:

@@ -40,6 +40,8 @@ def describe_unreached_in(frontier: Frontier) -> list[str]:
         return []
     if frontier.is_out_of_memory:
         return []  # repeating the checks would exceed the limit
+    if frontier.undecided_reasons or frontier.outcome is Outcome.UNKNOWN:
+        return []  # a step may run in the states that were not searched
     from everyway.api.explanation import decide_further
 
     deadline = time.monotonic() + MAX_SECONDS

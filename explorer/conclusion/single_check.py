@@ -10,16 +10,22 @@ from attrs import evolve
 from everyway.explorer.check import Check
 from everyway.explorer.control.memory import peak
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.decide import Decision
+from everyway.explorer.decide import Decision, decide
 from everyway.explorer.engine import Allowance, Explored, SearchEngine
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.mistakes.vacuity import assumptions, established, vacuity
+from everyway.explorer.portfolio import PORTFOLIO
 from everyway.explorer.searching import RESUMABLE_REASONS
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.language.finding import Finding
+from everyway.support.errors import ModelError
 
+from .early_timeouts import waiting_promises, with_early_timeouts, with_passes
 from .more_copies import Searches
 from .rules import MAX_PROBE_STATES, Conclusion, conclude
+
+MIN_EARLY_STATES, EARLY_STATES_FACTOR = 100_000, 20
+"""The limit on the states of a search with early timeouts: this many, or so many times those of the first search."""
 
 
 def search_and_conclude(
@@ -46,6 +52,9 @@ def search_and_conclude(
     if not (is_saved and searches.decision.search.stopped_by in RESUMABLE_REASONS):
         searches.try_more_copies(first_walks)
     check, decision = searches.check, searches.decision
+    if not is_distributed:
+        allowance = evolve(allowance, spent_seconds=time.monotonic() - began)
+        decision = _decide_with_early_timeouts(check, decision, allowance)
     findings = (
         *searches.qualify(findings_of(check, decision)),
         *_undecided_implicit_promises(decision.verdicts),
@@ -58,6 +67,27 @@ def search_and_conclude(
     )
     decision.search.statistics.peak = peak()
     return check, decision, conclusion
+
+
+def _decide_with_early_timeouts(
+    check: Check, decision: Decision[Explored], allowance: Allowance
+) -> Decision[Explored]:
+    """Try to decide the promises that a waiting timer has left open. That search may be infinite, so it is limited."""
+    promises = waiting_promises(check.system, decision.verdicts)
+    if not promises:
+        return decision
+    max_states = max(MIN_EARLY_STATES, EARLY_STATES_FACTOR * decision.search.statistics.states)
+    limits = evolve(check.limits, max_states=min(max_states, check.limits.max_states or max_states))
+    system = with_early_timeouts(check.system)
+    early = evolve(
+        check, system=system, properties=promises, limits=limits, spill=None, stop_when_decided=True
+    )
+    try:
+        found = decide(early, PORTFOLIO, evolve(allowance, on_progress=None))
+    except ModelError:  # the model need not be written for early timeouts
+        return decision
+    held = [verdict.property.name for verdict in found.verdicts if verdict.outcome is Outcome.HOLDS]
+    return decision.with_verdicts(with_passes(decision.verdicts, held if found.audit.is_finished else ()))
 
 
 def findings_of(check: Check, decision: Decision[Explored]) -> tuple[Finding, ...]:

@@ -13,6 +13,7 @@ from attrs import frozen
 from everyway.explorer.check import Check
 from everyway.explorer.control.building import BuildLimitError, build_within
 from everyway.explorer.engine import Allowance, SearchEngine
+from everyway.explorer.growth import FREE_ELEMENTS, extra_work_per_call
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language.system import System
 
@@ -145,12 +146,16 @@ class TableEngine(SearchEngine["TableSearch"]):
 
 def _work_of(search: TableSearch) -> float:
     """Estimate the work so far. Table entries and evaluations are calls of the model's code."""
-    work = (
-        WORK_PER_TRANSITION * search.operations
-        + WORK_PER_LEVEL * search.statistics.depth
-        + WORK_PER_CALL * (len(search.model.journal) + search.worker.property_tables.evaluations)
+    statistics, calls = (
+        search.statistics,
+        len(search.model.journal) + search.worker.property_tables.evaluations,
     )
-    return min(work, MAX_WORK_PER_STATE * search.statistics.states)
+    work = WORK_PER_TRANSITION * search.operations + WORK_PER_LEVEL * statistics.depth + WORK_PER_CALL * calls
+    work = min(work, MAX_WORK_PER_STATE * statistics.states)
+    if statistics.depth > FREE_ELEMENTS and statistics.processes <= 1 and search.store.count:
+        # The newest state is about the largest, so the average call has cost half as much.
+        work += calls * extra_work_per_call(search.world(search.store.count - 1)) / 2
+    return work
 
 
 def _choose_symmetry(check: Check, *, reduces: bool) -> tuple[bool, str]:

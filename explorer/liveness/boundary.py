@@ -13,10 +13,12 @@ from attrs import evolve
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind, Role
 from everyway.invariants.machinery.state_constraint import judged_at_boundary, stated_formula
-from everyway.invariants.machinery.temporal import Atom, Both, Either, Formula, Release, Until
+from everyway.invariants.machinery.temporal import Atom, Both, Constant, Either, Formula, Release, Until
 
 GOAL_UNREACHED = "its goal is true in no state within the boundary"
 GOAL_UNMET = "some runs leave the boundary with the goal unmet"
+GOAL_SAMPLED = "the runs that leave the bound with the goal unmet were only sampled"
+NOT_FOLLOWED = "some runs leave the bound with the goal unmet, and could not be followed beyond it"
 
 Marked = Callable[[Property], Iterable[bool]]
 """Returns for each state of a search whether a goal or an atom is true there."""
@@ -29,12 +31,20 @@ def qualify(verdict: Verdict, is_violated: Callable[[Property], bool], marked: M
     """
     prop = verdict.property
     strict = judged_at_boundary(prop) if verdict.outcome is Outcome.HOLDS else None
-    if strict is None or not is_violated(strict):
+    if strict is None or not (must_last(prop) or is_violated(strict)):
         return verdict
     goal = stated_formula(prop) if prop.kind is PropertyKind.TEMPORAL else Atom(strict)
     if _is_ever_met(goal, marked):
         return evolve(verdict, why=GOAL_UNMET, rests_on_boundary=True)
     return Verdict(prop, Outcome.UNKNOWN, why=GOAL_UNREACHED, rests_on_boundary=True)
+
+
+def must_last(prop: Property) -> bool:
+    """Return whether a promise is an ``eventually_always``, which no run has fulfilled when it leaves the boundary."""
+    match stated_formula(prop) if prop.kind is PropertyKind.TEMPORAL else None:
+        case Until(Constant(True), Release(Constant(False), _)):
+            return True
+    return False
 
 
 def _is_ever_met(formula: Formula, marked: Marked) -> bool:

@@ -11,8 +11,9 @@ from typing import cast
 
 from everyway.explorer.engine import Explored
 from everyway.explorer.verdict import Outcome, Path, Verdict
-from everyway.invariants.machinery.property import PropertyKind
+from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.action import Action, Kind
+from everyway.language.boundary import own_boundary
 from everyway.language.finding import Finding
 from everyway.language.semantics.due_timeouts import timer_of
 from everyway.language.semantics.livelocks import BottomComponent
@@ -29,7 +30,7 @@ def doubt_if_held(verdict: Verdict, system: System, search: Explored) -> Verdict
     for timer in sorted(search.statistics.waiting_timers, key=str):
         # A trap lacks no timeout, as no run leaves the boundary from there. An unconfirmed run keeps its own reason.
         if not verdict.unconfirmed and (verdict.path is None or _waits_in(_loop_of(verdict), timer, system)):
-            why = _describe_waiting(timer, system)
+            why = _describe_waiting(timer, system, verdict.property)
             # A run with more faults still decides a goal.
             is_goal = verdict.property.kind is PropertyKind.POSSIBLE
             return Verdict(verdict.property, Outcome.UNKNOWN, why=why, rests_on_boundary=not is_goal)
@@ -75,12 +76,16 @@ def _is_timeout_of(timer: Timer, action: Action) -> bool:
     return action.kind is Kind.TIMEOUT and timer_of(action) == timer
 
 
-def _describe_waiting(timer: Timer, system: System) -> str:
-    if system.has_late_timeouts:
-        advice = "cap the counter in its handler, as in min(n + 1, cap), with a cap within the boundary"
-    else:
-        advice = "widen the boundary until the timer can expire"
-    return (
+def _describe_waiting(timer: Timer, system: System, prop: Property) -> str:
+    limit = "the bound" if own_boundary(system) is None else "within_boundary"
+    text = (
         f"timeout {timer.handler} of {timer.node} does not fire in some runs, because other steps go on until they "
-        f"leave within_boundary; for a verdict, {advice}"
+        f"leave {limit}"
     )
+    if not system.has_late_timeouts:
+        return f"{text}; for a verdict, widen that until the timer can expire"
+    if prop.kind not in (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.EVERY_STEP):
+        return (
+            text  # a node that stops at a cap makes no progress, and one that repeats a number may be wrong
+        )
+    return f"{text}; for a verdict up to some cap, let these steps stop there, as in: if self.n < 3"

@@ -6,5 +6,4 @@
 - ``purity.py``: predicates that depend on more than their arguments.
 - ``satisfied_by_fault.py``: liveness promises that a fault satisfies by itself.
 - ``awaited_choices.py``: the choices that late timeouts wait for. ``reset_timers.py``: what keeps resetting them.
-- ``growth_probe.py``: a counter without a bound.
 """

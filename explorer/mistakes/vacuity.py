@@ -11,7 +11,7 @@ from everyway.explorer.statistics import Statistics
 from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
 from everyway.invariants.machinery.unused import unused_promises
 from everyway.language.action import Kind
-from everyway.language.boundary import boundary_of
+from everyway.language.boundary import bound_of, boundary_of, own_boundary
 from everyway.language.fairness import declared_fairness
 from everyway.language.faults import FAULTS, Timeouts
 from everyway.language.finding import Basis
@@ -19,6 +19,7 @@ from everyway.language.finding import Finding as Finding
 from everyway.language.handler import Occasion, handlers_for, message_handlers, message_types
 from everyway.language.network import Network
 from everyway.language.node import Node, Process, Server, is_exempt, role_of
+from everyway.language.semantics.bound import Bound
 from everyway.language.shared import Shared, action_names
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
@@ -37,7 +38,7 @@ NOTHING_PROMISED = Finding(
     "nothing was promised: list the properties to check in promises()",
     rests_on=Basis.SOURCE,
 )
-SEARCH_PRUNED = "search-pruned"
+SEARCH_PRUNED, SEARCH_BOUNDED = "search-pruned", "search-bounded"
 START_OUTSIDE_BOUNDARY = Finding(
     "start-outside-boundary", "within_boundary excludes every initial state, so no step was taken"
 )
@@ -51,6 +52,11 @@ DEAD_ACTION = "action-never-happened"
 FAIR_REPAIRS = "fair-repairs"
 """The code of the assumption that crashed nodes restart or partitions heal."""
 _NO_MESSAGES = "no node sends a message"
+_NO_FAULTY_LINK = "no message travels between nodes that can fail"
+_NO_SUSPECT = "no @suspect handler reacts to a node that is up and can fail"
+_NO_TIMER = "no timeout is pending while another step is possible"
+_NO_FAULTY_TIMER = "no node that can fail has a timeout pending while another step is possible"
+_REASONS_FROM_RUNS = (_NO_FAULTY_LINK, _NO_SUSPECT, _NO_TIMER, _NO_FAULTY_TIMER)
 
 
 @frozen
@@ -255,14 +261,20 @@ def _faults(system: System, statistics: Statistics, *, is_complete: bool) -> Ite
 
 
 def cannot_occur(kinds: Sequence[str], reason: str) -> str:
-    """Return the sentence about faults that never struck in a complete search. Other bounds may allow them.
+    """Return the notice about faults that never struck in a complete search.
 
-    Test suites match this wording in their filters for warnings, so it stays as released.
+    Test suites match its beginning in their filters for warnings, so that stays as released.
     """
     names = enumerated([FAULTS[kind].plural for kind in kinds])
     if reason == _NO_MESSAGES and any(FAULTS[kind].target == "link" for kind in kinds):
         return f"{names} affect no message: none is sent within these bounds"  # a partition occurs even then
-    return f"{names} cannot occur in this model: {reason}"
+    scope = ", under these faults" if reason in _REASONS_FROM_RUNS else ""
+    return f"{names} cannot occur in this model: {reason}{scope}"
+
+
+def depends_on_runs(reason: str) -> bool:
+    """Return whether the reason why a fault never struck may cease to hold after another fault, or at another size."""
+    return reason in (_NO_MESSAGES, *_REASONS_FROM_RUNS)
 
 
 def faults_that_never_struck(system: System, statistics: Statistics) -> dict[str, str]:
@@ -292,11 +304,7 @@ def _why_never(kind: str, system: System, struck: Container[str], *, has_message
         case _ if FAULTS[kind].target != "node" and not has_messages:
             return _NO_MESSAGES
         case "losses" | "duplicates":
-            return (
-                _why_no_message_fault(kind, system)
-                or named
-                or "no message travels between nodes that can fail"
-            )
+            return _why_no_message_fault(kind, system) or named or _NO_FAULTY_LINK
         case "restarts":
             return named if named and "crashes" in struck else "nothing crashes"
         case "heals":
@@ -308,13 +316,13 @@ def _why_never(kind: str, system: System, struck: Container[str], *, has_message
         case "suspicions" if not system.has_handlers(Occasion.SUSPICION):
             return "no node has a @suspect handler"
         case "suspicions":
-            return named or "no @suspect handler reacts to a node that is up and can fail"
+            return named or _NO_SUSPECT
         case "premature" if not system.has_handlers(Occasion.TIMEOUT):
             return "no node has a timeout"
         case "premature" if system.scope.never_fail:
-            return named or "no node that can fail has a timeout pending while another step is possible"
+            return named or _NO_FAULTY_TIMER
         case "premature":
-            return named or "no timeout is pending while another step is possible"
+            return named or _NO_TIMER
     if named or not all(is_exempt(node, kind) for node in system.node_classes):
         return named or "they strike no node of these kinds"
     settings = {"can_fail" if node.can_fail is False else "can_crash" for node in system.node_classes}
@@ -341,17 +349,20 @@ def _has_only_exact_calls(system: System) -> bool:
     return _has_calls(system) and Network.AT_LEAST_ONCE not in system.networks
 
 
+def bound_assumption(bound: Bound) -> Finding:
+    """Return the assumption of a search that a bound has pruned."""
+    return Finding(SEARCH_BOUNDED, f"what holds was checked only while {bound}", is_assumption=True)
+
+
 def _assumptions(
     system: TransitionSystem, statistics: Statistics, applied_rules: Iterable[Finding]
 ) -> Iterator[Finding]:
-    if statistics.pruned:
-        states = counted(statistics.pruned, "state")
-        yield Finding(
-            SEARCH_PRUNED,
-            f"within_boundary pruned {states}: nothing beyond the boundary was checked, and runs that "
-            f"leave it count as recoverable and live",
-            is_assumption=True,
-        )
+    if statistics.pruned and own_boundary(system) is not None:
+        states = "some states" if bound_of(system) else counted(statistics.pruned, "state")
+        text = f"within_boundary pruned {states}: nothing beyond the boundary was checked"
+        yield Finding(SEARCH_PRUNED, text, is_assumption=True)
+    if statistics.pruned and bound_of(system):
+        yield bound_assumption(bound_of(system))
     if isinstance(system, System) and statistics.taken(Kind.DUPLICATION) and _has_only_exact_calls(system):
         yield Finding(
             "calls-never-repeated",

@@ -50,6 +50,7 @@ class PropertyTables:
         """In an MPI search: divides some cases among the ranks, which then all ``learn`` the results."""
         self.boundary = boundary = boundary_atom(tables.system)
         """The atom that is true in the states to expand; None if all states are expanded."""
+        tables.is_within = None  # the tables may have served another bound
         if boundary is not None:
             tables.is_within = lambda rows: self.of_states(boundary, rows) & FOUND > 0
 

@@ -37,9 +37,13 @@ def apply_constraints(properties: Iterable[Property], system: TransitionSystem) 
     found = list(properties)
     if (constraint := _constraint_of(system)) is not None:
         found = [_apply_constraint(prop, constraint) for prop in found]
-    if (boundary := boundary_atom(system)) is not None:
-        found = [_apply_boundary(prop, boundary) for prop in found]
-    return found
+    return apply_boundary(found, system)
+
+
+def apply_boundary(properties: Iterable[Property], system: TransitionSystem) -> list[Property]:
+    """Restrict these kinds of properties to the system's boundary alone. ``without_boundary`` undoes that."""
+    boundary = boundary_atom(system)
+    return [prop if boundary is None else _apply_boundary(prop, boundary) for prop in properties]
 
 
 def boundary_atom(system: TransitionSystem) -> Property | None:

@@ -56,7 +56,7 @@ def test_possible_promises_affect_the_exit_code(everyway, jugs):
 def test_an_infinite_space_stops_and_names_what_grows(everyway, counting):
     result = everyway("check", counting, "--max-states", "50")
     assert result.exit_code == 3
-    assert "node N, field count kept growing" in result.stdout
+    assert "N.count keeps growing" in result.stdout
     assert "stopped" in result.stdout
 
 
@@ -69,7 +69,7 @@ def test_a_depth_limit_is_reported(everyway, counting):
 def test_a_time_limit_is_reported(everyway, counting):
     result = everyway("check", counting, "--max-seconds", "0.05")
     assert result.exit_code == 3
-    assert "raise --max-seconds to see more" in result.stdout
+    assert "stopped after 0.05 s" in result.stdout
 
 
 @pytest.mark.parametrize("option", ["--max-depth", "--max-states", "--max-seconds"])

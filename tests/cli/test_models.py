@@ -146,5 +146,5 @@ def test_an_incomplete_role_diagram_names_an_unbounded_counter(everyway, tmp_pat
     source = ODD.replace("self.step < 1", guard).replace("step=1", "step=self.step + 1")
     draft.write_text(source, encoding="utf-8")
     result = everyway("show", f"{draft}:Silent", "--diagram", str(tmp_path / "roles.gv"), "--max-states", "9")
-    assert ("field step kept growing" in result.stderr) is is_named
+    assert ("N.step keeps growing" in result.stderr) is is_named
     assert ("raise --max-states" in result.stdout) is not is_named

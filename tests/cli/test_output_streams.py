@@ -46,7 +46,7 @@ def test_the_console_replaces_symbols_in_whatever_it_prints(encoding):
 
 
 def test_text_that_bypasses_the_console_keeps_its_meaning():
-    assert "Zoë ≤ 2 張".encode("cp1252", register_error_handler()) == "Zoë <= 2 ?".encode("cp1252")
+    assert "Zoë ≤ 2 張".encode("cp1252", register_error_handler()) == "Zoë <= 2 \\u5f35".encode("cp1252")
 
 
 @pytest.mark.slow

@@ -9,7 +9,7 @@ from attrs import evolve, frozen
 from testkit.counters import Counter, Number, Pair
 
 from everyway import Limits, Map, Node, Protocol, Shared, System, action, always, check, choice, each
-from everyway.cli.progress import ADVICE_SECONDS, _advice, progress
+from everyway.cli.progress import ADVICE_SECONDS, progress
 from everyway.explorer import Statistics, bottleneck
 from everyway.explorer.bottleneck import Bottleneck, diagnose
 from everyway.explorer.tables.search import TableSearch
@@ -75,7 +75,7 @@ def test_a_search_that_stops_at_a_limit_names_the_field():
     report = check(Alone(), [], limits=Limits(max_states=1200))
     assert list(describe_coverage(report))[2] == (
         "the search is slow because of 1,201 distinct values of node A, mostly in the field count: "
-        "limit its range with a parameter or within_boundary, or store only what the model compares"
+        "limit its range with --bound, or store only what the model compares"
     )
 
 
@@ -153,7 +153,7 @@ def test_an_action_that_reads_everything_is_named_and_the_advice_helps():
 
 
 @pytest.mark.parametrize(("limit", "is_violated"), [(1, True), (2, False)])
-def test_the_progress_line_tells_of_a_violation(limit, is_violated):
+def test_the_statistics_name_a_violated_promise(limit, is_violated):
     dim = always(lambda now: now.level[0] <= limit, name="dim")
     statistics = TableSearch(PickedLamps(), [dim]).run().statistics
-    assert ("Ctrl-C" in _advice(evolve(statistics, seconds=ADVICE_SECONDS))) is is_violated
+    assert statistics.violated == (("dim",) if is_violated else ())

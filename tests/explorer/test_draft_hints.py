@@ -20,9 +20,8 @@ from everyway import (
     possible,
     timeout,
 )
-from everyway.explorer import time_limit
-from everyway.explorer.mistakes import growth_probe
-from everyway.explorer.mistakes.growth_probe import probe_growth
+from everyway.explorer import growth_probe, time_limit
+from everyway.explorer.growth_probe import probe_growth
 
 ANYTHING = always(lambda world: world.is_up("A"), name="anything")
 
@@ -84,7 +83,6 @@ class Echo(Node):
 
 @pytest.fixture(autouse=True)
 def _no_time_limit_on_probes(monkeypatch):
-    monkeypatch.setattr(growth_probe, "MAX_CPU_SECONDS", 600)
     monkeypatch.setattr(growth_probe, "MAX_SECONDS", 600)
 
 
@@ -95,7 +93,7 @@ def test_a_counter_is_found_behind_dead_ends_and_beside_late_timeouts(client):
 
 def test_a_counter_that_only_messages_carry_is_found():
     growth = probe_growth(System(pair(Echo(), Echo(), [Envelope("A", "B", Order())])))
-    assert (growth.component, growth.latest) == ("the largest message in flight", "order 300")
+    assert (growth.component, growth.bound.argument) == ("Order.number", "Order.number=3")
 
 
 def test_counters_that_wrap_around_do_not_grow():
@@ -107,7 +105,9 @@ def test_a_running_check_names_the_counter_once_and_so_does_its_report(monkeypat
     monkeypatch.setattr(time_limit, "TICK_SECONDS", 1e-4)
     report = check(pair(Client()), ANYTHING, max_states=500)
     assert report.growth.component == "node A, field issued"
-    assert caplog.messages == [growth_probe.describe_growth(report.growth)]
+    assert caplog.messages == [
+        "A.issued keeps growing, so the search may never end. To check it up to a bound, add bound={'A.issued': 3}"
+    ]
 
 
 @pytest.mark.parametrize("engine", ["auto", "reference", "diagrams"])
@@ -115,7 +115,7 @@ def test_a_running_check_names_the_counter_once_and_so_does_its_report(monkeypat
 def test_counted_work_starts_the_probe_however_slow_the_machine_is(monkeypatch, engine, threshold, probes):
     probed = []
     monkeypatch.setattr(growth_probe, "PROBE_AFTER_WORK", (threshold,))
-    monkeypatch.setattr(growth_probe, "probe_growth", lambda system, seed: probed.append(system))
+    monkeypatch.setattr(growth_probe, "probe_growth", lambda system, **_: probed.append(system))
     monkeypatch.setattr(time, "monotonic", itertools.count(time.monotonic(), 10).__next__)
     assert check(pair(Wrapping()), ANYTHING, engine=engine).is_complete
     assert len(probed) == probes

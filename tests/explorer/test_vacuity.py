@@ -199,7 +199,7 @@ class Infallible(Actor):
         (
             Infallible,
             {"losses": 1},
-            "losses cannot occur in this model: no message travels between nodes that can fail",
+            "losses cannot occur in this model: no message travels between nodes that can fail, under these faults",
         ),
         (
             Actor,

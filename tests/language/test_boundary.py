@@ -26,7 +26,7 @@ from everyway import (
     recoverable,
     simulate,
 )
-from everyway.explorer.liveness.boundary import GOAL_UNMET, GOAL_UNREACHED
+from everyway.explorer.liveness.boundary import GOAL_SAMPLED, GOAL_UNMET, GOAL_UNREACHED
 
 ENGINES = ["auto", "reference"]
 
@@ -94,8 +94,8 @@ def test_states_outside_are_checked_but_not_expanded(model, engine):
     assert {verdict.property.name: verdict.outcome.value for verdict in report.verdicts} == {
         "natural": "holds",
         "small": "violated",
-        "can reach 9": "unknown",
-        "reaches 9": "unknown",
+        "can reach 9": "holds",
+        "reaches 9": "holds",
         "may be 9": "unknown",
         "no deadlock": "holds",
     }
@@ -135,20 +135,24 @@ UNQUALIFIED, UNMET, UNREACHED = (
     (Outcome.HOLDS, GOAL_UNMET),
     (Outcome.UNKNOWN, GOAL_UNREACHED),
 )
+SAMPLED, STALLED = (
+    (Outcome.HOLDS, GOAL_SAMPLED),
+    (Outcome.UNKNOWN, "no progress in the next 16 increases of A.n"),
+)
 GOALS = {
     eventually(is_one, name="met on the way"): UNQUALIFIED,
     eventually(at_least(4), name="met just outside"): UNQUALIFIED,
     recoverable(at_least(4), name="recovers just outside"): UNQUALIFIED,
     leads_to(at_least(8), at_least(9), name="never due"): UNQUALIFIED,
-    always_eventually(is_one, name="met only once"): UNMET,
-    recoverable(is_one, name="recovers only early"): UNMET,
-    recoverable(lambda world: 1 / (4 - world["A"].n) == 1, name="undefined outside"): UNMET,
+    always_eventually(is_one, name="met only once"): STALLED,
+    recoverable(is_one, name="recovers only early"): STALLED,
+    recoverable(lambda world: 1 / (4 - world["A"].n) == 1, name="undefined outside"): UNQUALIFIED,
     always_eventually(is_one) | eventually(at_least(9), name="either"): UNMET,
     eventually(is_one) & eventually(at_least(9), name="both"): UNREACHED,
-    eventually(at_least(9), name="never met"): UNREACHED,
-    recoverable(at_least(9), name="never recovers"): UNREACHED,
-    leads_to(is_one, at_least(9), name="never answered"): UNREACHED,
-    ~always(at_least(0), name="natural"): UNREACHED,
+    eventually(at_least(9), name="met far outside"): SAMPLED,
+    recoverable(at_least(9), name="recovers far outside"): UNQUALIFIED,
+    leads_to(is_one, at_least(9), name="answered far outside"): SAMPLED,
+    ~always(at_least(0), name="natural"): STALLED,
 }
 
 

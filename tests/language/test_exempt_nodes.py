@@ -120,7 +120,7 @@ def test_a_notice_does_not_deny_the_timeouts_of_an_exempt_node():
     report = check(Payment(ReliableClient), once, premature=1)
     assert [notice.text for notice in report.notices] == [
         "early timeouts cannot occur in this model: no node that can fail has a timeout pending while another step "
-        "is possible"
+        "is possible, under these faults"
     ]
 
 

@@ -229,7 +229,10 @@ class MutationRun:
 
     def _broken(self) -> tuple[str, ...]:
         """Return the promises that the unchanged model violates, and keep the assumptions of that search."""
-        found = _short_search(self._model, self._template, self._faults, self._report, self._max_memory)
+        found = _short_search(
+            self._model, self._template, self._faults, self._report, self._max_memory, may_bound=True
+        )
+        self._template = self._template.with_options(bound=found.bound)  # for the mutants too
         self._assumptions = found.assumptions
         return tuple(dict.fromkeys(bug.verdict.property.name for bug in found.mistakes))
 
@@ -305,7 +308,7 @@ def _run_mutant(task: _Task, on_progress: Callable[..., None]) -> MutantResult |
 def _is_broken_anyway(task: _Task, found: Break) -> bool:
     """Return whether the model without the mutation breaks the same promise under the same faults."""
     faults = found.check.system.faults if isinstance(found.check.system, System) else None
-    template = task.template.with_copies(found.combination.copies)
+    template = task.template.with_options(copies=found.combination.copies)
     return found.verdict.property.name in _broken_under(template, task.model, faults)
 
 
@@ -330,6 +333,7 @@ def _short_search(
     max_memory: int | None,
     *,
     stop_at_first_bug: bool = False,
+    may_bound: bool = False,
 ) -> Frontier:
     """Return the result of a short automatic search."""
     stop = stop_after(MAX_CHECKS, MAX_STATES, stop_at_first_bug=stop_at_first_bug)
@@ -351,6 +355,7 @@ def _short_search(
         max_memory=max_memory,
         on_progress=report,
     )
+    search.evidence.bounding.is_enabled = may_bound
     search.run()
     clear_cache()
     on_progress()  # raises again if it stopped the search, which catches KeyboardInterrupt

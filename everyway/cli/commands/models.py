@@ -61,9 +61,9 @@ def show(
         return
     from everyway.api.roles import role_diagram
     from everyway.cli.pictures import validate_picture_paths
-    from everyway.cli.progress import print_growth
+    from everyway.cli.progress import print_note
     from everyway.explorer.check import as_system
-    from everyway.explorer.mistakes.growth_probe import GrowthWatch
+    from everyway.explorer.growth_probe import GrowthWatch
 
     validate_picture_paths(PictureOptions(graph=diagram))  # state machines have the formats of a graph
     subject = subject_of(context, model)
@@ -77,7 +77,7 @@ def show(
     if roles.is_complete:
         return
     if growth := GrowthWatch().probe(as_system(subject, **options)):
-        print_growth(growth)
+        print_note(f"{growth.name} keeps growing, so no search can finish")
     else:
         say(console(), "To search further, raise --max-states.", "dim")
 

@@ -29,6 +29,7 @@ def identity(search: TableSearch) -> dict[str, Any]:
         "class": f"{kind.__module__}.{kind.__qualname__}",
         "model": asked["model"],
         "bounds": asked["bounds"],
+        "bound": asked["bound"],
         "properties": [f"{prop.kind.value}: {prop.name}" for prop in search.properties],
         "max_depth": search.limits.max_depth,
         "is_shortest": search.is_shortest,
@@ -39,10 +40,10 @@ def require_same_check(
     folder: Path, contents: Mapping[str, Any], search: TableSearch, *, is_upgraded: bool
 ) -> None:
     """Refuse a checkpoint of another model or other bounds, whatever version wrote it."""
-    then, now = contents["system"], identity(search)
+    then, now = {"bound": {}, **contents["system"]}, identity(search)
     if (
         then["class"].rpartition(".")[2] != now["class"].rpartition(".")[2]
-        or any(then[name] != now[name] for name in ("max_depth", "is_shortest"))
+        or any(then[name] != now[name] for name in ("bound", "max_depth", "is_shortest"))
         or budgets(then) != budgets(now)
         or (not is_upgraded and any(then[name] != now[name] for name in now.keys() - {"class", "alike"}))
     ):

@@ -6,7 +6,8 @@ from testkit.automata import Automata, automata, in_phase
 from everyway import Process, always, eventually, possible, recoverable
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.budgets import CheckedBudget, Survival, only
-from everyway.automatic.frontier.space.inference import free_faults, names_used, parts_read, restarts_repair
+from everyway.automatic.frontier.space.inference import free_faults, parts_read, restarts_repair
+from everyway.invariants.machinery.promise_code import names_used
 from everyway.language.recording import recorded
 
 

@@ -97,7 +97,7 @@ def test_faults_without_anything_to_strike_are_reported_and_searched_once():
     }
     assert max(faults.partitions.count for faults in configs) == 1
     assert not any(faults.partitions and faults.crashes.count > 1 for faults in configs)
-    assert frontier_page(found).count(">cannot occur<") == 3
+    assert frontier_page(found).count(">does not occur alone<") == 3
 
 
 def test_more_faults_than_can_occur_are_not_survived():

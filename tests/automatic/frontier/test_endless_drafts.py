@@ -21,6 +21,7 @@ from everyway import (
     parameter,
     timeout,
 )
+from everyway.automatic.frontier.knowledge.bounding import Bounding
 from everyway.automatic.frontier.planning import plan
 from everyway.explorer.growth import MessageCount, steadily_growing
 from everyway.reports.frontier_verdict import describe_outcome
@@ -58,11 +59,9 @@ class Ticking(Protocol):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("timing", [None, Timing("1ms", timeouts={"A": "1s"})])
-def test_the_verdict_names_the_counter_and_no_larger_search_is_advised(timing):
-    found = search(Ticking(), 0.4 if timing else 1, timing=timing)
-    assert (
-        describe_outcome(found) == 'Undecided: no search finished for "fine", because A.count keeps growing.'
-    )
+def test_the_verdict_states_the_bound_on_the_counter(timing):
+    found = search(Ticking(), 1, timing=timing, quick=True)
+    assert describe_outcome(found) == "No bug found while A.count ≤ 4."
     assert list(deciding_commands(found, ["m.py"])) == []
 
 
@@ -141,6 +140,7 @@ class Rounds(Putting):
 @pytest.mark.slow
 @pytest.mark.parametrize(("fewest", "note"), [(0, "; holds with rounds = 2"), (3, "")])
 def test_an_open_cell_names_a_smaller_instance_only_if_that_holds(monkeypatch, fewest, note):
+    monkeypatch.setattr(Bounding, "may_probe", lambda *_: False)
     stages = plan.Plan._stages
     wanted = ("single faults", "cheap cells", "smaller sizes")
     monkeypatch.setattr(plan.Plan, "_stages", lambda self: [s for s in stages(self) if s.name in wanted])

@@ -249,7 +249,6 @@ class Wide(Protocol):
 @pytest.mark.slow
 @pytest.mark.parametrize(("model", "component"), [(Ticking(), "node T, field ticks"), (Wide(), None)])
 def test_a_counter_without_a_bound_is_named_and_a_larger_limit_is_not_advised(model, component, monkeypatch):
-    monkeypatch.setattr("everyway.explorer.mistakes.growth_probe.MAX_CPU_SECONDS", 60)
     monkeypatch.setattr("everyway.automatic.frontier.climb.MAX_DEPTH", 2)
     found = search(model, always(lambda world: True, name="anything"), max_work=0.01)
     assert (found.growth and found.growth.component) == component
@@ -260,7 +259,6 @@ def test_a_counter_is_named_if_the_first_check_is_interrupted(monkeypatch):
     def interrupt(_):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("everyway.explorer.mistakes.growth_probe.MAX_CPU_SECONDS", math.inf)
-    monkeypatch.setattr("everyway.explorer.mistakes.growth_probe.MAX_SECONDS", math.inf)
+    monkeypatch.setattr("everyway.explorer.growth_probe.MAX_SECONDS", math.inf)
     found = search(Ticking(), always(lambda world: True, name="anything"), on_progress=interrupt)
     assert (found.checks, found.growth.component) == (0, "node T, field ticks")

@@ -134,10 +134,8 @@ def test_all_faults_are_tried_at_once_although_fewer_have_infinitely_many_states
 
 
 @pytest.mark.usefixtures("without_reduced_search")
-def test_an_undecided_cell_names_the_link_that_keeps_growing(monkeypatch):
+def test_a_link_that_keeps_growing_gets_a_bound(monkeypatch):
     monkeypatch.setattr("everyway.automatic.frontier.climb.MAX_DEPTH", 4)
-    monkeypatch.setattr("everyway.explorer.mistakes.growth_probe.MAX_CPU_SECONDS", math.inf)
-    monkeypatch.setattr("everyway.explorer.mistakes.growth_probe.MAX_SECONDS", math.inf)
-    assert undecided_faults(search(Rounds(), 1)) == [
-        "partitions: the number of messages from C to B keeps growing"
-    ]
+    monkeypatch.setattr("everyway.explorer.growth_probe.MAX_SECONDS", math.inf)
+    found = search(Rounds(), 3, quick=True)
+    assert ([name for name, _ in found.bound.limits], undecided_faults(found)) == (["messages"], [])

@@ -1,4 +1,4 @@
-"""A boundary cannot tell endless retries from progress. What its notice advises can."""
+"""Endless retries leave the boundary, but do not pass for progress."""
 
 from pathlib import Path
 
@@ -13,25 +13,33 @@ def is_stored(world):
     return world["broker"].stored
 
 
+@pytest.fixture
+def bounded(tmp_path):
+    source = DESIGN.read_text(encoding="utf-8").replace("def state_constraint", "def within_boundary")
+    (tmp_path / "bounded.py").write_text(source)
+    return tmp_path / "bounded.py"
+
+
 @pytest.mark.parametrize("kind", [eventually, recoverable])
-@pytest.mark.parametrize("name", ["Right", "Wrong"])
-def test_progress_that_rests_on_the_boundary_fails_a_strict_check(tmp_path, name, kind):
-    bounded = DESIGN.read_text(encoding="utf-8").replace("def state_constraint", "def within_boundary")
-    (tmp_path / "bounded.py").write_text(bounded)
-    report = check(f"{tmp_path / 'bounded.py'}:{name}", kind(is_stored), strict=True)
+@pytest.mark.parametrize(("name", "outcome"), [("Right", Outcome.HOLDS), ("Wrong", Outcome.UNKNOWN)])
+def test_only_the_retries_that_succeed_beyond_the_boundary_pass(bounded, name, outcome, kind):
+    report = check(f"{bounded}:{name}", kind(is_stored), strict=True)
+    assert (report.outcome, report.notices) == (outcome, ())
+
+
+def test_a_formula_that_is_not_followed_beyond_the_boundary_fails_a_strict_check(bounded):
+    report = check(f"{bounded}:Wrong", eventually(is_stored) | eventually(is_stored), strict=True)
     assert [notice.code for notice in report.notices] == ["progress-rests-on-boundary"]
     assert (report.verdicts[0].outcome, report.outcome) == (Outcome.HOLDS, Outcome.VIOLATED)
 
 
 @pytest.mark.parametrize(("name", "outcome"), [("Right", Outcome.HOLDS), ("Wrong", Outcome.VIOLATED)])
-def test_the_advice_passes_the_right_design_and_fails_the_wrong_one(name, outcome):
+def test_a_cap_with_a_state_constraint_passes_the_right_design_and_fails_the_wrong_one(name, outcome):
     report = check(f"{DESIGN}:{name}", recoverable(is_stored), strict=True)
     assert (report.outcome, report.notices) == (outcome, ())
 
 
-def test_a_bug_under_one_fault_does_not_hide_that_other_results_rest_on_the_boundary(tmp_path):
-    bounded = DESIGN.read_text(encoding="utf-8").replace("def state_constraint", "def within_boundary")
-    (tmp_path / "bounded.py").write_text(bounded)
-    found = climb(f"{tmp_path / 'bounded.py'}:Wrong", eventually(is_stored), workers=1, max_work=0.5)
+def test_a_bug_under_one_fault_does_not_hide_that_other_results_rest_on_the_boundary(bounded):
+    found = climb(f"{bounded}:Wrong", eventually(is_stored) | eventually(is_stored), workers=1, max_work=0.5)
     assert found.outcome is Outcome.VIOLATED  # a loss ends the retries
     assert "progress-rests-on-boundary" in [finding.code for finding in found.findings]

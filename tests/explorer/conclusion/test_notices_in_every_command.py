@@ -103,7 +103,8 @@ MISTAKES = {
     "action-never-happened": {MODEL: SHARED},
     "nothing-promised": {"always(safe)": ""},
     "progress-rests-on-boundary": {
-        "always(safe)": "eventually(lambda world: world['S'].heard, name='safe')",
+        "always(safe)": "eventually(lambda world: world['S'].heard, name='safe')"
+        " | eventually(lambda world: world['S'].heard, name='heard')",
         "# client": "tries: int = durable(0)\n    @choice\n    def count(self):\n"
         "        return self.become(tries=self.tries + 1)",
         "# protocol": "def within_boundary(self, world):\n        return world['C'].tries < 3",

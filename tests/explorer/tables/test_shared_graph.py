@@ -28,5 +28,5 @@ def test_promises_at_a_boundary_share_one_graph():
     with mock.patch.object(verdicts, "_graph", wraps=verdicts._graph) as built:
         report = check(Retrying(), promises)
     found = [(verdict.outcome, verdict.rests_on_boundary) for verdict in report.verdicts]
-    assert found == [(Outcome.HOLDS, False), (Outcome.HOLDS, True)]
+    assert found == [(Outcome.HOLDS, False), (Outcome.UNKNOWN, True)]
     assert built.call_count == 1

@@ -16,28 +16,40 @@ from everyway.automatic.frontier.space.inference import parts_read
 from everyway.automatic.frontier.space.novelty_schedule import Attempt
 from everyway.automatic.novelty.search import NoveltySearch
 from everyway.explorer.check import Check
+from everyway.explorer.conclusion.early_timeouts import (
+    waiting_promises,
+    with_early_timeouts,
+    with_passes,
+    without_premature,
+)
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.memory import reduced_gc
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import AuditLevel, Decision, decide
 from everyway.explorer.engine import Allowance
+from everyway.explorer.growth_probe import KnownParts
 from everyway.explorer.sample import MAX_FIRST_STATES, MAX_WALK_STATES
 from everyway.explorer.tables.properties import PropertyTables
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.machinery.property import PropertyKind
-from everyway.language import Faults, System
+from everyway.invariants.machinery.state_constraint import apply_boundary, without_boundary
+from everyway.language import Faults, ModelError, System
+from everyway.language.boundary import bound_of
 from everyway.language.faults import FAULTS, NO_FAULTS
+from everyway.language.semantics.bound import Bound
 from everyway.language.semantics.configuration import MAX_PARTITIONED_NODES
-from everyway.language.transition_system import TransitionSystem
+from everyway.language.transition_system import TransitionSystem, with_bound
 
 from .coverage import with_budgets
 from .result import AttemptResult, CheckResult
 from .shared_tables import SharedTableEngine, SharedTableSearch, initial_states
-from .work import Effort
+from .work import Effort, work_of
 
 UNLIMITED_WIDTH = 1 << 40
 """A beam width that no level reaches."""
+MIN_EARLY_WORK, MAX_EARLY_WORK = 1.0, 20.0
+"""A search with early timeouts gets the work limit of the check that needs it, within these bounds."""
 
 
 class CachedChecker:
@@ -49,12 +61,15 @@ class CachedChecker:
     """
 
     def __init__(self, check: Check, *, tests_purity: bool = True) -> None:
-        self.properties = check.properties
+        self.properties = self._unbounded = check.properties
         self._timing = check.timing
         self.is_timed = check.timing is not None
         """Whether the check has time bounds, which the tables cannot keep to; see ``engine_checks.py``."""
         self._system = _with_every_fault(check.system) if isinstance(check.system, System) else check.system
+        self._given_bound = check.bound
         self._worker: Any = None
+        self._early: CachedChecker | None = None
+        """The checker with early timeouts, once a waiting timer has needed it."""
         self._tests_purity = tests_purity
         self._sampled: set[bool] = set()
         """Whether nodes could crash, for each check that tested the predicates for purity and slips. Many conditions
@@ -75,6 +90,7 @@ class CachedChecker:
         samples_predicates: bool = True,
         max_work: float = math.inf,
         known_moves: int = 0,
+        known_parts: KnownParts | None = None,
     ) -> CheckResult:
         """Search until every promise that is not skipped is decided.
 
@@ -92,6 +108,7 @@ class CachedChecker:
                 that is unfinished and finds no violation leaves that to a later one.
             max_work: the work after which the search stops.
             known_moves: how many moves count as cached in that.
+            known_parts: unless this is None, the search ends if a part of the state seems to grow without end.
 
         Raises ``ModelError`` if the model raises an exception or is impure, and ``NotSymmetricError``.
         """
@@ -103,7 +120,9 @@ class CachedChecker:
         check = Check(system, properties, limits=limits or Limits(), symmetry=symmetry, reduce=reduces)
         decision = decide(
             check,
-            SharedTableEngine(self._system, faults, self._worker, width, known_moves, counts_evaluations),
+            SharedTableEngine(
+                self._system, faults, self._worker, width, known_moves, counts_evaluations, known_parts
+            ),
             Allowance(max_work, on_progress=on_progress),
             audit_level=self._audit_level(faults, samples_predicates=samples_predicates),
             starts=initial_states(self._system, faults),
@@ -112,7 +131,51 @@ class CachedChecker:
             self._worker = decision.search.worker
         if decision.is_fully_audited:
             self._sampled.add(bool(faults.crashes))
-        return self._result(check, decision, samples_predicates=samples_predicates)
+        result = self._result(check, decision, samples_predicates=samples_predicates)
+        if names := {prop.name for prop in waiting_promises(system, decision.verdicts)}:
+            early = self._run_early(faults, names, limits, on_progress, max_work, known_parts)
+            effort = result.effort.with_extra_work(work_of(early.effort))
+            verdicts = with_passes(result.verdicts, early.held)
+            result = evolve(result, verdicts=verdicts, effort=effort, growth=early.growth)
+        return result
+
+    def _run_early(
+        self,
+        faults: Faults,
+        names: set[str],
+        limits: Limits | None,
+        on_progress: ProgressCallback | None,
+        max_work: float,
+        known_parts: KnownParts | None,
+    ) -> CheckResult:
+        """Check some promises with early timeouts; see ``explorer/conclusion/early_timeouts.py``."""
+        if self._early is None:
+            check = Check(with_early_timeouts(with_bound(self._system, self._given_bound)), self._unbounded)
+            self._early = CachedChecker(check, tests_purity=self._tests_purity)
+        self._early.set_bound(bound_of(self._system))
+        try:
+            return self._early.run(
+                without_premature(faults),
+                frozenset(prop.name for prop in self.properties) - names,
+                limits=evolve(limits or Limits(), max_states=None),
+                on_progress=on_progress,
+                reduces=True,
+                samples_predicates=False,
+                max_work=min(max(max_work, MIN_EARLY_WORK), MAX_EARLY_WORK),
+                known_parts=known_parts,
+            )
+        except ModelError:  # the model need not be written for early timeouts
+            return CheckResult.aborted(StopReason.MAX_STATES)
+
+    def set_bound(self, bound: Bound) -> None:
+        """Prune the following checks by a bound, besides the given one. The responses of the model stay cached."""
+        if (bound := self._given_bound | bound) == bound_of(self._system):
+            return
+        self._system = with_bound(self._system, bound)
+        self.properties = tuple(apply_boundary(map(without_boundary, self._unbounded), self._system))
+        if self._worker is not None:
+            self._worker.tables.system = self._system
+            self._worker.property_tables = PropertyTables(self._worker.tables)
 
     def _audit_level(self, faults: Faults, *, samples_predicates: bool) -> AuditLevel:
         if not self._tests_purity:
@@ -137,6 +200,7 @@ class CachedChecker:
         if samples_predicates and decision.has_user_code and (search.is_complete or result.broken):
             sample_size = min(search.statistics.states, MAX_FIRST_STATES + MAX_WALK_STATES)
             effort = evolve(effort, purity_cases=sample_size * len(check.properties))
+        effort = effort.with_extra_work(search.probing_work + decision.work_beyond)
         is_out_of_work = result.stopped_by == StopReason.MAX_STATES and search.max_work < math.inf
         return evolve(
             result,
@@ -144,7 +208,8 @@ class CachedChecker:
             is_reduced=effort.is_reduced,
             max_work=search.max_work if is_out_of_work else 0,
             waiting=search.store.count - search.order.passed,
-            growth=search.steady_growth() if is_out_of_work else None,
+            growth=search.endless or (search.steady_growth() if is_out_of_work else None),
+            largest_sizes=dict(search.largest_sizes),
             lacks_dead_messages=search.lacks_dead_messages,
             parts_read=parts_read(self._system, check.properties, search.worker.property_tables.reads_of),
         )

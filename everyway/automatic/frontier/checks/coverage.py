@@ -8,7 +8,6 @@ from typing import Any
 
 from attrs import evolve, field, frozen
 
-from everyway.automatic.frontier.space.inference import names_used
 from everyway.explorer.check import Check
 from everyway.explorer.mistakes.slips import INEFFECTIVE_CODE, SLIP
 from everyway.explorer.mistakes.vacuity import (
@@ -24,6 +23,7 @@ from everyway.explorer.mistakes.vacuity import (
 )
 from everyway.explorer.statistics import CountedAction, Statistics
 from everyway.inspection.references import names_in
+from everyway.invariants.machinery.promise_code import names_used
 from everyway.invariants.machinery.property import Property
 from everyway.language import Action, Envelope, Faults, Kind, System
 from everyway.language.faults import FAULTS

@@ -14,8 +14,8 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.copies import needs_copies
 from everyway.explorer.decide import Decision
 from everyway.explorer.engine import Explored
-from everyway.explorer.growth import Growth
-from everyway.explorer.mistakes.vacuity import SEARCH_PRUNED
+from everyway.explorer.growth import GrowingPart, Growth
+from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED, SEARCH_PRUNED
 from everyway.explorer.verdict import Outcome, Path, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import System
@@ -49,7 +49,7 @@ def _informative(verdicts: Iterable[Verdict]) -> tuple[Verdict, ...]:
     return tuple(
         _portable(verdict)
         for verdict in verdicts
-        if verdict.outcome is not Outcome.UNKNOWN or verdict.rests_on_boundary or needs_copies(verdict)
+        if verdict.outcome is not Outcome.UNKNOWN or verdict.rests_on_boundary or verdict.unconfirmed
     )
 
 
@@ -91,6 +91,8 @@ class CheckResult:
     """How many states were found but not expanded by then."""
     growth: Growth | None = field(default=None, eq=False, kw_only=True)
     """The part of the state that grew steadily until the search gave up."""
+    largest_sizes: Mapping[str, float] = field(factory=dict, eq=False, kw_only=True)
+    """How far each part of the state has grown in a probe that found no endless one."""
     lacks_dead_messages: bool = field(default=False, eq=False)
     """Whether a complete search that removes dead messages has found none."""
     lacks_symmetry: bool = field(default=False, eq=False)
@@ -119,6 +121,11 @@ class CheckResult:
         )
 
     @property
+    def growing_parts(self) -> tuple[GrowingPart, ...]:
+        """The parts that a probe has found to grow without end."""
+        return () if self.growth is None else self.growth.parts
+
+    @property
     def needs_copies(self) -> bool:
         """Whether the bound on the copies of a message has left a promise undecided."""
         return any(map(needs_copies, self.verdicts))
@@ -133,7 +140,8 @@ class CheckResult:
     @property
     def is_pruned(self) -> bool:
         """Whether some run may have left the boundary."""
-        return self.coverage is None or any(rule.code == SEARCH_PRUNED for rule in self.coverage.findings)
+        codes = (SEARCH_PRUNED, SEARCH_BOUNDED)
+        return self.coverage is None or any(rule.code in codes for rule in self.coverage.findings)
 
     def without_passes(self) -> CheckResult:
         """Return a result in which nothing holds, for a search that cannot be trusted."""

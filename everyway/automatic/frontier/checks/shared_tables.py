@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import math
 from bisect import bisect_left
-from collections.abc import Iterator, Sequence
-from functools import partial
+from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property, partial
+from types import MappingProxyType
 from typing import Any
 
 import numpy as np
@@ -15,7 +16,8 @@ from everyway.explorer.check import Check
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.dead_messages.search import DeadMessageSearch
 from everyway.explorer.engine import Allowance, SearchEngine
-from everyway.explorer.growth import Growth, steadily_growing
+from everyway.explorer.growth import FREE_ELEMENTS, Growth, extra_work_per_call, steadily_growing
+from everyway.explorer.growth_probe import GrowthProbe, KnownParts
 from everyway.explorer.statistics import Statistics
 from everyway.explorer.tables.arrays import slices
 from everyway.explorer.tables.order import Beam
@@ -25,15 +27,19 @@ from everyway.explorer.tables.worker import Worker
 from everyway.explorer.verdict import Path, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import FAULT_KINDS, Budget, Faults, System
+from everyway.language.handler import Occasion
 from everyway.language.shared import Shared
 from everyway.language.transition_system import TransitionSystem
 
-from .work import WORK_AFTER_BUG, Effort, work_of
+from .work import PER_WAIT_TRANSITION, WORK_AFTER_BUG, Effort, work_of
 
 WORK_FACTOR_AFTER_VIOLATION = 2
 """A check with a work limit stops at this multiple of the work up to its first violation, so that this is reported."""
 MAX_CONFIRMED_TRAP_STATES = 100
 """Each of the many checks confirms this much of a trap. The replay of one that is shown confirms more."""
+FIRST_PROBE_WORK, PROBE_FACTOR = 0.1, 4
+"""A search looks for growth after this much work, and again whenever its work has grown by this factor."""
+HINTED_PATIENCE = 2
 
 
 class SharedTableSearch(TableSearch):
@@ -45,6 +51,16 @@ class SharedTableSearch(TableSearch):
     final_effort = Effort()
     """The counts after the verdicts. They exclude the audit, whose size depends on earlier checks."""
     max_work, known_moves, counts_evaluations = math.inf, 0, False
+    probe_work = math.inf
+    """The work after which the search next looks for growth."""
+    known_parts = KnownParts()
+    endless: Growth | None = None
+    """What grows, if a probe has found that and so ended the search."""
+    probing_work = 0.0
+    """The work of that probe. One that finds nothing is not counted, so that a finite model keeps its plan."""
+    largest_sizes: Mapping[str, float] = MappingProxyType({})
+    """How far the parts have grown in such a probe."""
+    extra_work, _counted_calls = 0.0, 0
 
     def __init__(self, budgets: Faults, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
@@ -65,17 +81,58 @@ class SharedTableSearch(TableSearch):
             is_reduced=isinstance(self, DeadMessageSearch) and bool(self._dead.networks),
             is_symmetric=self.symmetry is not None,
             evaluations=self.worker.property_tables.evaluations if self.counts_evaluations else 0,
+            extra_work=self.extra_work + self._work_per_wait * self.statistics.transitions,
         )
+
+    @cached_property
+    def _work_per_wait(self) -> float:
+        system = self.system
+        is_bounded = isinstance(system, System) and system.bound and system.has_late_timeouts
+        return PER_WAIT_TRANSITION if is_bounded and system.has_handlers(Occasion.TIMEOUT) else 0.0
 
     def _must_stop(self, frontier: int = 0) -> bool:
         is_limited = self.max_work < math.inf and not self.stopped_by and self.order.passed < self.store.count
         if is_limited:
+            self._count_large_states()
             work = work_of(self.effort, self.known_moves)
             if self._has_counterexample():
                 self.max_work = min(self.max_work, WORK_FACTOR_AFTER_VIOLATION * max(work, WORK_AFTER_BUG))
-            if work > self.max_work:
+            elif work >= self.probe_work:
+                self.probe_work = PROBE_FACTOR * work
+                self._probe_growth()
+            if work > self.max_work or self.endless is not None:
                 self.stopped_by = StopReason.MAX_STATES
         return super()._must_stop(frontier)
+
+    def _count_large_states(self) -> None:
+        """Add the work that the latest calls of the model take for the size of the newest state."""
+        effort = self.effort
+        calls, self._counted_calls = self._counted_calls, effort.moves + effort.evaluations
+        if self.order.depth > FREE_ELEMENTS // 2 and self._counted_calls > calls:
+            newest = self.world(self.store.count - 1)
+            self.extra_work += extra_work_per_call(newest) * (self._counted_calls - calls)
+
+    def _probe_growth(self) -> None:
+        """Probe for growth if some part has grown on the way to the newest state. Few finite models get that far."""
+        probe = GrowthProbe(self.system, list(self.starts), patience=HINTED_PATIENCE, known=self.known_parts)
+        with self.time_limit:
+            if probe.follow([self.world(number) for number in self._ancestors()]):
+                self.endless = probe.find()
+        if self.endless is not None:
+            self.probing_work = probe.work
+        elif probe.largest:
+            self.largest_sizes = probe.largest
+            self.known_parts = evolve(self.known_parts, largest=tuple(probe.largest.items()))
+
+    def _ancestors(self) -> list[int]:
+        """Return the states on the path to the newest one."""
+        ancestors = [self.store.count - 1]
+        while ancestors[-1] >= len(self.starts):
+            ancestors.append(self.store.read("parents", np.array(ancestors[-1:])).item())
+        return ancestors[::-1]
+
+    def _find_bottleneck(self) -> None:
+        """No report names it, and the tables also hold the values of earlier checks."""
 
     def _expand_narrow_levels(self) -> bool:
         # How many levels that expands depends on the cached tables, and where the work limit strikes must not.
@@ -95,10 +152,7 @@ class SharedTableSearch(TableSearch):
         It reads the stored states, because the tables also hold the values of earlier checks.
         """
         # States are numbered level by level. The ancestors of the last one mark the levels, to within one.
-        ancestors = [self.store.count - 1]
-        while ancestors[-1] >= len(self.starts):
-            ancestors.append(self.store.read("parents", np.array(ancestors[-1:])).item())
-        ancestors.reverse()
+        ancestors = self._ancestors()
         values = (
             (name, value, bisect_left(ancestors, state))
             for state, part, number in sorted(self._first_occurrences())
@@ -169,6 +223,7 @@ class SharedTableEngine(SearchEngine[SharedTableSearch]):
     width: int
     known_moves: int
     counts_evaluations: bool
+    known_parts: KnownParts | None = None
 
     def search(self, check: Check, allowance: Allowance) -> SharedTableSearch:
         """Search until every property is decided. Raises ``NotSymmetricError``."""
@@ -189,6 +244,8 @@ class SharedTableEngine(SearchEngine[SharedTableSearch]):
         )
         search.max_work, search.known_moves = allowance.max_work, self.known_moves
         search.counts_evaluations = self.counts_evaluations
+        if self.known_parts is not None:
+            search.probe_work, search.known_parts = FIRST_PROBE_WORK, self.known_parts
         return search.run(allowance.spent_seconds)
 
 

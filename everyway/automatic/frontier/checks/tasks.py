@@ -12,19 +12,27 @@ from attrs import evolve, field, frozen
 
 from everyway.automatic.frontier.space.novelty_schedule import Attempt
 from everyway.explorer.check import Check
-from everyway.explorer.control.deadline import AbortedError, abort_condition, run_until, seconds_left
+from everyway.explorer.control.deadline import (
+    AbortedError,
+    abort_condition,
+    run_until,
+    seconds_left,
+    try_until,
+)
 from everyway.explorer.control.interrupts import is_cancelled, raise_if_interrupted
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.memory import release_freed_memory
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import AuditLevel
 from everyway.explorer.engine import Allowance
+from everyway.explorer.growth_probe import MAX_SECONDS, GrowthProbe, KnownParts
 from everyway.explorer.portfolio.methods import Method
 from everyway.explorer.tables.symmetry.symmetry import NotSymmetricError
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.inspection.inputs import recording_inputs
 from everyway.inspection.places import forbid_exit
 from everyway.language import EverywayError, Faults
+from everyway.language.semantics.bound import NO_BOUND, Bound
 from everyway.support.errors import UndeclaredFieldError
 
 from .cached_checker import CachedChecker
@@ -54,11 +62,10 @@ class CheckTemplate:
     has_given_restarts: bool = False
     """Whether the caller has named the budget of restarts, even as 0. Fair restarts then do not raise it."""
 
-    def with_copies(self, copies: int | None) -> CheckTemplate:
-        """Return the template with another bound on the copies of a message; None keeps its own."""
-        if copies is None:
-            return self
-        return evolve(self, options=tuple({**dict(self.options), "copies": copies}.items()))
+    def with_options(self, **options: object) -> CheckTemplate:
+        """Return the template with other values of some options. None, and the empty bound, keep its own."""
+        given = {name: value for name, value in options.items() if value}
+        return evolve(self, options=tuple({**dict(self.options), **given}.items())) if given else self
 
     def check(self, model: Any, faults: Faults | None) -> Check:
         """Return the check of a model under fault budgets, which are None for a model without nodes.
@@ -103,6 +110,12 @@ class Task:
     """Whether the result lists the files and environment variables that the model read."""
     reduces: bool = False
     """Whether dead messages are removed."""
+    bound: Bound = field(default=NO_BOUND, kw_only=True)
+    """The bound that the plan has chosen."""
+    known_parts: KnownParts | None = field(default=None, kw_only=True)
+    """What the probes of other checks have found; None if this one does not look for growth."""
+    is_first: bool = field(default=False, kw_only=True)
+    """Whether it is the first check of the search."""
     attempt: Attempt | None = None
     """If there is one, the task is this attempt of the novelty search instead of a beam search."""
 
@@ -165,9 +178,33 @@ def _run(task: Task, on_progress: ProgressCallback) -> CheckResult | TaskFailure
                 result = _run_search(checker, task, on_progress)
             else:
                 result = _run_method(checker, task, on_progress)
+            if _needs_probe(task, result):
+                result = _with_probe(checker, task, result)
         return evolve(result, inputs=inputs, cpu_seconds=time.process_time() - started)
     except EverywayError as error:
         return TaskFailure(error, isinstance(error, UndeclaredFieldError), checker is not None)
+
+
+def _needs_probe(task: Task, result: CheckResult) -> bool:
+    """Return whether to probe after an unfinished search: the first, a long one, or one that has seen some growth."""
+    if task.known_parts is None or not result.is_cut or result.broken or result.growing_parts:
+        return False
+    if result.stopped_by not in ("", StopReason.MAX_STATES):
+        return False  # there is no time or memory for it
+    if task.is_first:
+        return not result.largest_sizes
+    return result.max_work > 0 and (result.growth is not None or task.max_work >= LONG_CHECK_WORK)
+
+
+def _with_probe(checker: CachedChecker, task: Task, result: CheckResult) -> CheckResult:
+    system = checker.check_under(task.faults or Faults()).system
+    probe = GrowthProbe(system, seed=round(task.max_work), known=task.known_parts or KnownParts())
+    # A handler may block in a state that the search has not reached.
+    deadline = time.monotonic() + min(task.limits.max_seconds or math.inf, MAX_SECONDS)
+    growth = try_until(deadline, probe.find)
+    if growth is None:
+        return evolve(result, largest_sizes=probe.largest)
+    return evolve(result, growth=growth, effort=result.effort.with_extra_work(probe.work))
 
 
 def _run_search(checker: CachedChecker, task: Task, on_progress: ProgressCallback) -> CheckResult:
@@ -184,6 +221,7 @@ def _run_search(checker: CachedChecker, task: Task, on_progress: ProgressCallbac
             samples_predicates=task.samples_predicates,
             max_work=task.max_work,
             known_moves=task.known_moves,
+            known_parts=task.known_parts,
         )
     except NotSymmetricError:
         if not task.symmetry:
@@ -224,6 +262,7 @@ def _checker(task: Task) -> CachedChecker:
         _checkers.popitem(last=False)
     checker = cached.checker
     checker.allow(task.faults or Faults())
+    checker.set_bound(task.bound)
     return checker
 
 

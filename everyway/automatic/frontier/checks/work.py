@@ -10,7 +10,7 @@ from __future__ import annotations
 import math
 from collections.abc import Hashable
 
-from attrs import define, field, frozen
+from attrs import define, evolve, field, frozen
 
 DEFAULT_WORK = 100.0
 """The budget of ``everyway check`` without ``--within``. Only the plan of a large model needs all of it."""
@@ -31,6 +31,8 @@ PER_NEW_MOVE = 2.4e-4
 PER_SYMMETRIC_MOVE = 8e-4
 """With symmetry reduction every move is new, and its call is repeated with permuted names."""
 PER_EVALUATION = 6e-5
+PER_WAIT_TRANSITION = 5e-7
+"""Within a bound, the whole graph is analysed for the late timers that it keeps waiting."""
 PER_PURITY_CASE = 1.5e-4
 REDUCTION_FACTOR = 2.5
 """Factor on the work for states and transitions in a check that must also find and validate dead messages."""
@@ -61,8 +63,14 @@ class Effort:
     """Whether it used symmetry reduction, and so tables of its own."""
     evaluations: int = 0
     """The number of calls of predicates; 0 if the check has used the cached results of earlier ones."""
+    extra_work: float = 0.0
+    """The work on large states, of probes for growth, and of further searches for the same verdicts."""
     purity_cases: int = 0
     """The number of pairs of a state and a promise in the sample on which the user's predicates were tested."""
+
+    def with_extra_work(self, work: float) -> Effort:
+        """Return the counts with more ``extra_work``."""
+        return evolve(self, extra_work=self.extra_work + work)
 
 
 def work_of(effort: Effort, known_moves: int = 0) -> float:
@@ -77,6 +85,7 @@ def work_of(effort: Effort, known_moves: int = 0) -> float:
         + PER_MOVE * effort.moves
         + (PER_SYMMETRIC_MOVE * effort.moves if effort.is_symmetric else calls)
         + PER_EVALUATION * effort.evaluations
+        + effort.extra_work
     )
 
 

@@ -19,17 +19,22 @@ from everyway.automatic.frontier.space.configurations import (
     is_unlimited,
     moved,
 )
-from everyway.automatic.frontier.space.inference import REPAIRABLE, names_used, restarts_repair
+from everyway.automatic.frontier.space.inference import REPAIRABLE, restarts_repair
 from everyway.explorer.check import Check
 from everyway.explorer.conclusion.doubts import Doubts
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.copies import needs_copies
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.timed.search import DECIDED as DECIDED_BY_ZONES
 from everyway.explorer.verdict import Outcome, Verdict
+from everyway.invariants.machinery.promise_code import names_used
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import EverywayError, Faults, Model, System
 from everyway.language.arguments import with_parameters
 from everyway.language.fairness import Strength
+from everyway.language.semantics.bound import Bound
+
+from .bounding import UNBOUNDED, Bounding
 
 MANY_STATES = 100_000
 
@@ -97,6 +102,7 @@ class Evidence:
         """For each promise, the configurations in which it holds in all states."""
         self.complete: dict[Configuration, Coverage | None] = {}
         """The configurations that were searched completely, with their coverage if it is known."""
+        self._complete_levels: dict[Configuration, float] = {}
         self.reduced: set[Configuration] = set()
         """The configurations in which the reduced search has shown that some promises hold."""
         self.coverage = TotalCoverage()
@@ -108,6 +114,7 @@ class Evidence:
         """The ``parameters_of`` each configuration in which a search has reached the bound on copies."""
         self.doubts = Doubts(self._covers)
         """The unconfirmed results. A setting is a configuration with the default copies, and a bound is a level."""
+        self.bounding = Bounding()
         self.difference = ""
         """How a check differed from the reference semantics, if an audit found that. Nothing holds after that."""
         self.unreached: dict[str, set[Configuration]] = {}
@@ -127,13 +134,14 @@ class Evidence:
     def check_at(self, config: Configuration) -> Check:
         """Return the single check of a configuration."""
         parameters, faults = self.space.subject(config)
-        template = self.template.with_copies(self.space.copies(config))
+        template = self.template.with_options(copies=self.space.copies(config))
         return template.check(with_parameters(self.model, parameters), faults)
 
-    def add_result(self, config: Configuration, result: CheckResult) -> bool:
+    def add_result(self, config: Configuration, result: CheckResult, rises: float = UNBOUNDED) -> bool:
         """Record the result of a check; return whether it has a new violation, or reaches a goal with fewer faults.
 
-        A violation under unlimited faults is not recorded; see ``shrunk_violations.add_with_numbers``.
+        ``rises`` is the level of its bound. A violation under unlimited faults is not recorded; see
+        ``shrunk_violations.add_with_numbers``.
         """
         self.checks += 1
         self.states += result.states
@@ -148,17 +156,20 @@ class Evidence:
         if any(verdict.property.name not in self.properties for verdict in result.verdicts):
             self._add_properties(self.check_at(config).properties)
         self._add_reads(result.parts_read)
-        added = [self._add_verdict(config, verdict, result) for verdict in result.verdicts]
+        rises = rises if result.is_pruned else UNBOUNDED
+        added = [self._add_verdict(config, verdict, result, rises) for verdict in result.verdicts]
         for name, counts in result.witness_faults.items():
             self._witness_faults[name, config] = counts
         if not result.is_from_reduced_search:
-            self._add_size(config, result)
+            self._add_size(config, result, rises)
         elif result.held:
             self.reduced.add(config)
         self.add_difference(result.difference)
         return any(added)
 
-    def _add_verdict(self, config: Configuration, verdict: Verdict, result: CheckResult) -> bool:
+    def _add_verdict(
+        self, config: Configuration, verdict: Verdict, result: CheckResult, rises: float
+    ) -> bool:
         name = verdict.property.name
         verdict = evolve(verdict, property=self.properties[name])
         is_news = False
@@ -174,18 +185,34 @@ class Evidence:
             self.doubts.add_pass(verdict, setting, level, is_pruned=result.is_pruned, is_audited=True)
         else:
             self.doubts.add(verdict, *self.space.split_copies(config))
-        if verdict.rests_on_boundary:
-            self.boundary_notes.setdefault(name, {})[config] = verdict.why
+        self._add_extent(config, verdict, rises)
         return is_news
 
-    def _add_size(self, config: Configuration, result: CheckResult) -> None:
+    def _add_extent(self, config: Configuration, verdict: Verdict, rises: float) -> None:
+        """Record how far a pass is valid, or a verdict that a complete search has left to the boundary."""
+        name, is_pass = verdict.property.name, verdict.outcome is Outcome.HOLDS
+        if verdict.property.kind is PropertyKind.POSSIBLE and is_pass:
+            return  # a witness is a run
+        if not is_pass and config in self.held[name]:
+            return  # the pass within a smaller bound stands
+        notes = self.boundary_notes.setdefault(name, {})
+        if verdict.rests_on_boundary:
+            notes[config] = verdict.why
+        elif is_pass:
+            notes.pop(config, None)
+        if is_pass or verdict.rests_on_boundary:
+            self.bounding.set_level(name, config, rises)
+
+    def _add_size(self, config: Configuration, result: CheckResult, rises: float) -> None:
+        # The coverage within a smaller bound must not stand for the passes within a larger one.
+        is_narrower = rises < self._complete_levels.get(config, 0)
         self.sizes[config] = max(self.sizes.get(config, 1), result.states * (2 if result.is_cut else 1))
         if result.is_cut and config not in self.complete:
             self.cut.add(config)
         else:
             self.cut.discard(config)
-        if result.is_complete:
-            self.complete[config] = result.coverage
+        if result.is_complete and not is_narrower:
+            self.complete[config], self._complete_levels[config] = result.coverage, rises
 
     def _add_reads(self, parts_read: Mapping[str, frozenset[str]]) -> None:
         for name, parts in parts_read.items():
@@ -227,7 +254,7 @@ class Evidence:
 
     def add_violation(self, name: str, config: Configuration, violation: Verdict) -> bool:
         """Record a violation unless earlier results imply it; return whether it was recorded."""
-        if self.is_implied(name, config):
+        if self.is_implied(name, config, UNBOUNDED):
             return False
         if self.properties[name].kind is PropertyKind.POSSIBLE:
             self.unreached[name].add(config)
@@ -237,11 +264,20 @@ class Evidence:
                 return False
         elif is_unlimited(config):
             return False
+        self._withdraw_bounded_passes(name, config)
         known = self.violations[name].get(config, violation)
         self.violations[name][config] = min(
             violation, known, key=lambda one: (one.length or 0, not one.is_shortest)
         )
         return True
+
+    def _withdraw_bounded_passes(self, name: str, violated: Configuration) -> None:
+        """Forget the passes within a bound that a violation beyond it contradicts."""
+        self.held[name] -= {
+            held
+            for held in self.held[name]
+            if self.bounding.level(name, held) < UNBOUNDED and self._covers(name, held, violated)
+        }
 
     def add_failure(self, config: Configuration, failure: TaskFailure) -> None:
         """Record the error of a check. Raise it if it is a bug of the model: if no parameter was lowered.
@@ -360,12 +396,12 @@ class Evidence:
 
     # Implications.
 
-    def open_promises(self, config: Configuration) -> set[str]:
-        """Return the names of the promises that a configuration should be checked for."""
+    def open_promises(self, config: Configuration, rises: float = 0) -> set[str]:
+        """Return the names of the promises that a configuration should be checked for, at some level of the bound."""
         names = set(self.properties)
         if self.is_timed:
             names = {name for name in names if self.properties[name].kind in DECIDED_BY_ZONES}
-        return {name for name in names if not self.is_implied(name, config)}
+        return {name for name in names if not self.is_implied(name, config, rises)}
 
     def relies_on_restarts(self, name: str) -> bool:
         """Return whether a promise is checked only with a restart for each crash, because restarts are fair.
@@ -381,7 +417,7 @@ class Evidence:
         """Return the configuration whose check decides a promise in a given one; see ``relies_on_restarts``."""
         return self.space.with_all_restarts(config) if self.relies_on_restarts(name) else config
 
-    def is_implied(self, name: str, config: Configuration) -> bool:
+    def is_implied(self, name: str, config: Configuration, rises: float = 0) -> bool:
         """Return whether the results so far make it unnecessary to check a promise in a configuration."""
         kind, space = self.properties[name].kind, self.space
         if self.deciding_configuration(name, config) != config:
@@ -390,11 +426,15 @@ class Evidence:
             self._has_given_axes or space.is_within_assumptions(name, config)
         ):
             return True  # an assert may rely on the assumptions, unless the caller asks for more faults
-        if config in self.boundary_notes.get(name, ()):
+        if config in self.boundary_notes.get(name, ()) and self.bounding.level(name, config) >= rises:
             return True  # that search was complete, even if it left the promise undecided
+        if rises < UNBOUNDED and self.has_stalled(name, config):
+            return True  # following runs beyond the bound is slow, and only one stall is reported
         if name in self.reading_budgets and is_unlimited(config):
             return True  # without a limit, it sees a budget that no number leaves
         if kind is PropertyKind.POSSIBLE:  # larger budgets only add reachable states
+            if not rises and config in self.complete and self.bounding.is_endless(config):
+                return True  # it was not reached within the bound
             if config == space.default:
                 return config in self.held[name] or config in self.unreached[name]
             is_unreached = any(self.includes(name, other, config) for other in self.unreached[name])
@@ -413,7 +453,23 @@ class Evidence:
             and restarts <= space.level("restarts", violated)
             and (space.is_lowered(config) or not space.is_lowered(violated))
             for violated, violation in self.violations[name].items()
-        ) or self.is_held(name, config)
+        ) or self.is_held(name, config, rises)
+
+    def has_stalled(self, name: str, config: Configuration) -> bool:
+        """Return whether a configuration needs a bound, and a run without progress is known with no more faults."""
+        space = self.space
+        for stalled, doubt in self.open_doubts(name).items() if self.bounding.is_endless(config) else ():
+            if needs_copies(doubt) or space.is_lowered(stalled):
+                continue
+            if space.level("crashes", stalled) or not space.is_within_assumptions(name, stalled):
+                # A restart may repair this, and a known limit must not hide a bug under other faults.
+                if is_below(stalled, config) and space.level("restarts", config) == space.level(
+                    "restarts", stalled
+                ):
+                    return True
+            elif sum(stalled) <= sum(config):
+                return True
+        return False
 
     def is_broken(self, name: str, config: Configuration) -> bool:
         """Return whether a promise is known to be violated in a configuration or below it, at no lowered size."""
@@ -426,11 +482,34 @@ class Evidence:
             for violated in self.violations[name]
         )
 
-    def is_held(self, name: str, config: Configuration) -> bool:
+    def is_held(self, name: str, config: Configuration, rises: float = 0) -> bool:
         """Return whether a promise is known to hold in a configuration, from a check there or under more faults."""
         if self.properties[name].kind is PropertyKind.POSSIBLE:
             return config in self.held[name]
-        return any(self._covers(name, held, config) for held in self.held[name])
+        return any(
+            self._covers(name, held, config) and self.bounding.level(name, held) >= rises
+            for held in self.held[name]
+        )
+
+    def bounded_passes(self) -> dict[Configuration, float]:
+        """Return the level of each pass within a bound that no other pass covers at a higher level."""
+        levels: dict[Configuration, float] = {}
+        for name in self.properties if self.bounding.parts else ():
+            for config in self.undoubted_passes(name):
+                rises = self.bounding.level(name, config)
+                if rises < UNBOUNDED and not self.is_held(name, config, rises + 1):
+                    levels[config] = min(rises, levels.get(config, rises))
+        return levels
+
+    @property
+    def stated_level(self) -> float:
+        """The level within which all passes are valid. One at a lower level is covered by another."""
+        return min(self.bounded_passes().values(), default=UNBOUNDED)
+
+    @property
+    def stated_bound(self) -> Bound:
+        """The bound of that level."""
+        return self.bounding.bound(self.stated_level)
 
     def _covers(self, name: str, held: Configuration, config: Configuration) -> bool:
         """Return whether a promise that holds in one configuration must hold in another."""

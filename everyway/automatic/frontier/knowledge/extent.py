@@ -32,6 +32,7 @@ class Extent:
         self._evidence, self._impossible = evidence, impossible
         self._checked = {config: self._reduced_budget(config) for config in evidence.reduced}
         self._checked |= {config: self._checked_budget(config) for config in evidence.complete}
+        self._level = evidence.stated_level
         self._survivals: dict[tuple[str, Configuration], Survival] = {}
         self._decided: dict[Configuration, bool] = {}
         self._crashable: dict[Configuration, int | None] = {}
@@ -44,6 +45,8 @@ class Extent:
         evidence, parameters = self._evidence, self._evidence.space.parameters_of(config)
         if (name, parameters) not in self._survivals:
             held = sorted(evidence.undoubted_passes(name) & self._checked.keys())
+            # Within a lower bound than the report states, a budget may be unused that would count there.
+            held = [other for other in held if evidence.bounding.level(name, other) >= self._level]
             self._survivals[name, parameters] = Survival(
                 tuple(self._checked[other] for other in held if evidence.space.is_same_model(other, config)),
                 evidence.restarts_repair[name],

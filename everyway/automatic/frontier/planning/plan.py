@@ -13,7 +13,10 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
 
+from attrs import evolve
+
 from everyway.automatic.frontier.checks.work import DEFAULT_WORK, WorkBudget, work_of
+from everyway.automatic.frontier.knowledge.bounding import UNBOUNDED
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.space.axes import ANY, MAX_INCREASE, Axis
 from everyway.automatic.frontier.space.configurations import (
@@ -26,11 +29,13 @@ from everyway.automatic.frontier.space.configurations import (
 from everyway.automatic.frontier.space.inference import REPAIRABLE, free_faults
 from everyway.automatic.frontier.space.novelty_bounds import Bounds, choose_bounds
 from everyway.automatic.frontier.space.novelty_schedule import FIRST_WORK, Schedule
+from everyway.explorer.copies import needs_copies
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.portfolio.methods import Method
 from everyway.explorer.shrinking.violations import SAFETY
 from everyway.invariants.machinery.property import PropertyKind
 
+from .larger_bounds import LargerBounds
 from .neighbours import Neighbours
 from .requests import Batches, History, Request
 from .sample_limits import SampleLimits
@@ -72,6 +77,7 @@ class Stage(NamedTuple):
 
 
 LARGER, MIXED, RETRIES = "bugs in larger sizes", "bugs of mixed faults", "bugs of retries"
+BEYOND = "bugs beyond the bound"
 
 
 class Plan:
@@ -107,7 +113,7 @@ class Plan:
         self._table_work = self._copies_work = 0.0
         self._is_large = False
         """Whether the model has too many states for a sample even without faults."""
-        self._has_sampled_all = self._has_searched_deep = False
+        self._has_sampled_all = self._has_searched_deep = self._is_about_table = False
         self.sample_limits = SampleLimits(evidence, history, budget)
         self.stage = ""
         """The name of the current stage."""
@@ -130,7 +136,8 @@ class Plan:
         return Neighbours(self._evidence, self._scale, NEIGHBOUR_SEEDS + (self._seed << 16) + self._scale)
 
     def _stages(self) -> list[Stage]:
-        neighbours = self._neighbours
+        neighbours, bounds = self._neighbours, LargerBounds(self._evidence, self._budget)
+        table = [self._space.default, *self._cells]
         if self.has_only_first_stage:
             return [Stage("single faults", self._sample_singles_in_turn)]
         if self._goals is not None:
@@ -144,19 +151,24 @@ class Plan:
         return [
             Stage("single faults", self._sample_single_faults),
             Stage("no narrowing", neighbours.sample_lifted),
+            Stage("all faults at once", self._reduce_growing_links),
             Stage("cheap cells", self._try_cells),
+            Stage("a larger bound", bounds.raise_cheaply),
             Stage("probes", self._probe),
             Stage("all faults at once", self._reduce_all_faults),
             Stage("pairs of faults", self._sample_pairs, slices=3),
             Stage("two copies", self._sample_two_copies),
             Stage("long runs", self._continue_samples),
             Stage("the table", self._fill_table),
+            Stage("long runs", partial(self._sample_beyond_bound, only_open=True)),
             Stage("undecided cells", self._retry_table_early),
+            Stage("a smaller bound", partial(bounds.lower, self._cells, self._scale * CELL_WORK)),
             Stage("smaller sizes", self._try_smaller_sizes, slices=2),
             Stage("beyond the design", self._exceed_assumptions),
             Stage("any number of faults", self._remove_fault_limits),
             Stage("more faults", self._raise_budgets, slices=1.5),
             Stage("two of a kind", partial(neighbours.complete_samples, only_table=True), slices=1),
+            Stage("long runs", self._sample_beyond_bound, looks_for=BEYOND),
             Stage("one size larger", self._sample_larger_sizes, looks_for=LARGER),
             Stage("larger sizes", self._raise_parameters, slices=1.5, looks_for=LARGER),
             Stage("more copies", neighbours.sample_more_copies, slices=1, looks_for=RETRIES),
@@ -164,6 +176,12 @@ class Plan:
             Stage("pairs of sizes", self._search_pairs_of_sizes, looks_for=LARGER),
             Stage("undecided neighbours", neighbours.complete_samples, slices=2, looks_for=MIXED),
             Stage("deep bugs", self._search_deep, looks_for="deep bugs"),
+            Stage("a larger bound", lambda: bounds.raise_all(2 * self._slice), slices=3, looks_for=BEYOND),
+            Stage(
+                "a larger bound", lambda: bounds.raise_cells(table, self._slice), slices=2, looks_for=BEYOND
+            ),
+            Stage("no bound", partial(bounds.lift, self._scale * CELL_WORK), looks_for=BEYOND),
+            Stage("no bound", self._reduce_without_bound, looks_for=BEYOND),
             Stage("remaining cells", self._retry_table),
             Stage("undecided sizes", self._retry_larger_sizes, looks_for=LARGER),
         ]
@@ -175,7 +193,7 @@ class Plan:
             self._slice *= scale / self._scale
             self._scale = scale
             for stage in filter(self._is_wanted, self._stages()):
-                self.stage = stage.name
+                self.stage, self._is_about_table = stage.name, not stage.looks_for
                 self.looks_for = "" if self.is_quick or self._has_open_cells else stage.looks_for
                 self.is_table_final |= bool(self.looks_for) and budget_scale <= 1
                 end = self._budget.used + stage.slices * self._slice
@@ -202,7 +220,8 @@ class Plan:
         evidence = self._evidence
         goals = [name for name, prop in evidence.properties.items() if prop.kind is PropertyKind.POSSIBLE]
         lacks_goal = not all(evidence.held[name] for name in goals)
-        has_doubt = any(map(evidence.open_doubts, evidence.properties))
+        doubts = [doubt for name in evidence.properties for doubt in evidence.open_doubts(name).values()]
+        has_doubt = any(map(needs_copies, doubts))
         return stage.looks_for in (MIXED, RETRIES) and (lacks_goal or has_doubt)
 
     @property
@@ -223,6 +242,8 @@ class Plan:
         space = self._space
         yield self._samples([space.default])
         if not self.has_sampled_single_faults:
+            if self._evidence.bounding.is_endless(space.default):  # its size is that within the bound
+                yield self._explicit([space.default], MIN_SLICE_WORK)
             self._is_large = space.default in self._evidence.cut
         if (
             self._evidence.is_timed
@@ -240,8 +261,15 @@ class Plan:
 
     def _try_cells(self) -> Batches:
         """Decide the cells that take less than a search for deep bugs, or one with any number of faults."""
+        used_before = self._budget.used
         for cells in self._cells_by_size():
-            yield self._explicit(cells, self._scale * MIN_SLICE_WORK)
+            requests = self._explicit(cells, self._scale * MIN_SLICE_WORK)
+            if self._evidence.bounding.parts:  # a stall in one cell spares the others
+                yield from ([request] for request in requests)
+            else:
+                yield requests
+        if self._evidence.bounding.parts and self._scale == 1:  # the samples had no bound, and so took longer
+            self._slice = min(max(self._budget.used - used_before, MIN_SLICE_WORK), MAX_SLICE_WORK)
 
     def _sample_two_copies(self) -> Batches:
         if self._evidence.may_withhold(self._space.default):
@@ -251,7 +279,16 @@ class Plan:
             self._copies_work += self._budget.used - used_before
 
     def _continue_samples(self) -> Batches:
-        return self.sample_limits.continue_samples([self._space.default, *self._cells])
+        table, is_endless = [self._space.default, *self._cells], self._evidence.bounding.is_endless
+        return self.sample_limits.continue_samples(itertools.filterfalse(is_endless, table))
+
+    def _sample_beyond_bound(self, *, only_open: bool = False) -> Batches:
+        """Give the cells that have a bound their full samples; before the table is final, only the undecided ones."""
+        configs = list(filter(self._evidence.bounding.is_endless, [self._space.default, *self._cells]))
+        if only_open:
+            configs = list(filter(self._evidence.open_promises, configs))
+        yield [evolve(Request.sample(config, self._scale), is_deep=True) for config in configs]
+        yield from self.sample_limits.continue_samples(configs)
 
     def _probe(self) -> Batches:
         if self._is_large and self._scale == 1:
@@ -266,6 +303,18 @@ class Plan:
         expected = EXPECTED_GROWTH * (self._budget.used - used_before) / self._scale
         limit = expected if CELL_WORK < expected <= VERDICT_WORK else CELL_WORK
         yield self._reduced(self._with_all_faults(default), self._reduced_work(limit))
+
+    def _reduce_growing_links(self) -> Batches:
+        """If only messages pile up, the reduced search may need no bound, and so comes first."""
+        if self._evidence.bounding.parts and not self._evidence.bounding.has_counter:
+            yield self._reduced(self._with_all_faults(self._space.default), self._slice)
+
+    def _reduce_without_bound(self) -> Batches:
+        """Try the reduced search, which takes no bound, in case a counter only has a high limit."""
+        default = self._space.default
+        if self._evidence.bounding.has_counter:
+            requests = self._reduced([default, *self._with_all_faults(default)], self._scale * CELL_WORK / 2)
+            yield from ([evolve(request, is_deep=True)] for request in requests)
 
     def _sample_pairs(self) -> Batches:
         pairs = itertools.combinations_with_replacement(self._singles, 2)
@@ -400,7 +449,8 @@ class Plan:
         """Try every method with higher limits on the cells that are still undecided."""
         for cells in self._cells_by_size():
             yield self._retries(sorted(cells, key=self._expected_work))
-            yield [Request.sample(config, self._scale * WIDE_SAMPLE_SCALE) for config in cells]
+            undecided = filter(self._evidence.open_promises, cells)
+            yield [Request.sample(config, self._scale * WIDE_SAMPLE_SCALE) for config in undecided]
             yield self._reduced(filter(self._evidence.open_promises, cells), self._reduced_work(VERDICT_WORK))
             yield self._explicit(cells, self._scale * CELL_WORK)
             yield self._retries(cells)
@@ -422,7 +472,9 @@ class Plan:
     # Requests.
 
     def _samples(self, configs: Iterable[Configuration]) -> list[Request]:
-        return [Request.sample(config, self._scale) for config in configs]
+        """While a table is raised whose cells are all decided, samples stay within the bound, where they end."""
+        is_shallow = self._is_about_table and self.has_sampled_single_faults and not self._has_open_cells
+        return [evolve(Request.sample(config, self._scale), is_shallow=is_shallow) for config in configs]
 
     def _samples_by_rank(self, configs: Iterable[Configuration]) -> Batches:
         ranked = sorted(configs, key=self._rank)
@@ -473,7 +525,9 @@ class Plan:
 
     def _attempts_from(self, schedule: Schedule, count: int) -> list[Request]:
         def is_decided(bounds: Bounds) -> bool:
-            return all(self._evidence.is_implied(name, bounds.levels) for name in bounds.properties)
+            return all(
+                self._evidence.is_implied(name, bounds.levels, UNBOUNDED) for name in bounds.properties
+            )
 
         attempts = [schedule.next(is_decided=is_decided) for _ in range(count)]
         return [

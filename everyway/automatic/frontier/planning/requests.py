@@ -5,10 +5,11 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator
 
-from attrs import frozen
+from attrs import evolve, field, frozen
 
 from everyway.automatic.frontier.checks.cached_checker import UNLIMITED_WIDTH
 from everyway.automatic.frontier.checks.result import CheckResult
+from everyway.automatic.frontier.knowledge.bounding import UNBOUNDED
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.configurations import Configuration, is_below
@@ -18,6 +19,7 @@ from everyway.explorer.growth import Growth
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.portfolio.methods import Method, engine_for_method
 from everyway.invariants.machinery.property import PropertyKind
+from everyway.language.semantics.bound import NO_BOUND, Bound
 
 SAMPLE_WIDTH, SAMPLE_WORK = 250, 0.1
 """How many states of each depth a sample expands in the first pass, and the work that is reserved for that."""
@@ -38,6 +40,13 @@ class Request:
     """Whether only the promises that hold are of interest, as in an instance that may be too small to work."""
     is_continued: bool = False
     """Whether it repeats a sample that has stopped early, this time with no limit on work."""
+    is_deep: bool = False
+    """Whether a sample or a complete check goes on although the states seem to grow without end."""
+    is_shallow: bool = field(default=False, eq=False)
+    """Whether a sample stays within the bound, if there is one."""
+    rises: float = UNBOUNDED
+    """The level of its bound."""
+    bound: Bound = NO_BOUND
 
     @classmethod
     def sample(cls, config: Configuration, scale: int = 1) -> Request:
@@ -48,6 +57,13 @@ class Request:
     def is_sample(self) -> bool:
         """Whether it is a beam search."""
         return self.width < UNLIMITED_WIDTH
+
+    @property
+    def takes_bound(self) -> bool:
+        """Whether it gets a bound where the states grow without end. Most samples and all deep runs go beyond it."""
+        if self.is_sample:
+            return self.is_shallow
+        return self.method is Method.EXPLICIT and not (self.attempt or self.is_deep)
 
 
 Batches = Iterator[list[Request]]
@@ -67,26 +83,44 @@ class History:
         """The samples that have stopped at a limit, until a search of their configuration is complete."""
         self._too_large: list[tuple[Request, float]] = []
         """The searches that a limit has ended, each with the work that was not enough."""
+        self.unfinished_bounds: dict[Configuration, Bound] = {}
+        """The last bound that was tried in each configuration in which no search has finished."""
         self._refused: list[tuple[Request, frozenset[str]]] = []
         """The searches with promises that their method cannot decide there, and so not in any larger configuration."""
 
+    def with_bound(self, request: Request) -> Request:
+        """Return a request with the bound that it needs, as far as that is known now."""
+        bounding = self._evidence.bounding
+        if not (request.takes_bound and bounding.is_endless(request.config)):
+            return request
+        rises = bounding.rises if request.rises == UNBOUNDED else request.rises
+        return evolve(request, rises=rises, bound=bounding.bound(rises))
+
     def record(self, request: Request, result: CheckResult) -> None:
         """Note the result of a check."""
-        if request.method is Method.EXPLICIT and (result.is_complete or not request.is_sample):
+        is_repeat = request.config in self._evidence.complete and self._evidence.bounding.is_endless(
+            request.config
+        )
+        if request.method is Method.EXPLICIT and (result.is_complete or not (request.is_sample or is_repeat)):
             self.explicit[request.config] = result
         if request.is_sample and result.max_work and not result.broken:
             self.stopped_samples[request.config] = result
-        elif result.is_complete and request.method is Method.EXPLICIT:
+        elif result.is_complete and request.method is Method.EXPLICIT and not request.bound:
             self.stopped_samples.pop(request.config, None)
-        if result.growth is not None:
+        known = self.growth.get(request.config)
+        if result.growth is not None and not (known and known.parts):
             self.growth[request.config] = result.growth
-        elif result.is_complete:
+        elif result.is_complete and not request.bound:
             self.growth.pop(request.config, None)
+        if result.is_complete:
+            self.unfinished_bounds.pop(request.config, None)
+        elif request.bound and request.config not in self._evidence.complete:
+            self.unfinished_bounds[request.config] = request.bound
         if result.irreducible:
             self._refused.append((request, result.irreducible))
         if result.stopped_by == StopReason.MAX_MEMORY:
             self._too_large.append((request, math.inf))
-        elif result.is_cut and not (request.is_sample or result.broken):
+        elif result.is_cut and not (request.is_sample or result.broken or result.growing_parts):
             self._too_large.append((request, request.work))
 
     def promises_for(self, request: Request) -> set[str]:
@@ -96,7 +130,14 @@ class History:
             return set() if evidence.has_found_bug else set(request.attempt.bounds.properties)
         if request in self.started or self._is_too_large(request):
             return set()
-        names = {name for name in evidence.open_promises(request.config) if self._applies(request, name)}
+        has_counter = evidence.bounding.has_counter and evidence.bounding.is_endless(request.config)
+        if request.method is not Method.EXPLICIT and has_counter and not request.is_deep:
+            return set()  # these methods take no bound
+        # A pass within a bound does not answer a search that goes further.
+        rises = request.rises if request.bound or request.is_sample or request.is_deep else 0
+        names = {
+            name for name in evidence.open_promises(request.config, rises) if self._applies(request, name)
+        }
         names = {name for name in names if not self._breaks_despite_restarts(name, request.config)}
         properties = [evidence.properties[name] for name in names]
         if all(map(is_implicit, properties)) and (request.method is Method.REDUCED or evidence.has_found_bug):
@@ -133,6 +174,8 @@ class History:
     def _includes(self, request: Request, other: Request) -> bool:
         """Return whether a search is at least as hard as another."""
         if request.method is not other.method or request.width < other.width:
+            return False
+        if request.rises < other.rises or len(request.bound.limits) > len(other.bound.limits):
             return False
         # With any number of duplicates the copies of a message merge, which can make an infinite state space finite.
         level = self._evidence.space.level

@@ -9,6 +9,7 @@ from attrs import evolve, frozen
 
 from everyway.automatic.frontier.checks.result import CheckResult
 from everyway.automatic.frontier.checks.work import WorkBudget, work_of
+from everyway.automatic.frontier.knowledge.bounding import UNBOUNDED
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.space.configurations import Configuration
 
@@ -42,11 +43,15 @@ class SampleLimits:
             return request.work  # under time bounds, a sample is the start of a complete check
         if request.is_continued:
             return math.inf
+        if self._evidence.bounding.is_endless(request.config) and not (request.is_deep or request.bound):
+            return request.work  # a complete check within a bound comes first
         # Where a link or a counter grows, nearly every state needs new calls of the model.
         is_endless = self._seems_endless(space.default)
         if is_endless and self._budget.left <= 0:
             return request.work
-        if is_endless or (self._is_tiny and space.has_default_parameters(request.config)):
+        if (is_endless and request.config != space.default) or (
+            self._is_tiny and space.has_default_parameters(request.config)
+        ):
             return SHORT_OVERRUN * request.work
         return LONG_OVERRUN * request.work
 
@@ -57,20 +62,25 @@ class SampleLimits:
         for config in configs:
             if self._may_end(config) and self._budget.left >= CONTINUED_WORK:
                 yield [evolve(Request.sample(config), is_continued=True)]
-                if self._evidence.open_promises(config):
+                if self._evidence.open_promises(config, UNBOUNDED):
                     return
 
     @property
     def _is_tiny(self) -> bool:
         default = self._evidence.space.default
-        return default in self._evidence.complete and self._evidence.sizes[default] <= SAMPLE_WIDTH
+        is_finite = default in self._evidence.complete and not self._evidence.bounding.is_endless(default)
+        return is_finite and self._evidence.sizes[default] <= SAMPLE_WIDTH
 
     def _seems_endless(self, config: Configuration) -> bool:
         result = self._history.stopped_samples.get(config)
         if result is None:
             return False
         # Under time bounds, most samples run out of work.
-        return result.growth is not None or (_is_out_of_work(result) and not self._evidence.is_timed)
+        return (
+            result.growth is not None
+            or self._evidence.bounding.is_endless(config)
+            or (_is_out_of_work(result) and not self._evidence.is_timed)
+        )
 
     def _may_end(self, config: Configuration) -> bool:
         """A counter may have a high bound. A growing link or collection makes each further step slower."""

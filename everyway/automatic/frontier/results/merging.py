@@ -16,6 +16,7 @@ from everyway.automatic.frontier.knowledge.extent import Extent
 from everyway.automatic.frontier.space.axes import ANY, is_single
 from everyway.automatic.frontier.space.budgets import Counts, only
 from everyway.automatic.frontier.space.configurations import Configuration, is_below
+from everyway.automatic.frontier.space.inference import REPAIRABLE
 from everyway.explorer.audit import engine_fault
 from everyway.explorer.check import Check
 from everyway.explorer.conclusion.rules import MAX_PROBE_STATES, conclude
@@ -25,15 +26,23 @@ from everyway.explorer.dead_messages.applicability import reducible_networks
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.mistakes.purity import Purity
 from everyway.explorer.mistakes.satisfied_by_fault import SATISFIED_BY_FAULT, find_satisfied_by_fault
-from everyway.explorer.mistakes.vacuity import FAIR_REPAIRS, UNUSED_BUDGET, cannot_occur
+from everyway.explorer.mistakes.vacuity import (
+    FAIR_REPAIRS,
+    SEARCH_BOUNDED,
+    UNUSED_BUDGET,
+    bound_assumption,
+    cannot_occur,
+)
 from everyway.explorer.sample import Sample
 from everyway.explorer.shrinking.violations import explain_violation
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import Faults, System
+from everyway.language.boundary import parts_of
 from everyway.language.fairness import Strength
 from everyway.language.faults import FAULTS
 from everyway.language.finding import Basis, Finding
+from everyway.language.semantics.bound import NO_BOUND
 from everyway.language.semantics.runs import follow
 from everyway.language.transition_system import fault_budgets
 from everyway.support.naming import enumerated
@@ -54,7 +63,7 @@ def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
         max_faults: the faults that the user asked for, besides those of the first check. Each kind that cannot
             occur produces a notice.
     """
-    evidence = climb.evidence
+    evidence, check = climb.evidence, _bounded(climb.evidence)
     required = [kind for kind, budget in max_faults or () if budget]
     breaks = {name: _breaks(climb, prop) for name, prop in evidence.properties.items()}
     breaking = {kind for some in breaks.values() for one in some for kind in one.combination.faults}
@@ -68,7 +77,8 @@ def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
         *([engine_fault(evidence.difference)] if evidence.difference else []),
         *_untried(evidence),
         *_unused(evidence, impossible, required),
-        *(finding for finding in of_checks if finding.code != SATISFIED_BY_FAULT),
+        *(finding for finding in of_checks if finding.code not in (SATISFIED_BY_FAULT, SEARCH_BOUNDED)),
+        *([bound_assumption(check.bound)] if _rests_on_bound(evidence, of_checks) else []),
         *_satisfied_by_faults(climb),
         *(() if required else _restrictions(evidence)),
         *(() if required else _fair_repairs(evidence)),
@@ -87,7 +97,7 @@ def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
         notices.append(climb.journal.problem)
     is_undecided = any(standing.outcome is Outcome.UNKNOWN for standing in standings)
     return Frontier(
-        evidence.check,
+        check,
         standings,
         evidence.checks,
         evidence.states,
@@ -111,6 +121,7 @@ def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
         growth=find_growth(climb, evidence.space.default) if is_undecided else None,
         undecided_reasons=_undecided_reasons(climb, standings, impossible),
         growth_by_duplicates=growth_by_duplicates(climb),
+        too_wide_bound=climb.history.unfinished_bounds.get(evidence.space.default, NO_BOUND),
         skipped_faults=skipped_faults(evidence),
         is_quick=climb.plan.is_quick,
         has_mixed_faults=any(
@@ -118,6 +129,18 @@ def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
             for config in (*evidence.sizes, *evidence.reduced)
         ),
     )
+
+
+def _bounded(evidence: Evidence) -> Check:
+    """Return the first check, with the bound on which the passes rest."""
+    check, bound = evidence.check, evidence.stated_bound
+    return check.with_bound(check.bound | bound) if bound else check
+
+
+def _rests_on_bound(evidence: Evidence, findings: Iterable[Finding]) -> bool:
+    """Return whether a pass rests on the chosen bound, or a given one has pruned some search."""
+    has_pruned = any(finding.code == SEARCH_BOUNDED for finding in findings)
+    return bool(evidence.stated_bound or (evidence.check.bound and has_pruned))
 
 
 def _conclude(
@@ -154,7 +177,7 @@ def _first_doubt(evidence: Evidence, name: str) -> Configuration | None:
         if space.is_within_assumptions(name, config)
         if not (space.is_lowered(config) and evidence.is_held(name, space.restored(config)))
     ]
-    return min(configs, key=lambda config: (_distance(evidence, config), config), default=None)
+    return min(configs, key=lambda config: (_distance(evidence, config), config[::-1]), default=None)
 
 
 def _unconfirmed(evidence: Evidence, undecided: Verdict) -> Break | None:
@@ -171,7 +194,8 @@ def _probe_check(climb: Climb, covered: Iterable[Combination], faults: Faults | 
     evidence = climb.evidence
     if climb.ended_by in (None, Ending.INTERRUPT) or climb.stuck_call or not any(evidence.held.values()):
         return None
-    system = evidence.check.system
+    check = _bounded(evidence)
+    system = check.system
     if isinstance(system, System):
         if faults is None:
             tried = {kind for combination in covered for kind in combination.faults}
@@ -179,7 +203,7 @@ def _probe_check(climb: Climb, covered: Iterable[Combination], faults: Faults | 
             faults = evolve(system.faults, **budgets)
         system = system.replace(faults=faults)
     limits = Limits(max_states=MAX_PROBE_STATES, max_seconds=MAX_PROBE_SECONDS)
-    return evolve(evidence.check, system=system, limits=limits)
+    return evolve(check, system=system, limits=limits)
 
 
 def _undecided_reasons(
@@ -447,6 +471,10 @@ def _as_single_check(evidence: Evidence, config: Configuration, violation: Verdi
     check = evidence.check_at(config)
     prop = next(prop for prop in check.properties if prop.name == violation.property.name)
     path = None if violation.path is None else normalize_path(check.system, violation.path)
+    if path is not None and prop.kind in REPAIRABLE and evidence.bounding.is_endless(config):
+        # Only a search that ends is sure to find a loop or a trap again.
+        check = check.with_bound(check.bound | evidence.bounding.around(path, parts_of(check.system)))
+        prop = next(prop for prop in check.properties if prop.name == violation.property.name)
     broken = None if path is None or prop.kind is PropertyKind.TEMPORAL else explain_violation(prop, path)
     return evolve(check, properties=[prop]), evolve(violation, property=prop, path=path, broken=broken)
 

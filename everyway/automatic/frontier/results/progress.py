@@ -6,11 +6,9 @@ from typing import TYPE_CHECKING
 
 from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.frontier import Frontier
-from everyway.explorer.check import Check
 from everyway.support.deprecation import warn
 
 from .merging import frontier_of, preview_of
-from .undecided import smallest_unfinished
 
 
 class Progress:
@@ -25,6 +23,7 @@ class Progress:
         self.has_counterexample, self.has_final_table = climb.has_counterexample, climb.has_final_table
         self.work = climb.budget.used
         self.stuck_call = climb.stuck_call
+        self.growing = [part.name for part in climb.evidence.bounding.parts]
 
     @property
     def has_found_bug(self) -> bool:
@@ -38,11 +37,6 @@ class Progress:
     def results(self) -> Frontier:
         """Return all results so far. This calls the model; see ``Climb.has_counterexample`` for when that is safe."""
         return frontier_of(self._climb)
-
-    def unfinished_check(self) -> Check | None:
-        """Return the smallest check that no search has finished, if there is one."""
-        config, evidence = smallest_unfinished(self._climb), self._climb.evidence
-        return None if config is None else evidence.check_at(config)
 
     if not TYPE_CHECKING:
 

@@ -6,10 +6,9 @@ from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.frontier import Ending
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.space.axes import ANY
-from everyway.automatic.frontier.space.configurations import Configuration, is_below, is_unlimited, moved
+from everyway.automatic.frontier.space.configurations import Configuration, is_below, moved
 from everyway.explorer.growth import Growth
-from everyway.explorer.liveness.boundary import GOAL_UNMET
-from everyway.explorer.mistakes.growth_probe import probe_growth
+from everyway.explorer.growth_probe import is_library_model, probe_growth
 from everyway.invariants.machinery.property import PropertyKind
 
 
@@ -28,11 +27,16 @@ def why_undecided(climb: Climb, config: Configuration) -> str:
 
 
 def _limit_reached(climb: Climb, config: Configuration) -> str:
-    if (growth := find_growth(climb, config)) is not None:
-        return f"{growth.name} keeps growing"
     for name, notes in climb.evidence.boundary_notes.items():
         if config in notes and config not in climb.evidence.held[name]:
             return f"for '{name}', {notes[config]}"
+    for name in climb.evidence.properties:
+        if climb.evidence.has_stalled(name, config) and not climb.evidence.is_held(name, config):
+            return f"not searched for '{name}', which may already be broken"
+    if bound := climb.history.unfinished_bounds.get(config):
+        return f"no search finished, even while {bound}"
+    if (growth := find_growth(climb, config)) is not None:
+        return f"{growth.name} keeps growing"
     results = climb.history.explicit.items()
     if any(result.is_cut and is_below(other, config) for other, result in results):
         return "too many states for the limits of this search"
@@ -84,26 +88,13 @@ def skipped_faults(evidence: Evidence) -> tuple[str, ...]:
     return tuple(skipped)
 
 
-def smallest_unfinished(climb: Climb) -> Configuration | None:
-    """Return the configuration of a running search in which a counter without a bound is most likely."""
-    evidence = climb.evidence
-    if evidence.is_timed:
-        return None  # a random run ignores the time bounds
-    finished = {config for config, result in climb.history.explicit.items() if not result.is_cut}
-    if evidence.space.default not in finished:
-        return evidence.space.default
-    unfinished = [config for config in evidence.cut if config not in finished and not is_unlimited(config)]
-    unfinished = list(filter(evidence.open_promises, unfinished))
-    return min(unfinished, key=lambda config: (sum(config), config), default=None)
-
-
 def boundary_note(evidence: Evidence, name: str) -> str:
     """Return how the result for a promise rests on runs that leave the boundary; empty if it does not."""
     notes = evidence.boundary_notes.get(name, {})
     if evidence.space.default in notes:
         return notes[evidence.space.default]
     # Other checks count only if they have passed. ``why_undecided`` reports the rest.
-    return "" if evidence.held[name].isdisjoint(notes) else GOAL_UNMET
+    return min((why for config, why in notes.items() if config in evidence.held[name]), default="")
 
 
 def find_growth(climb: Climb, config: Configuration) -> Growth | None:
@@ -121,12 +112,9 @@ def find_growth(climb: Climb, config: Configuration) -> Growth | None:
         return None
     in_search = climb.history.growth.get(config)
     is_hurried = climb.ended_by in (Ending.MAX_SECONDS, Ending.INTERRUPT) and config != evidence.space.default
+    if in_search is not None and in_search.parts:
+        return in_search
     if evidence.is_timed or is_hurried:  # a random run ignores time bounds, and takes too long for each fault
         return in_search
-    if in_search is not None and not in_search.is_message_count:
-        return in_search
-    # Messages pile up behind most counters, and a long run may show the counter. The search is more exact on links.
-    in_one_run = probe_growth(evidence.check_at(config).system)
-    if in_one_run is not None and not in_one_run.is_message_count:
-        return in_one_run
-    return in_search or in_one_run
+    system = evidence.check_at(config).system
+    return None if is_library_model(system) else probe_growth(system) or in_search

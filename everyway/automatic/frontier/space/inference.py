@@ -7,13 +7,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
 
-from everyway.inspection.references import names_in
 from everyway.invariants.machinery.fair_runs import properties_to_evaluate
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.invariants.machinery.state_constraint import boundary_atom
 from everyway.language import Network, System
+from everyway.language.boundary import own_boundary
 from everyway.language.node import Process
-from everyway.language.purity.model_code import ModelCode
 from everyway.language.reads import Read
 from everyway.language.transition_system import TransitionSystem
 
@@ -22,21 +21,15 @@ REPAIRABLE = (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK, PropertyKind.T
 """The kinds of promises about whole runs, which a restart or another node can repair."""
 
 
-def names_used(properties: Iterable[Property]) -> set[str]:
-    """Return the names in the code of some properties, and in all that it calls."""
-    atoms = properties_to_evaluate(list(properties))
-    code = ModelCode([part for prop in atoms for part in (prop.predicate, prop.when) if part])
-    return {name for function in code.functions for name in names_in(function.__code__)}
-
-
 def parts_read(
     system: TransitionSystem, properties: Iterable[Property], reads_of: Callable[[Property], Iterable[Read]]
 ) -> dict[str, frozenset[str]]:
     """Return for each promise the parts of a world on which its verdict has depended.
 
-    These are what its predicates and its premise have read, and what the boundary of the search has.
+    These are what its predicates and its premise have read, and what the model's own boundary has. A bound does not
+    count: it reads no budget, and the messages that a restart lets the network drop only keep a run within it.
     """
-    boundary = boundary_atom(system)
+    boundary = None if own_boundary(system) is None else boundary_atom(system)
     common = [] if boundary is None else [boundary]
     return {
         prop.name: frozenset(

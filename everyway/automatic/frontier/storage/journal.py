@@ -48,9 +48,10 @@ from everyway.support.output_files import write_file
 from .journal_migration import migrate_levels
 from .stored_results import from_stored, is_storable, to_stored
 
-FORMAT = "everyway-climb/8"
+FORMAT = "everyway-climb/9"
 READABLE = (
     FORMAT,
+    "everyway-climb/8",
     "everyway-climb/7",
     "everyway-climb/6",
     "everyway-climb/5",
@@ -63,8 +64,9 @@ READABLE = (
 Formats 1 to 3 have neither unlimited faults nor checks with a work limit. Formats 1 to 4 have neither the reads of the
 promises nor results of the reduced search. Formats 1 to 5 lack the faults of witnesses and the novelty searches.
 Formats 1 to 6 have other axes; see ``journal_migration.py``. Formats 1 to 7 do not say what a finding rests on, or
-what kept growing."""
-WITH_PRESENT_AXES = (FORMAT, "everyway-climb/7")
+what kept growing. Formats 1 to 8 have no checks within a bound."""
+WITH_PRESENT_PLAN = (FORMAT, "everyway-climb/8")
+WITH_PRESENT_AXES = (*WITH_PRESENT_PLAN, "everyway-climb/7")
 NAME = "climb.jsonl"
 """The journal file. Its first line describes the search; every other line has a result, or the inputs of a check."""
 NOT_REPRODUCIBLE = (StopReason.MAX_SECONDS, StopReason.MAX_MEMORY, StopReason.INTERRUPT)
@@ -73,8 +75,8 @@ RERUN_STATES, RERUN_STATES_AFTER_UPGRADE = 5_000, 50_000
 """On resuming, the smallest stored checks run again, up to this many states in all, to compare their results."""
 RERUN_SECONDS = 10
 """Time limit for each of them."""
-_KEY = re.compile(r"(\(.*?\)) (\d+) (\[.*\])", re.DOTALL)
-"""Identifies a check: the level of each axis, the beam width, and the promises that were skipped."""
+_KEY = re.compile(r"(\(.*?\)) (\d+) (\[.*\])( while .*\d| deep)?", re.DOTALL)
+"""Identifies a check: the level of each axis, the beam width, the promises that were skipped, and its bound."""
 _METHOD_WIDTHS, _NOVELTY_WIDTH = {Method.SYMBOLIC: 0, Method.REDUCED: 1}, 2
 """These stand for the width in the keys of other searches. A novelty search has its seed in place of the promises."""
 
@@ -162,6 +164,7 @@ class Journal:
         head = {
             "format": FORMAT,
             "of": {name: settings[name] for name in ("model", "bounds")},
+            "bound": settings["bound"],
             "promises": [prop.name for prop in self.check.properties],
             "axes": [[axis.name, len(axis.values), axis.usual] for axis in self._axes],
             "request": dict(self.request),
@@ -197,7 +200,7 @@ class Journal:
             levels = {key: _parse(key)[0] for key in self._results}
         except (LookupError, TypeError, ValueError, SyntaxError):
             raise _damaged(self.folder) from None
-        self.has_other_plan = written["format"] != FORMAT
+        self.has_other_plan = written["format"] not in WITH_PRESENT_PLAN
         has_present_axes = written["format"] in WITH_PRESENT_AXES
         written = {**written, "of": in_present_terms(written["of"], then.revision, self.check.system)}
         is_upgraded = then.build != now.build
@@ -205,6 +208,7 @@ class Journal:
         if (
             written["of"]["model"]["title"] != head["of"]["model"]["title"]
             or budgets(written["of"]) != budgets(head["of"])
+            or written.get("bound", {}) != head["bound"]
             or not (is_same or is_upgraded)
         ):
             raise UsageError(f"{self.folder} holds a search of another model, or of other promises.")
@@ -245,7 +249,10 @@ class Journal:
         levels = self._format_levels(request.config)
         if request.attempt is not None:
             return f"{levels} {_NOVELTY_WIDTH} [{request.attempt.seed}]"
-        return f"{levels} {_METHOD_WIDTHS.get(request.method, request.width)} {sorted(skipped)}"
+        key = f"{levels} {_METHOD_WIDTHS.get(request.method, request.width)} {sorted(skipped)}"
+        if request.bound:
+            return f"{key} while {request.bound.argument}"
+        return f"{key} deep" if request.is_deep else key
 
     def _format_levels(self, config: Configuration) -> str:
         """Return the beginning of a key. It has the last level, that of the copies, only if that is raised."""
@@ -343,7 +350,7 @@ class Journal:
                 self._results[key].max_work or self._results[key].effort.is_symmetric or self.check.timing
             )
             is_plain = width > _NOVELTY_WIDTH and not (is_special or is_unlimited(levels))
-            if states > 0 and is_default and is_plain:
+            if states > 0 and is_default and is_plain and not _has_bound(key):
                 yield key
                 states -= self._results[key].states + RERUN_STATES // 10  # a check has a fixed cost too
 
@@ -366,7 +373,7 @@ class Journal:
     def take_remaining(self) -> Iterator[tuple[Configuration, CheckResult]]:
         """Yield the results in which promises hold, and that the search does not have yet."""
         for key, result in self._results.items():
-            if result.held and key not in self._taken:
+            if result.held and key not in self._taken and not _has_bound(key):
                 self._taken.add(key)
                 yield self._levels_in(key), result
 
@@ -406,6 +413,10 @@ def _parse(key: str) -> tuple[tuple[int, ...], int, frozenset[str]]:
         raise ValueError(key)
     levels = ast.literal_eval(match[1].replace("inf", "1e999"))
     return levels, int(match[2]), frozenset(ast.literal_eval(match[3]))
+
+
+def _has_bound(key: str) -> bool:
+    return " while " in key.rpartition("]")[2]
 
 
 def _facts(result: CheckResult) -> tuple[int, bool, frozenset[str]]:

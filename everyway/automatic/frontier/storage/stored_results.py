@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from attrs import asdict, fields_dict, filters
+from attrs import asdict, evolve, fields_dict, filters
 
 from everyway.automatic.frontier.checks.coverage import Coverage
 from everyway.automatic.frontier.checks.result import AttemptResult, CheckResult, named
 from everyway.automatic.frontier.checks.work import Effort
-from everyway.explorer.growth import Growth
+from everyway.explorer.growth import GrowingPart, Growth
 from everyway.explorer.verdict import Outcome, Unconfirmed, Verdict
 
 _OMITTED_FIELDS = ("verdicts", "inputs", "stuck_call", "cpu_seconds", "difference")
@@ -48,6 +48,9 @@ def from_stored(stored: Mapping[str, Any]) -> CheckResult:
     for name, kind in (("coverage", Coverage), ("growth", Growth)):
         if values.get(name) is not None:
             values[name] = kind(**values[name])
+    if (growth := values.get("growth")) is not None:
+        parts = (GrowingPart(part["name"], tuple(part["sizes"])) for part in growth.parts)
+        values["growth"] = evolve(growth, parts=tuple(parts))
     return CheckResult(**values)
 
 

@@ -1,0 +1,65 @@
+"""Turns a verdict into its trace, for single checks and for the automatic search."""
+
+from __future__ import annotations
+
+from attrs import evolve
+
+from everyway.counterexamples.narration import without_trap
+from everyway.counterexamples.replay import replayed, replayed_unfinished
+from everyway.counterexamples.story import capitalized
+from everyway.counterexamples.trace import Trace
+from everyway.explorer import Check, Verdict
+from everyway.invariants.machinery.property import Property, PropertyKind
+from everyway.invariants.machinery.state_constraint import apply_boundary, without_boundary
+from everyway.language.semantics.bound import NO_BOUND
+from everyway.language.transition_system import has_parts, with_bound
+
+
+def trace_for(check: Check, verdict: Verdict, *, remark: str = "") -> Trace:
+    """Replay the run of a verdict. For a goal that is never reached, return a run that comes close to it."""
+    system, prop = check.system, verdict.property
+    if verdict.path is None:
+        from everyway.counterexamples.closest_run import closest_run
+
+        return closest_run(system, prop, check.timing)
+    if verdict.stall is not None:
+        return _stalled_trace(check, verdict)
+    if check.bound:  # a run must not depend on the bound that was used to find it
+        system = with_bound(system, NO_BOUND)
+        [prop] = apply_boundary([without_boundary(prop)], system)
+    return replayed(
+        system,
+        prop,
+        [(visit.action, visit.state) for visit in verdict.path],
+        is_violation=prop.kind is not PropertyKind.POSSIBLE,
+        is_shortest=verdict.is_shortest,
+        remark=remark,
+        loop=verdict.loop,
+        timing=check.timing,
+        times=verdict.times,
+    )
+
+
+def _stalled_trace(check: Check, verdict: Verdict) -> Trace:
+    """Replay a run that has stalled. If no continuation reaches the goal, that is confirmed as for a trap."""
+    from everyway.explorer.liveness.beyond import NO_BOUNDARY
+    from everyway.explorer.liveness.pending import Obligation
+
+    assert verdict.stall is not None
+    prop, region = without_boundary(verdict.property), verdict.stall.region
+    schedule = [(visit.action, visit.state) for visit in verdict.path or ()]
+    system = check.system
+    if has_parts(system):
+        system = with_bound(system, NO_BOUNDARY if region is None else region)
+    if prop.kind is PropertyKind.TEMPORAL:
+        obligation = Obligation.of(prop)
+        assert obligation is not None
+        prop = Property(
+            prop.name, PropertyKind.RECOVERABLE, obligation.predicate, prop.promise, repairs=False
+        )
+    if region is None:
+        trace = replayed_unfinished(system, prop, schedule)
+    else:
+        trace = replayed(system, prop, schedule, is_shortest=False)
+    headline = f"{capitalized(trace.property)}: {verdict.why}"
+    return evolve(trace, stall=verdict.why, headline=headline, sentence=without_trap(trace.sentence))

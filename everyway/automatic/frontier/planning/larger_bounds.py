@@ -1,0 +1,80 @@
+"""The stages of the plan that change the bound on the growing parts, and try to do without it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from attrs import frozen
+
+from everyway.automatic.frontier.checks.work import WorkBudget
+from everyway.automatic.frontier.knowledge.bounding import RISES, UNBOUNDED
+from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.space.configurations import Configuration
+
+from .requests import Batches, Request
+
+EARLY_RISES, CHEAP_WORK = (3, 4), 0.3
+"""Before the table is filled, the level rises to these, as long as the last one has taken at most this much work."""
+
+
+@frozen
+class LargerBounds:
+    """Repeats the checks whose passes rest on the bound."""
+
+    evidence: Evidence
+    budget: WorkBudget
+
+    def raise_cheaply(self) -> Batches:
+        """Raise the level before the budgets of faults, of which a low bound leaves room for only a few."""
+        for rises in EARLY_RISES:
+            used_before = self.budget.used
+            yield from self._raise_to(rises, CHEAP_WORK)
+            if self.evidence.bounding.rises < rises or self.budget.used - used_before > CHEAP_WORK:
+                return
+
+    def lower(self, cells: Iterable[Configuration], work: float) -> Batches:
+        """Fall back on the lowest level if not even the check without faults has finished."""
+        evidence, default = self.evidence, self.evidence.space.default
+        if evidence.bounding.is_endless(default) and default not in evidence.complete:
+            evidence.bounding.rises = RISES[0]
+            yield [Request(default, work)]
+            yield [Request(config, work / 2) for config in cells]
+
+    def raise_all(self, work: float) -> Batches:
+        """Raise the level of the report, as long as each of its checks takes no more than ``work``."""
+        for rises in RISES:
+            yield from self._raise_to(rises, work)
+            if self.evidence.bounding.rises < rises:
+                return
+
+    def _raise_to(self, rises: int, work: float) -> Batches:
+        bounding = self.evidence.bounding
+        if rises <= bounding.rises or not self.evidence.bounded_passes():
+            return
+        # The largest check comes first. If it passes it covers many others, and if it fails the level stays.
+        for config in sorted(self.evidence.bounded_passes(), key=self._size, reverse=True):
+            yield [Request(config, work, rises=rises)]
+            if self.evidence.bounded_passes().get(config, UNBOUNDED) < rises:
+                return
+        if self.evidence.stated_level >= rises:
+            bounding.rises = rises
+
+    def raise_cells(self, cells: Iterable[Configuration], work: float) -> Batches:
+        """Look for bugs at ever higher levels in some configurations, even if the report's level cannot follow."""
+        endless = list(filter(self.evidence.bounding.is_endless, cells))
+        for rises in RISES:
+            if rises > self.evidence.bounding.rises:
+                yield [Request(config, work, rises=rises) for config in endless]
+
+    def lift(self, work: float) -> Batches:
+        """Search without the bound, the smallest configuration first, in case a counter only has a high limit."""
+        bounding = self.evidence.bounding
+        for config in sorted(
+            {*bounding.endless, *self.evidence.bounded_passes()}, key=lambda one: (sum(one), one)
+        ):
+            yield [Request(config, work, is_deep=True)]
+            if config in self.evidence.bounded_passes() or self.evidence.open_promises(config, UNBOUNDED):
+                return
+
+    def _size(self, config: Configuration) -> tuple[int, Configuration]:
+        return self.evidence.sizes.get(config, 0), config

@@ -1,0 +1,374 @@
+"""Finds the parts of a state that grow without end, by long random runs.
+
+A breadth-first search may spend minutes on the first few values of a counter, while a single run passes dozens at once.
+A part sets a *record* when it is larger than ever before in a run. Ballots rise only while each proposer overtakes the
+other just in time, which random runs do not keep up. So a greedy search follows them.
+
+The result is a guess, as no run shows that there is no limit. It may choose a bound, which every verdict then states.
+"""
+
+from __future__ import annotations
+
+import heapq
+import itertools
+import math
+import threading
+import time
+from collections.abc import Callable, Collection, Mapping, Sequence
+from functools import cache
+from typing import Any
+
+from attrs import evolve, frozen
+
+from everyway.inspection.ownership import Owner, owner_of_class
+from everyway.language.action import Action
+from everyway.language.boundary import bound_of, boundary_of, parts_of
+from everyway.language.semantics.bound import MESSAGES, Measure, size_of
+from everyway.language.shared import Shared
+from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem, initial_nodes, model_of, with_bound
+from everyway.language.world import World
+from everyway.support.errors import EverywayError
+from everyway.support.shell import command_line
+
+from .control.deadline import try_until
+from .growth import (
+    FIELD_SEPARATOR,
+    SUGGESTED_RISES,
+    GrowingPart,
+    Growth,
+    MessageCount,
+    bound_after,
+    state_parts,
+)
+from .weighted_runs import WeightedRuns
+
+MIN_RECORDS = 10
+"""A part counts as endless if it has set this many records in one run, and is still rising when the work is used up."""
+MANY_RECORDS, WORK_WITH_MANY_RECORDS = 32, 0.1
+"""After so many records, this much work is enough. It shows the limit of a simple counter up to a few hundred."""
+KNOWN_RECORDS = 20
+"""So many records are enough for a part that is known to be endless under other faults."""
+HINT_RECORDS = 4
+"""A run of a search is a reason to probe if a part has set this many records in it."""
+QUIET_STEPS = 40
+"""A run is given up after this many steps without a record."""
+IDLE_STEPS = 300
+"""Each method ends if no run has had more records for this many steps."""
+MAX_STARTS = 100
+PROBE_WORK = 0.4
+"""The limit of each method for each part, in units of about a second."""
+MAX_SECONDS = 30.0
+"""Ends a probe if a handler blocks."""
+PROBE_AFTER_WORK = (1.0, 8.0, 30.0)
+"""When a search that is still running is probed."""
+
+Records = Mapping[str, tuple[float, ...]]
+"""For each part, its initial size and its records."""
+
+
+@frozen
+class KnownParts:
+    """What earlier probes of a model have found, under other faults or parameters."""
+
+    endless: tuple[str, ...] = ()
+    """The parts that have grown without end. If one of them grows again, no other is looked for."""
+    largest: tuple[tuple[str, float], ...] = ()
+    """The sizes that parts have reached in probes that found no growth. A search that stays below needs no probe."""
+
+
+NOTHING_KNOWN = KnownParts()
+
+
+@frozen
+class _Point:
+    state: Any
+    records: Records
+
+    @property
+    def count(self) -> int:
+        """The largest number of records of one part."""
+        return max(map(len, self.records.values()), default=1) - 1
+
+
+class _Best:
+    """The run with the most records so far, and whether it is worth looking for a better one."""
+
+    def __init__(self, runs: WeightedRuns, patience: float, known: Collection[str]) -> None:
+        self._runs, self._patience, self._work_before = runs, patience, runs.work
+        self._known = known
+        self.point, self._idle_steps = _Point(None, {}), 0
+
+    def offer(self, point: _Point) -> None:
+        if point.count > self.point.count:
+            self.point, self._idle_steps = point, 0
+
+    def should_go_on(self) -> bool:
+        """Count one step, and return whether to take it."""
+        self._idle_steps += 1
+        return not self.is_endless and self._has_work and self._idle_steps < self._patience * IDLE_STEPS
+
+    @property
+    def _has_work(self) -> bool:
+        return self._runs.work - self._work_before < self._patience * PROBE_WORK
+
+    @property
+    def is_endless(self) -> bool:
+        if any(len(self.point.records.get(name, ())) > KNOWN_RECORDS for name in self._known):
+            return True
+        has_many = (
+            self.point.count >= MANY_RECORDS and self._runs.work - self._work_before >= WORK_WITH_MANY_RECORDS
+        )
+        is_rising = self.point.count >= MIN_RECORDS and self._idle_steps <= QUIET_STEPS
+        return is_rising and (has_many or not self._has_work)
+
+
+class GrowthProbe:
+    """Probes one system within its boundary.
+
+    Args:
+        system: the system. Its handlers run, so coverage should be measured on another instance.
+        starts: where runs begin; by default in the initial states.
+        seed: the same seed gives the same result.
+        may_take: selects the actions of the runs.
+        patience: a factor on the limits of the search for the first part.
+        known: the results of earlier probes.
+    """
+
+    def __init__(
+        self,
+        system: TransitionSystem,
+        starts: Sequence[Any] | None = None,
+        *,
+        seed: int = 0,
+        may_take: Callable[[Any], bool] = lambda _: True,
+        patience: float = 1,
+        known: KnownParts = NOTHING_KNOWN,
+    ) -> None:
+        self._known, self._known_sizes = known.endless, dict(known.largest)
+        self.largest: dict[str, float] = {}
+        """The largest size of each part in all runs, once a search for growth has found none."""
+        self._largest_seen: dict[str, float] = {}
+        self._system, self._may_take, self._patience = system, may_take, patience
+        self._starts = list(itertools.islice(system.initial(), MAX_STARTS)) if starts is None else starts
+        self._runs = WeightedRuns(system, seed)
+        self._hint: _Point | None = None
+        self._parts = parts_of(system) if isinstance(system, System | Shared) else None
+        self._measures: dict[str, Measure] = {}
+        if self._parts is not None:
+            names, in_flight = self._parts.names(), self._parts.message_names()
+            names += [f"len({name})" for name in names if name not in in_flight]
+            self._measures = {name: self._parts.measure(name) for name in names}
+        self._measures_after = cache(self._select_measures)
+
+    @property
+    def work(self) -> float:
+        """The work so far, in units of about a second."""
+        return self._runs.work
+
+    def follow(self, states: Sequence[Any]) -> bool:
+        """Let the probe continue a run of a search too; return whether some part has grown notably in that run."""
+        self._hint = _Point(None, {})
+        for state in states:
+            self._hint = self._after(self._hint, None, state)
+        return any(
+            len(sizes) > HINT_RECORDS and sizes[-1] > self._known_sizes.get(name, 0)
+            for name, sizes in self._hint.records.items()
+        )
+
+    def find(self) -> Growth | None:
+        """Return what grows. Each part that is found gets a small bound, and the probe goes on within that.
+
+        An error of the model ends the probe: the run may lie beyond the limits of the search that has asked.
+        """
+        growth, parts = None, list[GrowingPart]()
+        system, patience = self._system, self._patience
+        if not self._starts or any(node._runs() for node in initial_nodes(system).values()):
+            return None  # the state of a node that runs code is its history
+        try:
+            while (end := self._endless_run(boundary_of(system) or (lambda _: True), patience)) is not None:
+                name = self._cause(end.records)
+                growth = growth or self._describe(name, end)
+                if self._parts is None:
+                    break
+                parts.append(GrowingPart(name, end.records[name][: MANY_RECORDS + 1]))
+                if name in self._known:
+                    break
+                patience, self._hint = 1, None  # the caller had a reason to expect one part, but not more
+                system = with_bound(system, bound_of(system) | bound_after(SUGGESTED_RISES, parts))
+        except EverywayError:
+            pass
+        return growth and evolve(growth, parts=tuple(parts))
+
+    def _endless_run(self, is_within: Callable[[Any], bool], patience: float) -> _Point | None:
+        """Return the end of a run in which some part seems to grow without end; None if there is none."""
+        most = 0
+        for method in (self._run_at_random, self._search_greedily):
+            best = _Best(self._runs, patience, self._known)
+            method(best, is_within)
+            if best.point.count <= most:
+                continue  # it was only on its way to where the other method has stopped
+            if best.is_endless:
+                return best.point
+            most = best.point.count
+        self.largest = dict(self._largest_seen)
+        return None
+
+    def _run_at_random(self, best: _Best, is_within: Callable[[Any], bool]) -> None:
+        while best.should_go_on():
+            point, quiet_steps = self._next_start(best), 0
+            for action, state in self._runs.run_from(point.state, self._may_take, self._runs.new_chooser()):
+                if quiet_steps > QUIET_STEPS or not is_within(state) or not best.should_go_on():
+                    break
+                earlier, point = point, self._after(point, action, state)
+                quiet_steps = 0 if point.count > earlier.count else quiet_steps + 1
+                best.offer(point)
+
+    def _search_greedily(self, best: _Best, is_within: Callable[[Any], bool]) -> None:
+        """Expand first the states with a new state of a node or a new message, and then those with more records."""
+        order, seen, known = itertools.count(), set(self._starts), set[Any]()
+        queue = [(False, 0, next(order), self._start(state)) for state in self._starts]
+        while queue and best.should_go_on():
+            point = heapq.heappop(queue)[-1]
+            for action, state in self._runs.steps(point.state) if is_within(point.state) else ():
+                if self._may_take(action) and state not in seen:
+                    seen.add(state)
+                    # Measuring the messages of every successor would take most of the time.
+                    after = self._after(point, action, state, measures_messages=False)
+                    values = {*state.states, *action.sent} if isinstance(state, World) else {state}
+                    heapq.heappush(queue, (values <= known, -after.count, next(order), after))
+                    known |= values
+                    best.offer(after)
+
+    def _next_start(self, best: _Best) -> _Point:
+        """Return an initial state, or the end of a run in which a part has grown."""
+        promising = [point for point in (self._hint, best.point) if point and point.count >= HINT_RECORDS]
+        if promising and self._runs.random.random() < 0.5:
+            return self._runs.random.choice(promising)
+        return self._start(self._runs.random.choice(self._starts))
+
+    def _start(self, state: Any) -> _Point:
+        return self._after(_Point(state, {}), None, state)
+
+    def _after(self, before: _Point, action: Any, state: Any, *, measures_messages: bool = True) -> _Point:
+        """Return a state with the records of the run that leads to it."""
+        if self._parts is None:
+            sizes = {name: size_of(value) for name, value in state_parts(state)}
+        else:
+            measures = self._measures
+            if isinstance(action, Action):
+                sends = measures_messages and (bool(action.sent) or action.is_fault)
+                measures = self._measures_after(action.node, sends=sends)
+            sizes = {name: measure(state) for name, measure in measures.items()}
+        records = dict(before.records)
+        for name, size in sizes.items():
+            if name not in records or size > records[name][-1]:
+                records[name] = (*records.get(name, ()), size)
+                self._largest_seen[name] = max(size, self._largest_seen.get(name, size))
+        return _Point(state, records)
+
+    def _select_measures(self, node: str | None, *, sends: bool) -> dict[str, Measure]:
+        """Return the measures that a step of a node can raise."""
+        assert self._parts is not None
+        in_flight, selected = self._parts.message_names(), {}
+        for name, measure in self._measures.items():
+            owners = self._parts.owners(_without_length(name))
+            if sends if name in in_flight else (node in owners or not owners):
+                selected[name] = measure
+        return selected
+
+    def _cause(self, records: Records) -> str:
+        """Return the part that drives the others. Messages come last, because they pile up behind most counters."""
+        most = max(map(len, records.values()))
+        in_flight = [] if self._parts is None else self._parts.message_names()
+
+        def priority(name: str) -> tuple[bool, bool, bool, int, float, bool]:
+            sizes, is_length = records[name], name.startswith("len(")
+            # Of a log, name the length: the numbers in its entries say less.
+            is_log = not is_length and len(records.get(f"len({name})", ())) >= len(sizes)
+            return (
+                name not in self._known,
+                name == MESSAGES,
+                name in in_flight,
+                -len(sizes),
+                is_log,
+                sizes[-1] > most,
+            )
+
+        return min((name for name in records if 4 * len(records[name]) > most), key=priority)
+
+    def _describe(self, name: str, end: _Point) -> Growth:
+        """Return the growth of a part, under the name of the node or the link in which it is largest."""
+        part, values = _without_length(name), dict(state_parts(end.state))
+        if name == MESSAGES and self._parts is not None:
+            candidates = [component for component in values if isinstance(values[component], MessageCount)]
+        elif self._parts is not None and part not in self._parts.message_names():
+            field = part.rpartition(".")[2]
+            candidates = [f"node {node}{FIELD_SEPARATOR}{field}" for node in self._parts.owners(part)]
+        else:
+            candidates = []
+        component = max(
+            filter(values.__contains__, candidates), key=lambda one: size_of(values[one]), default=part
+        )
+        return Growth.of(component, len(end.records[name]), values.get(component, end.records[name][-1]))
+
+
+def _without_length(name: str) -> str:
+    return name[len("len(") : -1] if name.startswith("len(") else name
+
+
+def is_library_model(system: TransitionSystem) -> bool:
+    """Return whether a system needs no probe, because the counters of the library's models are bounded."""
+    return owner_of_class(type(model_of(system))) is Owner.RUNTIME
+
+
+def probe_growth(system: TransitionSystem, seed: int = 0, patience: float = 2) -> Growth | None:
+    """Return what grows in a system, for a hint. The probe has its own instance, and no error ends the check."""
+
+    def probe() -> Growth | None:
+        own = system.again() if isinstance(system, System) else system
+        return GrowthProbe(own, seed=seed, patience=patience).find()
+
+    try:
+        return try_until(time.monotonic() + MAX_SECONDS, probe)
+    except Exception:  # a plain system may raise anything beyond the states that were searched
+        return None
+
+
+class GrowthWatch:
+    """Probes a system once its search has done some work, so that a small check pays nothing, even under load."""
+
+    def __init__(self) -> None:
+        self._thread = threading.get_ident()
+        self._probes = 0
+        self.growth: Growth | None = None
+
+    def is_due(self, work: float) -> bool:
+        """Return whether to probe after this much work. Never in another thread, as the model may be running."""
+        is_reached = work >= (*PROBE_AFTER_WORK[self._probes :], math.inf)[0]
+        return is_reached and self.growth is None and threading.get_ident() == self._thread
+
+    def probe(self, system: TransitionSystem) -> Growth | None:
+        """Probe a system, with other and longer runs than the last time."""
+        self._probes += 1
+        if not is_library_model(system):
+            self.growth = probe_growth(system, seed=self._probes, patience=1 + self._probes)
+        return self.growth
+
+
+def describe_growth(growth: Growth, system: TransitionSystem, *, in_python: bool = False) -> str:
+    """Return what kept growing, and the option or the keyword that bounds it."""
+    if not growth.parts:
+        return f"{growth}. If that has no end, no search can finish"
+    bound = bound_of(system) | growth.bound
+    option = f"bound={dict(bound.limits)}" if in_python else command_line(["--bound", bound.argument])
+    return (
+        f"{growth.name} keeps growing, so the search may never end. To check it up to a bound, add {option}"
+    )
+
+
+def log_growth(growth: Growth, system: TransitionSystem) -> None:
+    """Log the result of a probe. A warning could become an error, and would then fail a check that is merely slow."""
+    import logging
+
+    logging.getLogger("everyway").warning(describe_growth(growth, system, in_python=True))

@@ -1,0 +1,168 @@
+"""The states of a pruned search in which a progress promise still waits for its goal."""
+
+from __future__ import annotations
+
+from functools import cached_property
+from typing import Any, Protocol
+
+import numpy as np
+from attrs import evolve, frozen
+from numpy.typing import NDArray
+
+from everyway.explorer.verdict import Path, as_path
+from everyway.invariants.machinery.fair_runs import premises_of
+from everyway.invariants.machinery.property import Predicate, Property, PropertyKind
+from everyway.invariants.machinery.state_constraint import judged_at_boundary, without_boundary
+from everyway.invariants.machinery.temporal import Atom, Both, Constant, Either, Formula, Release, Until
+from everyway.language.semantics.runs import Transition, follow
+from everyway.language.transition_system import TransitionSystem
+from everyway.support.errors import ModelError
+
+Mask = NDArray[np.bool_]
+Numbers = NDArray[np.int64]
+UNREACHED, SEED = -2, -1
+"""The entries of ``_predecessors`` that are no state numbers."""
+
+
+class StoredGraph(Protocol):
+    """What a search with ``has_edges`` offers. Its states are numbered in the order of their discovery."""
+
+    def expanded_numbers(self) -> Any: ...  # noqa: D102
+    def edges(self, numbers: Any) -> Any: ...  # noqa: D102
+    def marked(self, prop: Property) -> Any: ...  # noqa: D102
+    def world(self, number: int) -> Any: ...  # noqa: D102
+    def numbers_of(self, states: Any) -> list[int]: ...  # noqa: D102
+    def path_to(self, number: int) -> Path: ...  # noqa: D102
+
+
+@frozen
+class Obligation:
+    """What a progress promise asks for, and from when. Both formulas are about single states."""
+
+    goal: Formula
+    trigger: Formula | None
+    """The states from which the goal is owed; None for the initial states."""
+    must_last: bool = False
+    """Whether the goal must also stay true, as for ``eventually_always``."""
+
+    @classmethod
+    def of(cls, prop: Property) -> Obligation | None:
+        """Return the obligation of a ``recoverable`` or temporal promise; None for a formula of another form."""
+        if prop.kind is PropertyKind.RECOVERABLE:
+            premise = next((Atom(atom) for atom in premises_of(prop)), Constant(True))
+            unbounded = judged_at_boundary(prop)
+            return cls(Atom(prop if unbounded is None else unbounded), premise)
+        match without_boundary(prop).formula:
+            case Until(Constant(True), Release(Constant(False), goal)) if _is_about_states(goal):
+                return cls(goal, Constant(True), must_last=True)
+            case Until(before, goal) if _is_about_states(before) and _is_about_states(goal):
+                return cls(goal, None)
+            case Release(Constant(False), Until(Constant(True), goal)) if _is_about_states(goal):
+                return cls(goal, Constant(True))
+            case Release(Constant(False), Either(Atom() as excuse, Until(Constant(True), goal))):
+                trigger = evolve(excuse, is_negated=not excuse.is_negated)
+                return cls(goal, trigger) if _is_about_states(goal) else None
+        return None
+
+    @property
+    def predicate(self) -> Predicate:
+        """The goal as a predicate: the user's own if there is one, because reports quote its source."""
+        is_plain = isinstance(self.goal, Atom) and not self.goal.is_negated
+        return next(self.goal.atoms()).predicate if is_plain else self.is_met
+
+    def is_met(self, state: Any) -> bool:
+        """Return whether the goal is true in a state. Beyond the boundary it may be undefined, and is then false."""
+        try:
+            return bool(_truth(self.goal, lambda atom: np.bool_(atom.judge(state) is None)))
+        except ModelError:
+            return False
+
+
+def _is_about_states(formula: Formula) -> bool:
+    return not isinstance(formula, Until | Release) and all(map(_is_about_states, formula.parts()))
+
+
+def _truth(formula: Formula, truth_of: Any) -> Any:
+    """Evaluate a formula about states, given the truth of each atom as a NumPy Boolean or an array of them."""
+    match formula:
+        case Atom(atom, is_negated):
+            return truth_of(atom) ^ is_negated
+        case Both(left, right):
+            return _truth(left, truth_of) & _truth(right, truth_of)
+        case Either(left, right):
+            return _truth(left, truth_of) | _truth(right, truth_of)
+    return np.bool_(formula == Constant(True))
+
+
+class PendingStates:
+    """The states of a complete search in which a goal is owed and not met.
+
+    Args:
+        graph: the search.
+        starts: the number of its initial states.
+        obligation: what the promise asks for.
+        is_temporal: whether the goal stays owed along a run. ``recoverable`` asks for it only where its premise holds.
+    """
+
+    def __init__(self, graph: StoredGraph, starts: int, obligation: Obligation, *, is_temporal: bool) -> None:
+        self._graph, self._is_temporal = graph, is_temporal
+        self._is_goal: Mask = _truth(obligation.goal, self._marked)
+        self._is_seed = np.arange(len(self._is_goal)) < starts
+        if obligation.trigger is not None:
+            self._is_seed[:] = _truth(obligation.trigger, self._marked)
+        expanded = np.asarray(graph.expanded_numbers(), np.int64)
+        self._is_inside = np.isin(np.arange(len(self._is_goal)), expanded)
+        # A goal that must last is still owed where a run leaves the boundary.
+        self._is_seed &= ~self._is_goal | (obligation.must_last & ~self._is_inside)
+        blocks = [np.array(block, np.int64) for block in graph.edges(expanded[~self._is_goal[expanded]])]
+        self._sources, self._targets, is_fault, is_repair = np.concatenate(
+            [np.zeros((4, 0), np.int64), *blocks], 1
+        )
+        self._is_fault, self._is_repair = is_fault > 0, is_repair > 0
+
+    def _marked(self, atom: Property) -> Mask:
+        return np.asarray(self._graph.marked(atom), np.bool_)
+
+    @cached_property
+    def _arrivals(self) -> Numbers:
+        """For each pending state, the pending state before it, or ``SEED``."""
+        is_followed = ~self._is_goal[self._targets] & self._is_temporal
+        return _predecessors(self._is_seed, self._sources[is_followed], self._targets[is_followed])
+
+    def stuck(self, *, repairs: bool) -> list[int]:
+        """Return the pending states within the boundary that reach no goal there without a fault."""
+        is_followed = ~self._is_fault & (repairs | ~self._is_repair)
+        ways = _predecessors(self._is_goal, self._targets[is_followed], self._sources[is_followed])
+        is_stuck = (self._arrivals != UNREACHED) & self._is_inside & (ways == UNREACHED)
+        numbers: list[int] = np.flatnonzero(is_stuck).tolist()
+        return numbers
+
+    def outside(self) -> list[int]:
+        """Return the pending states outside the boundary."""
+        numbers: list[int] = np.flatnonzero((self._arrivals != UNREACHED) & ~self._is_inside).tolist()
+        return numbers
+
+    def run_to(self, number: int, system: TransitionSystem) -> Path | None:
+        """Return a run after which the goal is owed in a pending state; None if a reduction has hidden its steps."""
+        numbers = [number]
+        while self._arrivals[numbers[-1]] != SEED:
+            numbers.append(int(self._arrivals[numbers[-1]]))
+        path = self._graph.path_to(numbers.pop())
+
+        def leads_to(step: Transition, wanted: int) -> bool:
+            return self._graph.numbers_of([step[1]]) == [wanted]
+
+        run = follow(system, path[-1].state, reversed(numbers), leads_to)
+        return (*path, *as_path(run[1:])) if len(run) > len(numbers) else None
+
+
+def _predecessors(is_seed: Mask, sources: Numbers, targets: Numbers) -> Numbers:
+    """Search some edges breadth-first; return for each state its predecessor, ``SEED`` or ``UNREACHED``."""
+    found = np.where(is_seed, SEED, UNREACHED)
+    while True:
+        is_open = found[targets] == UNREACHED
+        sources, targets = sources[is_open], targets[is_open]
+        is_next = found[sources] != UNREACHED
+        if not is_next.any():
+            return found
+        found[targets[is_next]] = sources[is_next]

@@ -1,0 +1,201 @@
+"""Bounds on the parts of a state that grow without end, such as ``client.attempt ≤ 4``.
+
+A bound prunes the search as a model's own ``within_boundary`` does (``language/boundary.py``), but is a setting of
+the check. It names parts, and limits the *size* of each:
+
+- ``client.attempt``: a field of a node, or of all nodes of a class or role. Its size is the largest number or length
+  in its value, so the same measure serves a counter, a ballot and a vector clock.
+- ``len(broker.log)``: only the length of a part, whose entries may be large numbers.
+- ``Token.laps``: a field of the messages of a class that are in flight.
+- ``ticket``: a shared variable, or an observer.
+- ``messages``: the number of messages in flight on one link.
+"""
+
+from __future__ import annotations
+
+import math
+import re
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sized
+from functools import lru_cache, partial
+from numbers import Real
+from typing import Any
+
+import attrs
+from attrs import frozen
+
+from everyway.language.handler import message_types
+from everyway.language.node import Node
+from everyway.language.variables import VariableLayout
+from everyway.support.errors import UsageError, did_you_mean
+from everyway.support.naming import enumerated
+
+from .declarations import names_for
+
+MESSAGES = "messages"
+_LENGTH = re.compile(r"len\((.+)\)")
+
+Measure = Callable[[Any], float]
+"""Returns the size of one part of a state."""
+_Reader = Callable[[Any], Iterable[Any]]
+"""Returns the values of one part of a state: one for each node, message or cell."""
+
+
+@frozen
+class Bound:
+    """The largest size of some parts of the state. The empty bound prunes nothing, and is false."""
+
+    limits: tuple[tuple[str, float], ...] = ()
+    replaces_boundary: bool = False
+    """Whether the model's own ``within_boundary`` is ignored, to follow runs beyond it."""
+
+    @classmethod
+    def parse(cls, given: Bound | Mapping[str, float] | str) -> Bound:
+        """Return the bound for ``{"client.attempt": 4}`` or "client.attempt=4,messages=3". Raises ``UsageError``."""
+        if isinstance(given, Bound):
+            return given
+        limits = dict(map(_parse_limit, given.split(","))) if isinstance(given, str) else given
+        if not isinstance(limits, Mapping) or not all(isinstance(name, str) for name in limits):
+            raise UsageError(f"bound must name what it limits, as in {{'client.attempt': 4}}, not {given!r}.")
+        for name, limit in limits.items():
+            if isinstance(limit, bool) or not isinstance(limit, int | float) or not 0 <= limit < math.inf:
+                raise UsageError(f"the bound on {name} must be a number, 0 or more, not {limit!r}.")
+        return cls(tuple(limits.items()))
+
+    def __bool__(self) -> bool:
+        return bool(self.limits)
+
+    def __or__(self, other: Bound) -> Bound:
+        """Return the limits of both bounds. If both limit a part, the other bound decides."""
+        return Bound(tuple((dict(self.limits) | dict(other.limits)).items()))
+
+    def __str__(self) -> str:
+        names = {MESSAGES: "messages on a link"}
+        return enumerated([f"{names.get(name, name)} ≤ {limit}" for name, limit in self.limits])
+
+    @property
+    def argument(self) -> str:
+        """The text that ``parse`` turns into this bound."""
+        return ",".join(f"{name}={limit}" for name, limit in self.limits)
+
+
+NO_BOUND = Bound()
+
+
+def _parse_limit(text: str) -> tuple[str, float]:
+    name, _, number = (word.strip() for word in text.rpartition("="))
+    if name and re.fullmatch(r"[0-9]{1,30}", number):
+        return name, int(number)
+    try:
+        if name:
+            return name, float(number)
+    except ValueError:
+        pass
+    raise UsageError(f"a bound is a name and a number, as in client.attempt=4, not '{text}'.")
+
+
+@frozen(eq=False)
+class StateParts:
+    """The parts of a model's states that a bound can name."""
+
+    layout: VariableLayout
+    nodes: tuple[Node, ...] = ()
+    """The initial states of the nodes."""
+    observers: tuple[str, ...] = ()
+
+    def names(self) -> list[str]:
+        """Return one name for each part, without ``len``. Nodes of one class share theirs, which preserves symmetry."""
+        counts = Counter(map(type, self.nodes))
+        owners = {
+            node.id if counts[type(node)] == 1 else type(node).__name__: type(node) for node in self.nodes
+        }
+        fields = [f"{owner}.{name}" for owner, kind in owners.items() for name in _field_names(kind)]
+        return [*fields, *self.layout.places, *self.observers, *self.message_names()]
+
+    def message_names(self) -> list[str]:
+        """Return the names of the parts that are in flight."""
+        fields = [f"{kind.__name__}.{name}" for kind in self._message_classes for name in _field_names(kind)]
+        return [*fields, MESSAGES] if self.nodes else []
+
+    def owners(self, name: str) -> list[str]:
+        """Return the nodes that have a part."""
+        owner, _, field = name.rpartition(".")
+        return [
+            node.id for node in self.nodes if owner in names_for(node) and field in _field_names(type(node))
+        ]
+
+    def measure(self, name: str) -> Measure:
+        """Return the measure of a part. A part that this instance of the model lacks has the size 0."""
+        length = _LENGTH.fullmatch(name)
+        readers = list(self._readers(length[1] if length else name))
+        size = _length_of if length else size_of
+        return lambda state: max((size(value) for read in readers for value in read(state)), default=0)
+
+    def require_known(self, bound: Bound) -> None:
+        """Raise ``UsageError`` if a bound names something that is no part."""
+        for name, _ in bound.limits:
+            length = _LENGTH.fullmatch(name)
+            if not any(self._readers(part := length[1] if length else name)):
+                known = self.names()
+                raise UsageError(
+                    f"bound: the state has no part '{part}'.{did_you_mean(part, known)} Known: {', '.join(known)}."
+                )
+
+    @property
+    def _message_classes(self) -> list[type]:
+        return list(message_types(tuple(dict.fromkeys(map(type, self.nodes)))))
+
+    def _readers(self, name: str) -> Iterator[_Reader]:
+        owner, _, field = name.rpartition(".")
+        for node in self.owners(name):
+            yield partial(_read_node, node, field)
+        for kind in self._message_classes:
+            if owner == kind.__name__ and field in _field_names(kind):
+                yield partial(_read_messages, kind, field)
+        if (place := self.layout.places.get(name)) is not None:
+            yield partial(_read_variable, name, None if isinstance(place, int) else tuple(place))
+        if name in self.observers:
+            yield lambda world: [world.observer(name)]
+        if name == MESSAGES and self.nodes:
+            yield lambda world: Counter(envelope.ends for envelope in world.in_flight()).values()
+
+
+def _field_names(kind: type) -> list[str]:
+    return [field.name for field in attrs.fields(kind) if field.name != "id"] if attrs.has(kind) else []
+
+
+def _read_node(name: str, field: str, world: Any) -> list[Any]:
+    return [getattr(world[name], field, None)]  # a node may become one of another class
+
+
+def _read_messages(kind: type, field: str, world: Any) -> list[Any]:
+    return [getattr(envelope.message, field) for envelope in world.in_flight(kind)]
+
+
+def _read_variable(name: str, keys: tuple[Any, ...] | None, state: Any) -> list[Any]:
+    variable = getattr(state, name)
+    return [variable] if keys is None else [variable[key] for key in keys]
+
+
+def size_of(value: Any) -> float:
+    """Return the largest number, or length of a collection, anywhere in a value. Text and infinity count as 0."""
+    if isinstance(value, bool | str | bytes | None):
+        return 0
+    if isinstance(value, int):
+        return abs(value)
+    if isinstance(value, Real):
+        return abs(float(value)) if math.isfinite(value) else 0
+    return _size_of_compound(value)
+
+
+@lru_cache(maxsize=1_024)  # a log is measured again in many states
+def _size_of_compound(value: Any) -> float:
+    if isinstance(value, Collection):
+        items = [*value, *value.values()] if isinstance(value, Mapping) else value
+        return max([len(value), *map(size_of, items)])
+    fields = attrs.astuple(value, recurse=False) if attrs.has(type(value)) else ()
+    return max(map(size_of, fields), default=0)
+
+
+def _length_of(value: Any) -> int:
+    return len(value) if isinstance(value, Sized) else 0

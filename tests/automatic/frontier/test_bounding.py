@@ -1,0 +1,229 @@
+"""The automatic search bounds only what grows without end, and claims nothing that a run beyond the bound refutes."""
+
+import math
+
+import pytest
+from attrs import evolve, frozen
+
+from everyway import (
+    Message,
+    Node,
+    Outcome,
+    Protocol,
+    Shared,
+    System,
+    UsageError,
+    action,
+    always,
+    check,
+    choice,
+    climb,
+    durable,
+    on,
+    parameter,
+    possible,
+    timeout,
+)
+from everyway.automatic.frontier.planning import plan
+from everyway.explorer.growth_probe import GrowthProbe, KnownParts
+from everyway.reports.frontier_json import as_json
+from everyway.reports.frontier_verdict import describe_outcome
+from everyway.testing import CounterexampleFound, assert_survives
+
+
+class Order(Message):
+    number: int
+
+
+@frozen
+class Client(Node):
+    can_crash = False
+    limit: float = math.inf
+    issued: int = durable(0)
+
+    @choice
+    def order(self):
+        if self.issued < self.limit:
+            return self.become(issued=self.issued + 1).send("shop", Order(self.issued + 1))
+
+
+@frozen
+class Shop(Node):
+    can_crash = False
+    latest: int = durable(0)
+    missed: int = durable(0)
+
+    @on(Order)
+    def note(self, order):
+        return self.become(latest=order.number, missed=max(self.missed, order.number - self.latest - 1))
+
+
+@frozen
+class Orders(Protocol):
+    network = "fifo"
+    client = Client()
+
+    def nodes(self):
+        return {"client": self.client, "shop": Shop()}
+
+
+def below(limit):
+    return always(lambda world: world["shop"].latest < limit, name="low")
+
+
+FINE = below(math.inf)
+
+
+def search(model, promise, max_work=5, **options):
+    options = {"quick": True, "stop_at_bug": True, **options}
+    return climb(model, promise, within=math.inf, max_work=max_work, workers=1, **options)
+
+
+@pytest.mark.slow
+def test_the_ending_and_the_json_state_the_bound_and_a_single_check_repeats_it():
+    found = search(Orders(), FINE)
+    assert describe_outcome(found).startswith("No bug found while client.issued ≤ 4")
+    assert as_json(found)["bound"] == {"client.issued": 4}
+    assert check(Orders(), FINE, losses=1, bound=found.bound).is_complete
+
+
+@pytest.mark.slow
+def test_a_bug_beyond_the_bound_withdraws_the_passes_within_it():
+    found = search(Orders(), below(14), 100, quick=False)
+    assert (found.outcome, found["low"].survived, found.bound.limits) == (Outcome.VIOLATED, (), ())
+    assert (found.mistakes[0].length, found.mistakes[0].check.bound.limits) == (28, ())
+
+
+@pytest.mark.slow
+def test_a_budget_that_a_low_bound_cannot_use_up_is_not_taken_for_any_number(monkeypatch):
+    """Three losses in a row need four orders."""
+    monkeypatch.setattr(plan.LargerBounds, "raise_cheaply", lambda _: iter(()))
+    found = search(Orders(), always(lambda world: world["shop"].missed < 3, name="gaps"), 100, quick=False)
+    assert [bug.combination.faults for bug in found.mistakes] == [{"losses": 3}]
+
+
+@pytest.mark.slow
+def test_a_finite_model_gets_no_bound():
+    class Few(Orders):
+        client = Client(limit=12)
+
+    found = search(Few(), FINE)
+    assert (found.outcome, found.bound.limits, as_json(found)["bound"]) == (Outcome.HOLDS, (), {})
+
+
+@pytest.mark.slow
+def test_a_goal_beyond_the_bound_is_not_called_unreachable():
+    far = possible(lambda world: world["shop"].latest == 10**6, name="far")
+    assert search(Orders(), [FINE, far], 3)["far"].outcome is Outcome.UNKNOWN
+
+
+@pytest.mark.slow
+def test_an_assertion_chooses_no_bound_but_gives_the_keyword():
+    with pytest.raises(
+        CounterexampleFound, match=r"client.issued keeps growing.*bound=\{'client.issued': 3\}"
+    ):
+        assert_survives(Orders(), FINE, losses=1, within=3)
+
+
+@pytest.mark.slow
+def test_a_resumed_search_reaches_the_same_bound(tmp_path):
+    first = search(Orders(), FINE, checkpoints=tmp_path)
+    resumed = search(Orders(), FINE, checkpoints=tmp_path, resumes=True)
+    assert (resumed.bound, resumed["low"].survived) == (first.bound, first["low"].survived)
+    with pytest.raises(UsageError, match="another model"):
+        search(Orders(), FINE, checkpoints=tmp_path, resumes=True, bound={"client.issued": 2})
+
+
+def test_a_checkpoint_of_shared_variables_is_not_resumed_with_another_bound(tmp_path):
+    class Counter(Shared):
+        def variables(self):
+            return {"n": 0}
+
+        @action
+        def count(self, now):
+            now.n += 1
+
+    check(Counter(), [], bound={"n": 9}, max_states=3, checkpoints=tmp_path)
+    with pytest.raises(UsageError, match="another check"):
+        check(Counter(), [], bound={"n": 5}, checkpoints=tmp_path, resumes=True)
+    assert check(Counter(), [], bound={"n": 9}, checkpoints=tmp_path, resumes=True).statistics.states == 11
+
+
+def test_a_probe_is_not_repeated_below_the_sizes_at_which_another_has_stopped():
+    class Few(Orders):
+        client = Client(limit=6)
+
+    system = System(Few())
+    first = GrowthProbe(system)
+    assert (first.find(), first.largest["client.issued"]) == (None, 6)
+    run = [visit.state for visit in check(Few(), below(6), crashes=0).verdicts[0].path]
+    assert GrowthProbe(system).follow(run)
+    assert not GrowthProbe(system, known=KnownParts(largest=tuple(first.largest.items()))).follow(run)
+
+
+@pytest.mark.parametrize(
+    ("bound", "message"),
+    [
+        ({"client.isued": 3}, r"no part 'client.isued'. Did you mean 'client.issued'\?"),
+        ({"client.issued": -1}, "must be a number, 0 or more, not -1"),
+        ({"client.issued": True}, "must be a number, 0 or more, not True"),
+        ("client.issued", "a name and a number"),
+        (3, "must name what it limits"),
+    ],
+)
+def test_a_wrong_bound_is_refused(bound, message):
+    with pytest.raises(UsageError, match=message):
+        check(Orders(), FINE, bound=bound)
+
+
+@pytest.mark.parametrize(
+    ("bound", "highest"),
+    [("client.issued=2", 3), ("Client.issued=2", 3), ("Order.number=2", 3), ("messages=1,shop.latest=1", 3)],
+)
+def test_a_state_beyond_the_bound_is_checked_but_not_expanded(bound, highest):
+    goals = [
+        possible(lambda world, n=n: world["client"].issued == n, name=f"is {n}")
+        for n in (highest, highest + 1)
+    ]
+    report = check(Orders(), goals, bound=bound)
+    assert [verdict.outcome for verdict in report.verdicts] == [Outcome.HOLDS, Outcome.UNKNOWN]
+
+
+def test_a_parameter_called_bound_keeps_its_keyword():
+    @frozen
+    class Capped(Orders):
+        bound: int = parameter(1)
+
+        def nodes(self):
+            return super().nodes() | {"client": evolve(self.client, limit=self.bound)}
+
+    report = check(Capped, FINE, bound=3)
+    assert (report.system.protocol.bound, report.check.bound.limits, report.is_complete) == (3, (), True)
+
+
+@frozen
+class Flusher(Node):
+    """Its timer waits for the endless orders."""
+
+    has_flushed: bool = durable(False)
+
+    @timeout
+    def flush(self):
+        if not self.has_flushed:
+            return self.become(has_flushed=True)
+
+
+class WithTimer(Orders):
+    def nodes(self):
+        return super().nodes() | {"flusher": Flusher()}
+
+
+@pytest.mark.parametrize(
+    ("promise", "outcome"),
+    [
+        (FINE, Outcome.HOLDS),
+        (always(lambda world: not world["flusher"].has_flushed, name="waits"), Outcome.UNKNOWN),
+    ],
+)
+def test_a_waiting_timer_leaves_open_only_what_early_timeouts_break(promise, outcome):
+    assert check(WithTimer(), promise, bound={"client.issued": 2}, crashes=0).outcome is outcome

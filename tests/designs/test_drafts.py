@@ -1,0 +1,138 @@
+"""A draft without a bound gets the same, true answer by every route.
+
+Each file in ``drafts/`` has a model ``Right``, most have ``Wrong``, and a last section defines:
+
+- ``FAULTS``: the budgets under which ``Right`` keeps all promises, and the bug shows.
+- ``BOUND``: a bound under which a single check ends.
+- ``BREAKS`` or ``STALLS``: the promise that ``Wrong`` violates, or for which it makes no progress beyond any bound.
+"""
+
+import json
+import runpy
+from pathlib import Path
+
+import pytest
+from testkit.random_cases import CAMPAIGN
+from typer.testing import CliRunner
+
+from everyway import Outcome, check
+from everyway.cli.program import app
+from everyway.language.boundary import parts_of
+from everyway.language.semantics.bound import Bound
+from everyway.testing import CounterexampleFound, assert_holds, assert_survives
+
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.filterwarnings("ignore::everyway.testing.AssumptionWarning"),
+    pytest.mark.filterwarnings("ignore::everyway.testing.NoticeWarning"),
+]
+
+FILES = {path.stem: path for path in sorted(Path(__file__).with_name("drafts").glob("*.py"))}
+DRAFTS = {name: runpy.run_path(str(path)) for name, path in FILES.items()}
+CASES = [
+    (name, version) for name, draft in DRAFTS.items() for version in ("Right", "Wrong") if version in draft
+]
+PLAIN_IN_CI = ("lockout", "outbidding", "tickets")
+
+
+def cases(in_ci=DRAFTS):
+    return [pytest.param(name, version, marks=() if name in in_ci else CAMPAIGN) for name, version in CASES]
+
+
+def exit_code(name, version):
+    return 0 if version == "Right" else 1 if "BREAKS" in DRAFTS[name] else 3
+
+
+def run(name, version, *options):
+    result = CliRunner().invoke(app, ["check", f"{FILES[name]}:{version}", *options], catch_exceptions=False)
+    return result.exit_code, result.stdout
+
+
+def options_of(name):
+    faults = [f"--{kind}={count}" for kind, count in DRAFTS[name]["FAULTS"].items()]
+    return [*faults, "--bound", Bound.parse(DRAFTS[name]["BOUND"]).argument]
+
+
+def require_verdict(report, name, version):
+    draft = DRAFTS[name]
+    if version == "Right":
+        assert report.outcome is Outcome.HOLDS
+    elif "BREAKS" in draft:
+        assert report[draft["BREAKS"]].outcome is Outcome.VIOLATED
+    else:
+        verdict = report[draft["STALLS"]]
+        assert (verdict.outcome, verdict.why[:14]) == (Outcome.UNKNOWN, "no progress in")
+        assert report.unconfirmed_trace(verdict).stall == verdict.why
+
+
+@pytest.mark.parametrize(("name", "version"), cases(PLAIN_IN_CI))
+def test_plain_check_shows_the_bug_or_states_its_bound(name, version):
+    code, text = run(name, version, "--quick", "--on=1", "--json", "--brief")
+    report, draft = json.loads(text), DRAFTS[name]
+    assert code == exit_code(name, version), text
+    if version == "Wrong":
+        assert report["verdict"].startswith("Bug found" if "BREAKS" in draft else "Undecided")
+        assert draft.get("BREAKS", draft.get("STALLS")) in report["verdict"]
+    else:
+        assert "Undecided" not in report["verdict"]
+
+
+@pytest.mark.parametrize(("name", "version"), CASES)
+def test_a_single_check_with_a_bound_gives_the_known_verdict(name, version):
+    draft = DRAFTS[name]
+    require_verdict(check(draft[version](), bound=draft["BOUND"], **draft["FAULTS"]), name, version)
+
+
+@pytest.mark.sampled(8)
+@pytest.mark.parametrize("options", [{"engine": "reference"}, {"reduce": True}, {"search": "dfs"}], ids=str)
+@pytest.mark.parametrize(("name", "version"), CASES)
+def test_a_single_check_with_a_bound_agrees_on_every_engine(name, version, options):
+    draft = DRAFTS[name]
+    require_verdict(
+        check(draft[version](), bound=draft["BOUND"], **draft["FAULTS"], **options), name, version
+    )
+
+
+@pytest.mark.sampled(6)
+@pytest.mark.parametrize(("name", "version"), CASES)
+def test_the_authors_own_boundary_gives_the_same_verdict(name, version):
+    draft = DRAFTS[name]
+    parts = parts_of(check(draft[version](), max_states=1).system)
+    limits = [(parts.measure(part), limit) for part, limit in draft["BOUND"].items()]
+
+    class Bounded(draft[version]):
+        def within_boundary(self, state):
+            return all(measure(state) <= limit for measure, limit in limits)
+
+    require_verdict(check(Bounded(), **draft["FAULTS"]), name, version)
+
+
+@pytest.mark.parametrize("assertion", [assert_holds, assert_survives])
+@pytest.mark.parametrize(("name", "version"), cases(PLAIN_IN_CI))
+def test_an_assertion_with_a_bound_passes_only_the_right_draft(name, version, assertion):
+    draft = DRAFTS[name]
+    if assertion is assert_survives and not any(draft["FAULTS"].values()):
+        pytest.skip("it needs a fault")
+    if version == "Right":
+        assertion(draft[version](), bound=draft["BOUND"], **draft["FAULTS"])
+        return
+    with pytest.raises(CounterexampleFound, match=draft.get("BREAKS", "no progress in")):
+        assertion(draft[version](), bound=draft["BOUND"], **draft["FAULTS"])
+
+
+@pytest.mark.parametrize(("name", "version"), cases(("lockout", "tickets")))
+def test_a_resumed_check_keeps_its_bound(name, version, tmp_path):
+    assert run(name, version, *options_of(name), "--max-states=2", f"--checkpoint={tmp_path}")[0] == 3
+    words = ["resume", str(tmp_path), f"{FILES[name]}:{version}", "--max-states=1M"]
+    result = CliRunner().invoke(app, words, catch_exceptions=False)
+    assert result.exit_code == exit_code(name, version), result.output
+
+
+@pytest.mark.parametrize("name", [name for name, draft in DRAFTS.items() if "BREAKS" in draft])
+def test_a_written_test_fails_and_keeps_the_bound(name, tmp_path):
+    file = tmp_path / "test_bug.py"
+    assert run(name, "Wrong", *options_of(name), f"--as-test={file}")[0] == 1
+    assert "bound={" in file.read_text(encoding="utf-8")
+    [test] = [value for key, value in runpy.run_path(str(file)).items() if key.startswith("test_")]
+    with pytest.raises(CounterexampleFound):
+        test()

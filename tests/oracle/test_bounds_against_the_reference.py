@@ -1,0 +1,157 @@
+"""Bounded searches of random protocols with endless counters agree with a plain search of the unedited protocol."""
+
+import math
+import random
+from collections import deque
+
+import pytest
+from attrs import frozen
+from testkit.random_cases import CAMPAIGN
+
+from everyway import (
+    Faults,
+    Message,
+    Node,
+    Outcome,
+    Protocol,
+    System,
+    always,
+    check,
+    choice,
+    climb,
+    durable,
+    on,
+    recoverable,
+    timeout,
+)
+from everyway.api.frontier import trace_of
+from everyway.language.action import is_fault
+
+PHASES, LIMIT = 3, 2
+BOUND = {"Counter.count": LIMIT}
+
+
+class Number(Message):
+    value: int
+
+
+@frozen
+class Counter(Node):
+    """Follows a random table. Only a step that counts sends a message, so a bound ends each search."""
+
+    seed: int
+    other: str
+    phase: int = durable(0)
+    count: int = durable(0)
+
+    def _rule(self, *event):
+        return random.Random(repr((self.seed, self.id, self.phase, min(self.count, 4) // 2, *event)))
+
+    def _act(self, rule):
+        if rule.random() < 0.45:
+            return None
+        if rule.random() < 0.25:
+            return self.become(phase=rule.randrange(PHASES))
+        return self.become(phase=rule.randrange(PHASES), count=self.count + 1).send(
+            self.other, Number(self.count)
+        )
+
+    @choice
+    def act(self):
+        return self._act(self._rule("choice"))
+
+    @timeout
+    def expire(self):
+        return self._act(self._rule("timeout"))
+
+    @on(Number)
+    def note(self, number):
+        rule = self._rule("delivery", number.value >= self.count)
+        return self.become(phase=rule.randrange(PHASES) if rule.random() < 0.7 else self.phase)
+
+
+@frozen
+class Counters(Protocol):
+    seed: int
+
+    def nodes(self):
+        return {"a": Counter(self.seed, "b"), "b": Counter(self.seed, "a")}
+
+    def is_safe(self, world):
+        return (world["a"].phase, world["b"].phase) != (1, 2) or world["a"].count < self.seed % 4
+
+    def is_goal(self, world):
+        return world["a"].phase == 2
+
+    def promises(self):
+        return [
+            always(lambda world: self.is_safe(world), name="safe"),
+            recoverable(lambda world: self.is_goal(world), name="goal"),
+        ]
+
+
+def highest_count(world):
+    return max(node.count for node in world)
+
+
+def visit(system, starts, limit, *, takes_faults=True):
+    """Yield the states that are reachable through those within a limit, breadth-first."""
+    seen, waiting = set(starts), deque(starts)
+    while waiting:
+        yield (world := waiting.popleft())
+        for action, after in system.steps(world) if highest_count(world) <= limit else ():
+            if after not in seen and (takes_faults or not is_fault(action)):
+                seen.add(after)
+                waiting.append(after)
+
+
+def reaches_goal(system, world, limit):
+    return any(map(system.protocol.is_goal, visit(system, [world], limit, takes_faults=False)))
+
+
+def seeds(few, many):
+    return [seed if seed < few else pytest.param(seed, marks=CAMPAIGN) for seed in range(many)]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", seeds(24, 400))
+def test_a_single_check_within_a_bound(seed):
+    model, faults = Counters(seed), Faults(losses=seed % 2)
+    system = System(model, faults, timeouts="early")
+    states = list(visit(system, list(system.initial()), LIMIT))
+    report = check(model, faults=faults, timeouts="early", bound=BOUND, copies=9)
+    assert report.statistics.states == len(states)
+    assert (report["safe"].outcome is Outcome.HOLDS) == all(map(model.is_safe, states))
+    goal = report["goal"]
+    if goal.outcome is Outcome.HOLDS:
+        assert all(
+            reaches_goal(system, world, LIMIT + 6) for world in states if highest_count(world) <= LIMIT
+        )
+    else:
+        end = (goal.path or goal.unconfirmed.verdict.path)[-1].state
+        assert not reaches_goal(system, end, highest_count(end) + 1)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", seeds(24, 400))
+def test_a_pass_with_late_timeouts_covers_the_runs_of_a_wider_bound_that_stay_within_it(seed):
+    """A timer that one bound keeps waiting may fire within a wider one."""
+    model = Counters(seed)
+    if check(model, "safe", crashes=0, bound=BOUND).outcome is Outcome.HOLDS:
+        wider = check(model, "safe", crashes=0, bound={"Counter.count": LIMIT + 2}).system
+        assert all(map(model.is_safe, visit(wider, list(wider.initial()), LIMIT)))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", seeds(3, 60))
+def test_the_automatic_search_claims_only_what_holds_within_its_bound(seed):
+    model = Counters(seed)
+    found = climb(model, "safe", timeouts="early", quick=True, within=math.inf, max_work=3, workers=1)
+    for bug in found["safe"].breaks:
+        assert not bug.check.bound
+        assert trace_of(bug).is_violation
+    limit = dict(found.bound.limits).get("Counter.count", math.inf)
+    for kind in ("losses", "duplicates", "crashes"):
+        if found["safe"].most_survived(kind):
+            system = System(model, Faults(**{kind: 1}), timeouts="early")
+            assert all(map(model.is_safe, visit(system, list(system.initial()), limit)))
