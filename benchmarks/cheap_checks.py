@@ -23,7 +23,7 @@ from everyway.automatic.frontier.checks.tasks import CheckTemplate, clear_cache
 from everyway.automatic.frontier.checks.work import DEFAULT_WORK
 from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.knowledge.extent import Extent
-from everyway.automatic.frontier.results.merging import combination
+from everyway.automatic.frontier.results.standings import combination
 from everyway.automatic.frontier.space.configurations import Configuration, is_below
 from everyway.language import EverywayError
 from everyway.models.catalogue import PLACES, model

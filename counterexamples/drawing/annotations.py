@@ -76,6 +76,8 @@ def frame_of(trace: Trace) -> Frame:
         promise = trace.expectation
     noted = _refusal_notes(trace)
     notes = (*(str(waiting) for waiting in trace.waiting if waiting.sent_by not in noted), *notes)
+    if trace.lasting:
+        notes += (f"In this run, {trace.lasting}.",)
     if trace.variant:
         notes += (f"This variant — {trace.variant}",)
     if trace.stall:

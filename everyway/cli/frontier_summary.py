@@ -10,19 +10,14 @@ from typing import TYPE_CHECKING, Any
 from attrs import Factory, define, evolve
 
 from everyway.api.frontier import run_of
-from everyway.automatic.frontier.frontier import Break, Frontier, Standing
+from everyway.automatic.frontier.frontier import Break, Combination, Frontier, Standing
 from everyway.automatic.frontier.space.inference import REPAIRABLE
 from everyway.counterexamples.explanation import explain_variant
 from everyway.explorer import Outcome
 from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import System, World
-from everyway.reports.dead_nodes import (
-    advise_on_dead_nodes,
-    advise_on_ignored_repairs,
-    advise_on_lasting_partition,
-    advise_on_optional_restart,
-)
+from everyway.reports.dead_nodes import advise_on_ignored_repairs, advise_on_repairs
 from everyway.reports.empty_promises import describe_empty_promises
 from everyway.reports.frontier_brief_json import frontier_in_brief
 from everyway.reports.frontier_json import as_json
@@ -167,6 +162,9 @@ def printing_frontier(
         if not named or _is_same(named[0], opening.drawn):
             to_draw = []
         drawn = [*to_draw, *(found for found in frontier.mistakes if _is_same(found, opening.drawn))]
+    if not options.quiet:
+        after_repairs = _breaks_despite_repairs(frontier, drawn, is_verbose=options.verbose)
+        drawn, to_draw = [*drawn, *after_repairs], [*to_draw, *after_repairs]
     unstated = [
         one for one in frontier.findings if not (one.code == SEARCH_BOUNDED and states_bound(frontier))
     ]
@@ -186,8 +184,7 @@ def printing_frontier(
         "notice": _notices(frontier, drawn),
         "try": [
             *advise_on_ignored_repairs(frontier.check.system, [bug.verdict for bug in frontier.mistakes]),
-            *_advise_on_fairness(frontier),
-            *advise_on_dead_nodes(bug.verdict for bug in frontier.mistakes),
+            *advise_on_repairs(frontier),
             *advise_on_switches(frontier),
             *deciding_commands(frontier, words),
         ],
@@ -275,14 +272,6 @@ def _scope(frontier: Frontier) -> list[str]:
     return [*describe_scope(frontier.check, frontier.findings), *describe_design(frontier)]
 
 
-def _advise_on_fairness(frontier: Frontier) -> list[str]:
-    """Return the declarations that would exclude the printed run, in which a fault is never repaired."""
-    if not frontier.mistakes:
-        return []
-    system, verdict = frontier.check.system, frontier.mistakes[0].verdict
-    return [*advise_on_lasting_partition(system, verdict), *advise_on_optional_restart(system, verdict)]
-
-
 def _notices(frontier: Frontier, drawn: Sequence[Break]) -> list[str]:
     findings = [finding for finding in frontier.findings if not finding.is_assumption]
     shown = {(test.file, test.line) for trace in map(run_of, drawn) if trace for test in trace.deciding}
@@ -314,6 +303,18 @@ def _breaks_to_draw(frontier: Frontier, *, is_verbose: bool) -> list[Break]:
     return list(first.values())
 
 
+def _breaks_despite_repairs(frontier: Frontier, drawn: Sequence[Break], *, is_verbose: bool) -> list[Break]:
+    """Return the violation that a run without a repair would hide. After a bug, only that of the same promise."""
+    names = {found.verdict.property.name for found in drawn}
+    breaks = [
+        standing.despite_repairs
+        for standing in frontier.standings
+        if standing.despite_repairs is not None and run_of(standing.despite_repairs) is not None
+        if standing.property.name in names or not frontier.mistakes
+    ]
+    return breaks if is_verbose else breaks[:1]
+
+
 def _only_lacks_majority(found: Break) -> bool:
     """Return whether a known limit only says that nothing progresses once most of several like nodes are down."""
     system, path = found.check.system, found.verdict.path
@@ -327,6 +328,11 @@ def _only_lacks_majority(found: Break) -> bool:
     return any(count > 1 and 2 * count >= sizes[role] for role, count in down.items())
 
 
+def _is_healed(frontier: Frontier, found: Break) -> bool:
+    is_after_repairs = found is frontier[found.verdict.property.name].despite_repairs
+    return is_after_repairs and found.combination == Combination({"partitions": 1})
+
+
 def _runs(frontier: Frontier, drawn: Sequence[Break], explanation: Explanation | None) -> Iterator[ShownRun]:
     for found in drawn:
         if (trace := run_of(found)) is not None:
@@ -335,6 +341,6 @@ def _runs(frontier: Frontier, drawn: Sequence[Break], explanation: Explanation |
                 found.verdict,
                 trace,
                 own or explain_variant(found.check.system),
-                needs(found),
+                needs(found) + (" that heals" if _is_healed(frontier, found) else ""),
                 not found.is_mistake,
             )

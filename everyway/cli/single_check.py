@@ -241,9 +241,18 @@ def _next_steps(request: CheckRequest, report: Report) -> list[str]:
         return [
             *advise_on_ignored_repairs(report.system, report.verdicts),
             *describe_missing_restarts(report),
+            *_second_answers(request, report),
         ]
     hint = untried_parameters(request.given, request.subject)
     return [hint] if hint and report.outcome is Outcome.HOLDS else []
+
+
+def _second_answers(request: CheckRequest, report: Report) -> list[str]:
+    if request.report.json or not any(verdict.loop is not None for verdict in report.verdicts):
+        return []
+    from everyway.reports.repair_wording import describe_results_with_repairs
+
+    return list(describe_results_with_repairs(report))
 
 
 def _save_pictures(found: Report, printed: Report, pictures: PictureOptions, *, silent: bool) -> None:

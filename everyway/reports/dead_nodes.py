@@ -1,61 +1,131 @@
-"""Advice for a progress promise that fails because its nodes are down: how to declare that this is no bug."""
+"""A progress promise that fails while nodes are down or the network is split: what a repair changes, and the advice.
+
+Advice that excuses such a run must not excuse a bug in recovery too. An assumption of no crashes would, because it
+also waives the crashes that are followed by a restart.
+"""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING
+
+import attrs
 
 from everyway.explorer import Verdict
 from everyway.invariants import atomic_commit
 from everyway.invariants.machinery.fair_runs import deciding_atoms
-from everyway.invariants.machinery.property import Property, PropertyKind
+from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
 from everyway.invariants.machinery.state_constraint import stated_formula, without_boundary
-from everyway.language import Node, System
+from everyway.language import Fairness, Node, System
 from everyway.language.fairness import Strength
 from everyway.language.handler import handlers_of
 from everyway.language.recording import recorded
+from everyway.language.semantics.lasting_faults import LastingFaults, with_fair_repairs
 from everyway.language.transition_system import TransitionSystem
 from everyway.language.world import World
-from everyway.support.naming import enumerated
+from everyway.support.naming import counted, enumerated
+
+if TYPE_CHECKING:
+    from everyway.automatic.frontier.frontier import Break, Frontier, Standing
+
+_BLOCKING = (atomic_commit.non_blocking.name, atomic_commit.yes_voters_can_decide.name)
 
 
-def advise_on_dead_nodes(violations: Iterable[Verdict]) -> list[str]:
-    """Return a line for each promise that fails in this way. The first violation is the one that is printed."""
-    lines: dict[str, str] = {}
-    for position, verdict in enumerate(violations):
-        name = verdict.property.name
-        if name not in lines and (dead := _dead_nodes(verdict)):
-            actions = [visit.action for visit in verdict.path or () if visit.action is not None]
-            crashes = sum(action.crashed or action.kind.effects.stops_node for action in actions)
-            where = "in another run, " if position else ""
-            lines[name] = (
-                f"{where}{enumerated(dead)} {'stays' if len(dead) == 1 else 'stay'} down. "
-                "If no progress is owed then, add "
-                f"this assumption: assumes = (assume({json.dumps(name, ensure_ascii=False)}, crashes={crashes - 1}),)"
+def lasting_in(found: Break) -> LastingFaults:
+    """Return the faults that last in a violation, if its promise could make use of their repair."""
+    verdict, faults = found.verdict, found.combination.faults
+    if verdict.loop is not None or verdict.path is None:
+        return LastingFaults.of(found.check.system, verdict.loop_states)
+    is_trap = verdict.property.kind in (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK)
+    lacks_restart = faults.get("restarts", 0) < faults.get("crashes", 0)
+    if not (is_trap and verdict.property.repairs and lacks_restart):
+        return LastingFaults()
+    return LastingFaults(LastingFaults.of(found.check.system, [verdict.path[-1].state]).down)
+
+
+def describe_effect_of_repair(standing: Standing, found: Break) -> str:
+    """Return the end of a sentence such as "1 crash breaks it", which says what a restart or a heal changes."""
+    lasting = lasting_in(found)
+    if not lasting:
+        return ""
+    is_one = len(lasting.down) == 1
+    restart = [f"{enumerated(lasting.down)} {'restarts' if is_one else 'restart'}"] if lasting.down else []
+    repair = " and ".join([*restart, "the network heals"] if lasting.is_split else restart)
+    repaired, faults = standing.with_repairs or standing, dict(found.combination.faults)
+    if lasting.down:
+        faults["restarts"] = faults["crashes"]
+    if not found.combination.parameters and repaired.budgets.holds(faults):
+        return f", unless {repair}"
+    despite = standing.despite_repairs
+    if despite is not None and all(
+        count <= faults.get(kind, 0) for kind, count in despite.combination.faults.items()
+    ):
+        return f", even if {repair}"
+    return f" if {lasting}"
+
+
+def advise_on_repairs(frontier: Frontier) -> Iterator[str]:
+    """Yield how to declare that nodes restart or partitions heal, or how many nodes may stay down."""
+    system = frontier.check.system
+    if not isinstance(system, System):
+        return
+    restarting: dict[str, None] = {}
+    healing: dict[str, None] = {}
+    for standing in frontier.standings:
+        prop, bugs = standing.property, [found for found in standing.breaks if found.is_mistake]
+        if any(lasting_in(bug).is_split for bug in bugs):
+            healing[claim_of(prop)] = None
+        crashes = min(
+            (bug.combination.faults.get("crashes", 0) for bug in bugs if _dead_nodes(bug.verdict)), default=0
+        )
+        if crashes > 1 and standing.despite_repairs is None and not standing.relies_on_restarts:
+            yield _advise_on_majority(prop, crashes)
+        elif crashes == 1 and any(lasting_in(bug).down for bug in bugs):
+            restarting[claim_of(prop)] = None
+        elif crashes == 1 and prop.name in _BLOCKING and system.fairness.restarts is Strength.NONE:
+            yield (
+                "if participants may wait for a restart, check atomic_commit.with_recovery instead. That does not "
+                "check whether they block while a node is down"
             )
-    return list(lines.values())
+    if restarting or healing:
+        yield _advise_on_fairness(system.fairness, list(restarting), list(healing))
 
 
-def advise_on_optional_restart(system: TransitionSystem, verdict: Verdict) -> list[str]:
-    """Return a line if a liveness promise fails because its nodes stay down, and the model allows that."""
-    if not isinstance(system, System) or system.fairness.restarts is not Strength.NONE:
-        return []
-    if verdict.property.kind is not PropertyKind.TEMPORAL or not _dead_nodes(verdict):
-        return []
-    return ['if crashed nodes come back, set fairness = Fairness(restarts="weak")']
+def _advise_on_majority(prop: Property, crashes: int) -> str:
+    assumption = f"assume({json.dumps(prop.name, ensure_ascii=False)}, crashes={crashes - 1})"
+    return (
+        f'if "{claim_of(prop)}" need not hold with {counted(crashes, "node")} down, declare that: assumes = '
+        f"({assumption},). Then {crashes} crashes no longer fail the check, even with restarts"
+    )
 
 
-def advise_on_lasting_partition(system: TransitionSystem, verdict: Verdict) -> list[str]:
-    """Return a line if a run makes no progress while the network stays split, and the model allows that."""
-    promise = verdict.property
-    if not isinstance(system, System) or system.fairness.heals is not Strength.NONE or not verdict.path:
-        return []
-    if promise.kind is not PropertyKind.TEMPORAL:
-        return []
-    loop = [visit.state for visit in verdict.path[verdict.loop :]]
-    if not all(isinstance(world, World) and world.is_partitioned for world in loop):
-        return []
-    return ['the partition lasts for ever. If partitions heal, declare it: fairness = Fairness(heals="weak")']
+def _advise_on_fairness(fairness: Fairness, restarting: list[str], healing: list[str]) -> str:
+    repairs, waived = describe_repairs(restarts=bool(restarting), heals=bool(healing))
+    names = enumerated([f'"{name}"' for name in dict.fromkeys([*restarting, *healing])])
+    fair = with_fair_repairs(fairness, restarts=bool(restarting), heals=bool(healing))
+    return (
+        f"for {names}: if {repairs}, declare that: fairness = {_as_source(fair)}. {waived} no longer checked"
+    )
+
+
+def describe_repairs(*, restarts: bool, heals: bool) -> tuple[str, str]:
+    """Return what fair repairs assume, and the beginning of a sentence about the runs that they exclude."""
+    if restarts and heals:
+        return "crashed nodes restart and partitions heal", "Faults that last for ever are then"
+    if restarts:
+        return "crashed nodes restart", "A node that stays down is then"
+    return "partitions heal", "A partition that lasts is then"
+
+
+def _as_source(fairness: Fairness) -> str:
+    """Return the expression that constructs a fairness."""
+    arguments = []
+    for name, value in attrs.asdict(fairness, recurse=False).items():
+        if value != getattr(Fairness(), name):
+            plain = sorted(value) if name == "exempt" else getattr(value, "value", value)
+            arguments.append(f"{name}={json.dumps(plain, ensure_ascii=False)}")
+    return f"Fairness({', '.join(arguments)})"
 
 
 def advise_on_ignored_repairs(system: TransitionSystem, violations: Iterable[Verdict]) -> list[str]:
@@ -75,13 +145,14 @@ def advise_on_ignored_repairs(system: TransitionSystem, violations: Iterable[Ver
             repairs = "heals"
         else:
             continue
-        if promise.name in (atomic_commit.non_blocking.name, atomic_commit.yes_voters_can_decide.name):
+        if promise.name in _BLOCKING:
             remedy = "use atomic_commit.recovery in its place, as the list atomic_commit.with_recovery does"
         else:
             remedy = "use a @recoverable promise without repairs=False"
         lines.setdefault(
             promise.name,
-            f'"{promise.name}" ignores {repairs}, even fair ones. If nodes may wait for them, {remedy}',
+            f'"{promise.name}" ignores {repairs}, even fair ones. If nodes may wait for them, {remedy}. Blocking '
+            "until then is no longer checked",
         )
     return list(lines.values())
 

@@ -57,6 +57,7 @@ def as_json(frontier: Frontier) -> dict[str, Any]:
         "is_done": frontier.is_done,
         "ended_by": frontier.ended_by and frontier.ended_by.value,
         "work": round(frontier.work, 3),
+        "repair_work": round(frontier.repair_work, 3),
         "known_limits": [
             {"property": one.verdict.property.name, **_break(one)} for one in frontier.known_limits
         ],
@@ -123,6 +124,12 @@ def _standing(frontier: Frontier, standing: Standing) -> dict[str, Any]:
         "survives_any": {"number": number, "of": list(kinds)},
         "survives_unlimited": [list(together) for together in standing.budgets.unlimited()],
         "by_fault": {kind: _cell(cell(standing, kind)) for kind in columns(frontier) if not is_possible},
+        "with_fair_repairs": None
+        if standing.with_repairs is None
+        else _standing(frontier, standing.with_repairs),
+        "broken_despite_repairs": None
+        if standing.despite_repairs is None
+        else _break(standing.despite_repairs),
         "undecided_faults": list(frontier.scope_of(standing).undecided),
         "sizes": [asdict(size) for size in standing.sizes],
         "needs_faults": None if standing.needs is None else _limits(standing.needs),

@@ -181,6 +181,8 @@ def _article(frontier: Frontier, standings: Sequence[Standing], runs: Runs) -> I
         yield f'<table><caption class="unseen">{escaped(enumerated(names))}, by the number of faults</caption>'
         yield f"<tr><td></td>{numbers}</tr>"
         yield from (_row(frontier, first, kind) for kind in frontier.kinds)
+        if first.with_repairs is not None and "partitions" in frontier.kinds:
+            yield _row(frontier, first.with_repairs, "partitions", "partitions that heal")
         yield "</table>"
     if first.property.kind is PropertyKind.POSSIBLE:
         words, kind = describe_goal(first)
@@ -195,12 +197,13 @@ def _article(frontier: Frontier, standings: Sequence[Standing], runs: Runs) -> I
         )
     else:
         yield f"<p>{escaped(survived(first, frontier.kinds))}</p>"
-    for number, found in enumerate(first.breaks):
+    despite = [] if first.despite_repairs is None else [first.despite_repairs]
+    for number, found in enumerate([*first.breaks, *despite]):
         yield from _run(found, runs.get(id(found)), is_open=not number)
     yield "</article>"
 
 
-def _row(frontier: Frontier, standing: Standing, kind: str) -> str:
+def _row(frontier: Frontier, standing: Standing, kind: str, label: str = "") -> str:
     """Return the row of one kind of fault; that of restarts is about crashes after which the node restarts."""
     labels = {"crashes": "crashes without restart", "restarts": "crashes with restart"}
     if kind in frontier.impossible:
@@ -209,8 +212,8 @@ def _row(frontier: Frontier, standing: Standing, kind: str) -> str:
     elif kind == "crashes" and standing.relies_on_restarts:
         cells = f'<td class="impossible" colspan="{len(_COUNTS)}">assumed away</td>'
     else:
-        cells = "".join(_cell(standing, kind, count) for count in _COUNTS)
-    return f'<tr><th scope="row">{labels.get(kind) or plural(kind)}</th>{cells}</tr>'
+        cells = "".join(_cell(standing.deciding(kind), kind, count) for count in _COUNTS)
+    return f'<tr><th scope="row">{label or labels.get(kind) or plural(kind)}</th>{cells}</tr>'
 
 
 def _cell(standing: Standing, kind: str, count: int) -> str:

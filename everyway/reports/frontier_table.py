@@ -88,6 +88,7 @@ def cell(standing: Standing, kind: str) -> Cell:
     """Return what a promise survives of one kind of fault alone, with the default parameters."""
     if kind == "crashes" and standing.relies_on_restarts:
         return Cell(0, LineKind.PLAIN, is_excluded=True)
+    standing = standing.deciding(kind)
     if broken := standing.violations_under(kind, ANY):
         number, is_bug = min(broken, key=lambda one: (not one[1], one[0]))
         return Cell(number, LineKind.BUG if is_bug else LineKind.KNOWN_LIMIT)
@@ -103,6 +104,11 @@ def footnotes(standing: Standing, kinds: list[str]) -> Iterator[tuple[str, LineK
             yield f"but broken {needs(first)}", kind
     if standing.boundary_note and standing.survived:
         yield f"but {standing.boundary_note}", LineKind.UNDECIDED
+    for fault in ("partitions", "cuts"):
+        is_broken = fault in kinds and cell(standing, fault).kind in (LineKind.BUG, LineKind.KNOWN_LIMIT)
+        if is_broken and standing.with_repairs is not None:
+            healing = cell(standing.with_repairs, fault)
+            yield f"if {plural(fault)} heal: {healing.text}", healing.kind
     if "crashes" in kinds and standing.relies_on_restarts:
         yield "assuming that every crashed node restarts", LineKind.PLAIN
     # Nothing makes progress with all nodes down, so the promise itself must excuse that.

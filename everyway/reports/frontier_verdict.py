@@ -10,6 +10,7 @@ from everyway.explorer.audit import AUDIT_FAILED
 from everyway.invariants.machinery.property import claim_of
 from everyway.support.naming import counted, enumerated
 
+from .dead_nodes import describe_effect_of_repair
 from .frontier_wording import needs, occurring_faults, quoted
 
 MAX_NAMED = 3
@@ -17,9 +18,13 @@ MAX_NAMED = 3
 
 
 def describe_outcome(frontier: Frontier) -> str:
-    """Return the verdict. If any run breaks a promise, it begins with that, even if the model declares the limit."""
-    sentences = _bugs(frontier) if frontier.mistakes else _without_bug(frontier)
-    return " ".join(f"{sentence}." for sentence in (*sentences, *_safety_limits(frontier)))
+    """Return the verdict in one or two sentences. If a run breaks a promise, even as declared, it begins with that."""
+    first, *clauses = _bugs(frontier) if frontier.mistakes else _without_bug(frontier)
+    clauses += _safety_limits(frontier)
+    if not clauses:
+        return f"{first}."
+    second = "; ".join(clauses)
+    return f"{first}. {second[0].upper()}{second[1:]}."
 
 
 def what_breaks(breaks: Sequence[Break], subject: str) -> str:
@@ -53,44 +58,54 @@ def _describe_cause(combination: Combination) -> str:
 
 
 def _bugs(frontier: Frontier) -> Iterator[str]:
+    """Yield the first sentence, and the clauses of the second."""
     first = frontier.mistakes[0]
     name = claim_of(first.verdict.property)
-    yield f"Bug found: {what_breaks([first], quoted(name))}"
+    effect = describe_effect_of_repair(frontier[first.verdict.property.name], first)
+    yield f"Bug found: {what_breaks([first], quoted(name))}{effect}"
     violated = [standing for standing in frontier.standings if standing.outcome is Outcome.VIOLATED]
     if others := [standing for standing in violated if claim_of(standing.property) != name]:
-        alike = [standing for standing in others if standing.breaks[0].combination == first.combination]
-        if alike:
-            yield f"Also broken: {_names(alike)}"
-        if rest := [standing for standing in others if standing not in alike]:
-            yield f"Broken under other conditions: {_names(rest)}"
+        is_alike = all(standing.breaks[0].combination == first.combination for standing in others)
+        yield f"also broken: {_names(others)}" if is_alike else f"other runs break {_names(others)}"
 
 
 def _without_bug(frontier: Frontier) -> Iterator[str]:
-    undecided = [standing for standing in frontier.standings if standing.outcome is Outcome.UNKNOWN]
-    exemptions = list(frontier.scope.exemptions(occurring_faults(frontier)))
-    assuming = f" while {frontier.bound}" if frontier.bound else ""
-    assuming += f", assuming that {enumerated(exemptions, 'and that')}" if exemptions else ""
+    """Yield the first sentence, and the clauses of the second."""
     stall = next((found for found in frontier.unconfirmed if found.verdict.stall), None)
     if stall is not None:
         yield f"Undecided: {describe_stall(stall)}"
         return
-    limits = "; ".join(_known_limits(frontier))
+    undecided = [standing for standing in frontier.standings if standing.outcome is Outcome.UNKNOWN]
+    exemptions = list(frontier.scope.exemptions(occurring_faults(frontier)))
+    scope = f" while {frontier.bound}" if frontier.bound else ""
+    scope += f", assuming that {enumerated(exemptions, 'and that')}" if exemptions else ""
+    limits = _known_limits(frontier)
+    unrepaired = [standing for standing in frontier.standings if standing.despite_repairs is not None]
     if limits:
         yield f"{limits}, as the model declares"
-    if any(len(one.known_limits) > len(_smallest_limits(one)[:MAX_NAMED]) for one in frontier.standings):
-        yield "The search also reached further declared limits"
+    if unrepaired:
+        faults = {
+            kind
+            for one in unrepaired
+            if one.despite_repairs
+            for kind in one.despite_repairs.combination.faults
+        }
+        has_crash = "crashes" in faults
+        verb = "fails" if len(unrepaired) == 1 else "fail"
+        yield f"{_names(unrepaired)} also {verb} if {'the nodes restart' if has_crash else 'the network heals'}"
     if frontier.is_interrupted:
-        yield f"Interrupted: no {'other violation' if limits else 'bug'} found so far{assuming}"
-    elif not undecided:
-        yield f"No {'other violation' if limits else 'bug'} found{assuming}"
+        yield f"{'interrupted: no other violation' if limits else 'Interrupted: no bug'} found so far{scope}"
+    elif not undecided and not (unrepaired and not scope):
+        yield f"{'no other violation' if limits else 'No bug'} found{scope}"
     if undecided:
-        yield f"Undecided: {_describe_undecided(frontier, undecided)}"
+        is_first = not (limits or frontier.is_interrupted)
+        yield f"{'Undecided' if is_first else 'undecided'}: {_describe_undecided(frontier, undecided)}"
     if not frontier.is_interrupted:
         yield from _undecided_faults(frontier)
     if frontier.fails_on_notices:
-        yield "With --strict, the check fails because of its notices"
+        yield "with --strict, the notices fail the check"
     elif frontier.fails_on_scope:
-        yield "With --strict, that fails the check"
+        yield "with --strict, that fails the check"
 
 
 def _describe_undecided(frontier: Frontier, undecided: Sequence[Standing]) -> str:
@@ -106,16 +121,21 @@ def _describe_undecided(frontier: Frontier, undecided: Sequence[Standing]) -> st
     return f"{_names(undecided)} could be neither confirmed nor refuted"
 
 
-def _known_limits(frontier: Frontier) -> Iterator[str]:
-    """Yield the fewest faults that break each promise. Promises with the same faults share a clause."""
-    groups: dict[tuple[str, ...], tuple[list[Break], list[Standing]]] = {}
-    for first in frontier.known_limits:
-        standing = frontier[first.verdict.property.name]
-        fewest = _smallest_limits(standing)
-        key = tuple(sorted(found.combination.describe() for found in fewest))
-        groups.setdefault(key, (fewest, []))[1].append(standing)
-    for breaks, standings in groups.values():
-        yield what_breaks(breaks, _names(standings))
+def _known_limits(frontier: Frontier) -> str:
+    """Return the fewest faults that break a promise, and the promises that they break. The table has the rest."""
+    if not frontier.known_limits:
+        return ""
+    standings = [frontier[first.verdict.property.name] for first in frontier.known_limits]
+    fewest = _smallest_limits(standings[0])
+
+    def is_alike(standing: Standing) -> bool:
+        own = [found.combination for found in _smallest_limits(standing)]
+        return all(found.combination in own for found in fewest)
+
+    alike = list(filter(is_alike, standings))
+    text = what_breaks(fewest, _names(alike))
+    rest = [standing for standing in standings if standing not in alike]
+    return f"{text}, and other faults break {_names(rest)}" if rest else text
 
 
 def _smallest_limits(standing: Standing) -> list[Break]:
@@ -135,16 +155,19 @@ def _undecided_faults(frontier: Frontier) -> Iterator[str]:
     for standing in frontier.standings:
         if kinds := frontier.scope_of(standing).undecided:
             by_kinds.setdefault(kinds, []).append(standing)
-    for kinds, standings in by_kinds.items():
-        yield f"Undecided under {enumerated([plural(kind) for kind in kinds])}: {_names(standings)}"
+    if len(by_kinds) == 1:
+        [(kinds, standings)] = by_kinds.items()
+        yield f"undecided under {enumerated([plural(kind) for kind in kinds])}: {_names(standings)}"
+    elif by_kinds:
+        yield f"undecided under some faults: {_names([one for group in by_kinds.values() for one in group])}"
 
 
 def _safety_limits(frontier: Frontier) -> Iterator[str]:
     """Yield the limits that have made the result depend on the machine."""
     if frontier.ended_by is Ending.SLOW_MODEL:
-        yield "A safety time limit ended the search early"
+        yield "a safety time limit ended the search early"
     if frontier.is_out_of_memory:
-        yield "Some checks ran out of memory"
+        yield "some checks ran out of memory"
 
 
 def _names(standings: Sequence[Standing]) -> str:

@@ -21,6 +21,7 @@ from everyway.automatic.frontier.frontier import (
 )
 from everyway.automatic.frontier.space.axes import ANY, is_single
 from everyway.automatic.frontier.space.budgets import Counts, only
+from everyway.automatic.frontier.space.inference import is_about_dead_nodes
 from everyway.explorer import Check, Outcome
 from everyway.explorer.audit import AUDIT_FAILED
 from everyway.explorer.control.memory import memory_settings
@@ -257,7 +258,10 @@ def describe_design(frontier: Frontier) -> Iterator[str]:
         if excluded := [plural(kind) for kind, most in relevant if not most]:
             limits.insert(0, f"no {enumerated(excluded, 'or')}")
         names = [
-            quoted(claim_of(prop)) for prop in frontier.check.properties if assumption.applies_to(prop.name)
+            quoted(claim_of(prop))
+            for prop in frontier.check.properties
+            if assumption.applies_to(prop.name)
+            if not is_about_dead_nodes(assumption, prop)
         ]
         if limits and names:
             subjects = names if assumption.promises else ["the model"]
@@ -302,6 +306,7 @@ def describe_standing(
         rest = rest[MAX_LISTED:]
     if rest:
         yield f"and by {counted(len(rest), 'other combination')}", LineKind.BUG
+    yield from _describe_repairs(frontier, standing, drawn, is_beside_table=is_beside_table)
     if standing.survived:
         scope = _scope_of_survival(frontier, standing)
         if not is_beside_table or not any(one.size for one in standing.survived):
@@ -322,6 +327,19 @@ def describe_standing(
             listed[MAX_LISTED - 1 :] = [f"and {len(listed) - MAX_LISTED + 1} more"]
         if listed:
             yield f"known limit: also broken by {'; '.join(listed)}", LineKind.KNOWN_LIMIT
+
+
+def _describe_repairs(
+    frontier: Frontier, standing: Standing, drawn: Sequence[Break], *, is_beside_table: bool
+) -> Iterator[tuple[str, LineKind]]:
+    """Yield what becomes of a promise that a lasting fault breaks, if nodes restart and partitions heal."""
+    despite, repaired = standing.despite_repairs, standing.with_repairs
+    if despite is not None and despite not in drawn and not (is_beside_table and _is_in_table(despite)):
+        kind = LineKind.BUG if despite.is_mistake else LineKind.KNOWN_LIMIT
+        yield f"in spite of restarts and heals, broken {cause(despite)}", kind
+    if repaired is not None and repaired.survived and not is_beside_table:
+        text = survived(repaired, occurring_faults(frontier))
+        yield f"if nodes restart and partitions heal, {text}", LineKind.PLAIN
 
 
 def _scope_of_survival(frontier: Frontier, standing: Standing) -> str:

@@ -114,6 +114,9 @@ class Property:
     only_asserts: bool = field(default=False, kw_only=True, repr=False)
     """Whether the predicate answers with ``assert`` statements, so that it is true if it returns None."""
 
+    awaits_restarts: bool = field(default=False, kw_only=True, repr=False)
+    """For ``recoverable``: whether it promises nothing while a node stays down, as if restarts were fair."""
+
     def __attrs_post_init__(self) -> None:
         if not isinstance(self.name, str):
             raise ModelError(f"a property's name must be a string, not {self.name!r}.")

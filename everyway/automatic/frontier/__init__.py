@@ -10,5 +10,6 @@ Each part imports only those above it. ``docs/internals/planner.md`` says where 
 - ``frontier.py``: the read-only result.
 - ``head_start.py``: gives idle workers the checks of a later stage.
 - ``climb.py``: the main loop, which connects the parts above.
+- ``fair_repairs.py``: repeats it with fair restarts and heals, for the promises that fail without these.
 - ``results/``: builds that result, and the progress of a running search. Reports see only these two values.
 """

@@ -26,7 +26,7 @@ from everyway import (
 )
 from everyway.api.frontier import trace_of
 from everyway.automatic.frontier.planning import plan, requests
-from everyway.automatic.frontier.results.merging import combination
+from everyway.automatic.frontier.results.standings import combination
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_verdict import describe_outcome

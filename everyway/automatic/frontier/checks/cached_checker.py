@@ -39,6 +39,7 @@ from everyway.language.boundary import bound_of
 from everyway.language.faults import FAULTS, NO_FAULTS
 from everyway.language.semantics.bound import Bound
 from everyway.language.semantics.configuration import MAX_PARTITIONED_NODES
+from everyway.language.semantics.lasting_faults import with_fair_repairs
 from everyway.language.transition_system import TransitionSystem, with_bound
 
 from .coverage import with_budgets
@@ -67,6 +68,7 @@ class CachedChecker:
         """Whether the check has time bounds, which the tables cannot keep to; see ``engine_checks.py``."""
         self._system = _with_every_fault(check.system) if isinstance(check.system, System) else check.system
         self._given_bound = check.bound
+        self._fairness = check.system.fairness if isinstance(check.system, System) else None
         self._worker: Any = None
         self._early: CachedChecker | None = None
         """The checker with early timeouts, once a waiting timer has needed it."""
@@ -176,6 +178,12 @@ class CachedChecker:
         if self._worker is not None:
             self._worker.tables.system = self._system
             self._worker.property_tables = PropertyTables(self._worker.tables)
+
+    def set_fair_repairs(self, *, are_fair: bool) -> None:
+        """Decide the following checks with fair restarts and heals, or with the fairness of the first check."""
+        if isinstance(self._system, System) and self._fairness is not None:
+            fairness = with_fair_repairs(self._fairness) if are_fair else self._fairness
+            self._system = self._system.replace(fairness=fairness)
 
     def _audit_level(self, faults: Faults, *, samples_predicates: bool) -> AuditLevel:
         if not self._tests_purity:

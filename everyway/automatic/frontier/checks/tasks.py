@@ -31,8 +31,9 @@ from everyway.explorer.tables.symmetry.symmetry import NotSymmetricError
 from everyway.explorer.time_limit import ProgressCallback
 from everyway.inspection.inputs import recording_inputs
 from everyway.inspection.places import forbid_exit
-from everyway.language import EverywayError, Faults
+from everyway.language import EverywayError, Faults, System
 from everyway.language.semantics.bound import NO_BOUND, Bound
+from everyway.language.semantics.lasting_faults import with_fair_repairs
 from everyway.support.errors import UndeclaredFieldError
 
 from .cached_checker import CachedChecker
@@ -61,6 +62,8 @@ class CheckTemplate:
     tests_purity: bool = True
     has_given_restarts: bool = False
     """Whether the caller has named the budget of restarts, even as 0. Fair restarts then do not raise it."""
+    has_fair_repairs: bool = False
+    """Whether crashed nodes restart and partitions heal, whatever the model declares."""
 
     def with_options(self, **options: object) -> CheckTemplate:
         """Return the template with other values of some options. None, and the empty bound, keep its own."""
@@ -75,6 +78,11 @@ class CheckTemplate:
         options: Any = dict(self.options)
         check = Check.of(model, self.properties, faults=faults, stop_when_decided=True, **options)
         check = with_handler_promise(check.with_implicit_promises())
+        if self.has_fair_repairs:
+            assert isinstance(check.system, System)
+            check = evolve(
+                check, system=check.system.replace(fairness=with_fair_repairs(check.system.fairness))
+            )
         return evolve(check, properties=[one for one in check.properties if one.name not in self.excluded])
 
 
@@ -248,13 +256,16 @@ def _audit_level(task: Task) -> AuditLevel:
 
 
 def _checker(task: Task) -> CachedChecker:
-    key = task.template, task.model, _without_counts(task.faults)
+    template = task.template
+    if template.has_fair_repairs:  # the steps are the same, so it uses the tables of the first search
+        template = evolve(template, has_fair_repairs=False, excluded=frozenset())
+    key = template, task.model, _without_counts(task.faults)
     cached = _checkers.pop(key, None)
     is_new = cached is None
     if LONG_CHECK_WORK <= task.max_work < math.inf and not task.is_default_model:
         _free_larger_instances()
     if cached is None:
-        check = task.template.check(task.model, task.faults)
+        check = template.check(task.model, task.faults)
         cached = _Cached(CachedChecker(check, tests_purity=task.template.tests_purity), task.is_default_model)
     if not (is_new and task.attempt):  # a novelty search fills large tables, which few later checks use
         _checkers[key] = cached
@@ -263,6 +274,7 @@ def _checker(task: Task) -> CachedChecker:
     checker = cached.checker
     checker.allow(task.faults or Faults())
     checker.set_bound(task.bound)
+    checker.set_fair_repairs(are_fair=task.template.has_fair_repairs)
     return checker
 
 

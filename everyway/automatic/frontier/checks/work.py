@@ -109,6 +109,10 @@ class WorkBudget:
         """Return how many moves count as cached for some parameters."""
         return self._moves.get(parameters, 0)
 
+    def share_moves(self, other: WorkBudget) -> None:
+        """Count as cached what another search of the same tables has computed."""
+        self._moves |= other._moves
+
     def charge(self, effort: Effort, parameters: Hashable) -> float:
         """Add the work of a check with some parameters, and return it."""
         work = PER_MODEL * (parameters not in self._moves) + work_of(effort, self.known_moves(parameters))

@@ -7,6 +7,7 @@ those without a run record a level, up to which they are valid. The report state
 
 from __future__ import annotations
 
+import copy
 import math
 from collections.abc import Iterable, Mapping
 
@@ -36,6 +37,12 @@ class Bounding:
         """The smallest configurations in which a probe has found growth."""
         self._levels: dict[tuple[str, Configuration], float] = {}
         self._largest: dict[str, float] = {}
+
+    def for_another_search(self) -> Bounding:
+        """Return what is known about the states of the model, without the levels of the results."""
+        other = copy.deepcopy(self)
+        other._levels.clear()
+        return other
 
     def known_parts(self, bound: Bound) -> KnownParts:
         """Return what the probe of a search within some bound need not find again."""

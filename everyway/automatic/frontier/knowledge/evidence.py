@@ -19,7 +19,7 @@ from everyway.automatic.frontier.space.configurations import (
     is_unlimited,
     moved,
 )
-from everyway.automatic.frontier.space.inference import REPAIRABLE, restarts_repair
+from everyway.automatic.frontier.space.inference import REPAIRABLE, is_about_dead_nodes, restarts_repair
 from everyway.explorer.check import Check
 from everyway.explorer.conclusion.doubts import Doubts
 from everyway.explorer.control.stop_reason import StopReason
@@ -33,6 +33,7 @@ from everyway.language import EverywayError, Faults, Model, System
 from everyway.language.arguments import with_parameters
 from everyway.language.fairness import Strength
 from everyway.language.semantics.bound import Bound
+from everyway.language.transition_system import fault_assumptions
 
 from .bounding import UNBOUNDED, Bounding
 
@@ -68,9 +69,15 @@ class Evidence:
         self.check = template.check(model, faults)
         system = self.check.system
         self._are_restarts_fair = isinstance(system, System) and system.fairness.restarts is not Strength.NONE
-        if self._are_restarts_fair and faults is not None and faults.restarts.count < faults.crashes.count:
-            if template.has_given_restarts or faults.restarts:
-                self._are_restarts_fair = False  # the caller wants a node to stay down
+        self._keeps_nodes_down = False
+        """Whether the caller has given fewer restarts than crashes."""
+        progress = [prop for prop in self.check.properties if prop.kind in REPAIRABLE and prop.repairs]
+        awaits_restarts = self._are_restarts_fair or (
+            progress and all(prop.awaits_restarts for prop in progress)
+        )
+        if faults is not None and faults.restarts.count < faults.crashes.count:
+            if template.has_given_restarts or faults.restarts or not awaits_restarts:
+                self._keeps_nodes_down = True
             else:
                 restarts = evolve(faults.restarts, count=faults.crashes.count)
                 self.check = template.check(model, evolve(faults, restarts=restarts))
@@ -350,7 +357,11 @@ class Evidence:
         """Return whether the violation of a promise in a configuration needs no faults beyond the assumptions."""
         if self.properties[name].kind is PropertyKind.POSSIBLE and name not in self.reading_budgets:
             return True  # fewer faults do not reach the goal either
-        return self.space.is_within_assumptions(name, self.needed(name, config)[0])
+        faults = self.space.subject(self.needed(name, config)[0])[1]
+        assumptions = fault_assumptions(self.check.system)
+        if self.relies_on_restarts(name):
+            assumptions = [one for one in assumptions if not is_about_dead_nodes(one, self.properties[name])]
+        return faults is None or all(one.allows(name, faults) for one in assumptions)
 
     def _bugs(self) -> Iterator[tuple[str, Configuration]]:
         for name, violations in self.violations.items():
@@ -404,14 +415,15 @@ class Evidence:
         return {name for name in names if not self.is_implied(name, config, rises)}
 
     def relies_on_restarts(self, name: str) -> bool:
-        """Return whether a promise is checked only with a restart for each crash, because restarts are fair.
+        """Return whether a promise is checked only with a restart for each crash, as when restarts are fair.
 
         With fewer, the budget would keep a node down, which the model excludes. Safety promises need no such rule:
         their counterexamples are finite, and the node can restart afterwards.
         """
         prop = self.properties[name]
         may_use_restarts = prop.kind in REPAIRABLE and prop.repairs
-        return self._are_restarts_fair and self.space.allows_all_restarts and may_use_restarts
+        is_assumed = (self._are_restarts_fair or prop.awaits_restarts) and not self._keeps_nodes_down
+        return is_assumed and self.space.allows_all_restarts and may_use_restarts
 
     def deciding_configuration(self, name: str, config: Configuration) -> Configuration:
         """Return the configuration whose check decides a promise in a given one; see ``relies_on_restarts``."""

@@ -2,24 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from itertools import zip_longest
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any
 
 from attrs import evolve
 
-from everyway.automatic.frontier.checks.cached_checker import normalize_path
 from everyway.automatic.frontier.climb import Climb
-from everyway.automatic.frontier.frontier import Break, Combination, Ending, Frontier, Size, Standing, plural
+from everyway.automatic.frontier.frontier import Break, Combination, Ending, Frontier, Standing, plural
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.knowledge.extent import Extent
-from everyway.automatic.frontier.space.axes import ANY, is_single
-from everyway.automatic.frontier.space.budgets import Counts, only
-from everyway.automatic.frontier.space.configurations import Configuration, is_below
-from everyway.automatic.frontier.space.inference import REPAIRABLE
+from everyway.automatic.frontier.space.axes import is_single
 from everyway.explorer.audit import engine_fault
 from everyway.explorer.check import Check
-from everyway.explorer.conclusion.rules import MAX_PROBE_STATES, conclude
+from everyway.explorer.conclusion.rules import MAX_PROBE_STATES
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.dead_messages.applicability import reducible_networks
@@ -34,20 +29,27 @@ from everyway.explorer.mistakes.vacuity import (
     cannot_occur,
 )
 from everyway.explorer.sample import Sample
-from everyway.explorer.shrinking.violations import explain_violation
-from everyway.explorer.verdict import Outcome, Verdict
-from everyway.invariants.machinery.property import Property, PropertyKind
+from everyway.explorer.verdict import Outcome
+from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import Faults, System
-from everyway.language.boundary import parts_of
 from everyway.language.fairness import Strength
 from everyway.language.faults import FAULTS
 from everyway.language.finding import Basis, Finding
-from everyway.language.semantics.bound import NO_BOUND
-from everyway.language.semantics.runs import follow
+from everyway.language.semantics.bound import NO_BOUND, Bound
 from everyway.language.transition_system import fault_budgets
 from everyway.support.naming import enumerated
 
-from .undecided import boundary_note, find_growth, growth_by_duplicates, skipped_faults, why_undecided
+from .standings import (
+    breaks_of,
+    combination,
+    conclude_standings,
+    first_doubt,
+    in_order,
+    minimal_violations,
+    standing_of,
+    with_repairs,
+)
+from .undecided import find_growth, growth_by_duplicates, skipped_faults, why_undecided
 
 MAX_PROBE_SECONDS = 3.0
 """The time limit of the search for promises that saw nothing."""
@@ -63,9 +65,9 @@ def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
         max_faults: the faults that the user asked for, besides those of the first check. Each kind that cannot
             occur produces a notice.
     """
-    evidence, check = climb.evidence, _bounded(climb.evidence)
+    evidence, check = climb.evidence, _bounded(climb)
     required = [kind for kind, budget in max_faults or () if budget]
-    breaks = {name: _breaks(climb, prop) for name, prop in evidence.properties.items()}
+    breaks = {name: breaks_of(climb, prop) for name, prop in evidence.properties.items()}
     breaking = {kind for some in breaks.values() for one in some for kind in one.combination.faults}
     impossible = evidence.coverage.impossible(evidence.check)
     for kind in breaking:
@@ -78,7 +80,7 @@ def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
         *_untried(evidence),
         *_unused(evidence, impossible, required),
         *(finding for finding in of_checks if finding.code not in (SATISFIED_BY_FAULT, SEARCH_BOUNDED)),
-        *([bound_assumption(check.bound)] if _rests_on_bound(evidence, of_checks) else []),
+        *([bound_assumption(check.bound)] if _rests_on_bound(climb, of_checks) else []),
         *_satisfied_by_faults(climb),
         *(() if required else _restrictions(evidence)),
         *(() if required else _fair_repairs(evidence)),
@@ -87,11 +89,14 @@ def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
     shown = [
         prop
         for name, prop in evidence.properties.items()
-        if breaks[name] or not is_implicit(prop) or _first_doubt(evidence, name) is not None
+        if breaks[name] or not is_implicit(prop) or first_doubt(evidence, name) is not None
     ]
-    standings = tuple(_standing(evidence, extent, prop, breaks[prop.name]) for prop in shown)
+    standings = tuple(standing_of(evidence, extent, prop, breaks[prop.name]) for prop in shown)
     covered = tuple(combination(evidence, config) for config in extent.covered())
-    standings, findings = _conclude(evidence, standings, findings, _probe_check(climb, covered, max_faults))
+    standings, findings = conclude_standings(
+        evidence, standings, findings, _probe_check(climb, covered, max_faults)
+    )
+    standings = tuple(with_repairs(climb, standing) for standing in standings)
     notices = [finding.text for finding in findings if not finding.is_assumption]
     if climb.journal is not None and climb.journal.problem:
         notices.append(climb.journal.problem)
@@ -124,6 +129,7 @@ def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
         too_wide_bound=climb.history.unfinished_bounds.get(evidence.space.default, NO_BOUND),
         skipped_faults=skipped_faults(evidence),
         is_quick=climb.plan.is_quick,
+        repair_work=sum(second.budget.used for second in set(climb.with_repairs.values())),
         has_mixed_faults=any(
             not is_single(combination(evidence, config).faults.keys() - impossible.keys())
             for config in (*evidence.sizes, *evidence.reduced)
@@ -131,62 +137,25 @@ def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
     )
 
 
-def _bounded(evidence: Evidence) -> Check:
-    """Return the first check, with the bound on which the passes rest."""
-    check, bound = evidence.check, evidence.stated_bound
+def _stated_bound(climb: Climb) -> Bound:
+    """Return the bound on which the passes rest, including those with fair repairs."""
+    limits: dict[str, float] = {}
+    for search in (climb, *climb.with_repairs.values()):
+        for name, limit in search.evidence.stated_bound.limits:
+            limits[name] = min(limit, limits.get(name, limit))
+    return Bound(tuple(limits.items()))
+
+
+def _bounded(climb: Climb) -> Check:
+    """Return the first check, with that bound."""
+    check, bound = climb.evidence.check, _stated_bound(climb)
     return check.with_bound(check.bound | bound) if bound else check
 
 
-def _rests_on_bound(evidence: Evidence, findings: Iterable[Finding]) -> bool:
+def _rests_on_bound(climb: Climb, findings: Iterable[Finding]) -> bool:
     """Return whether a pass rests on the chosen bound, or a given one has pruned some search."""
     has_pruned = any(finding.code == SEARCH_BOUNDED for finding in findings)
-    return bool(evidence.stated_bound or (evidence.check.bound and has_pruned))
-
-
-def _conclude(
-    evidence: Evidence, standings: Sequence[Standing], findings: Iterable[Finding], probe: Check | None
-) -> tuple[tuple[Standing, ...], tuple[Finding, ...]]:
-    """Apply ``conclude`` to the merged results of all checks."""
-    verdicts, doubts = [], {}
-    for standing in standings:
-        prop = standing.property
-        is_broken_as_given = any(not found.combination.size for found in standing.breaks)
-        has_note = bool(standing.boundary_note) and not is_broken_as_given
-        verdicts.append(Verdict(prop, standing.outcome, why=standing.why, rests_on_boundary=has_note))
-        if (config := _first_doubt(evidence, prop.name)) is not None:
-            doubts[prop.name] = evidence.open_doubts(prop.name)[config]
-    goal_needs_more = any(standing.needs is not None for standing in standings)
-    conclusion = conclude(
-        evidence.check, verdicts, findings, doubts=doubts, probe=probe, goal_needs_more=goal_needs_more
-    )
-    concluded = (
-        evolve(
-            standing, outcome=verdict.outcome, why=verdict.why, unconfirmed=_unconfirmed(evidence, verdict)
-        )
-        for standing, verdict in zip(standings, conclusion.verdicts, strict=True)
-    )
-    return tuple(concluded), conclusion.findings
-
-
-def _first_doubt(evidence: Evidence, name: str) -> Configuration | None:
-    """Return the smallest configuration with an unconfirmed violation that would be a bug."""
-    space = evidence.space
-    configs = [
-        config
-        for config in evidence.open_doubts(name)
-        if space.is_within_assumptions(name, config)
-        if not (space.is_lowered(config) and evidence.is_held(name, space.restored(config)))
-    ]
-    return min(configs, key=lambda config: (_distance(evidence, config), config[::-1]), default=None)
-
-
-def _unconfirmed(evidence: Evidence, undecided: Verdict) -> Break | None:
-    config, found = _first_doubt(evidence, undecided.property.name), undecided.unconfirmed
-    if config is None or found is None or found.verdict.path is None:  # a journal stores no runs
-        return None
-    check, verdict = _as_single_check(evidence, config, found.verdict)
-    verdict = evolve(verdict, outcome=Outcome.UNKNOWN, why=undecided.why)
-    return Break(combination(evidence, config), check, verdict, is_mistake=True)
+    return bool(_stated_bound(climb) or (climb.evidence.check.bound and has_pruned))
 
 
 def _probe_check(climb: Climb, covered: Iterable[Combination], faults: Faults | None) -> Check | None:
@@ -194,7 +163,7 @@ def _probe_check(climb: Climb, covered: Iterable[Combination], faults: Faults | 
     evidence = climb.evidence
     if climb.ended_by in (None, Ending.INTERRUPT) or climb.stuck_call or not any(evidence.held.values()):
         return None
-    check = _bounded(evidence)
+    check = _bounded(climb)
     system = check.system
     if isinstance(system, System):
         if faults is None:
@@ -238,10 +207,10 @@ def preview_of(climb: Climb) -> Frontier:
                 evolve(evidence.violations[name][config], why=""),
                 evidence.is_bug(name, config),
             )
-            for config in _minimal_violations(climb, prop)
+            for config in minimal_violations(climb, prop)
         ]
         if breaks or not is_implicit(prop):
-            standings.append(_standing(evidence, extent, prop, _in_order(breaks)))
+            standings.append(standing_of(evidence, extent, prop, in_order(breaks)))
     kinds = tuple(axis.name for axis in evidence.axes if axis.is_fault)
     return Frontier(
         evidence.check,
@@ -309,7 +278,8 @@ def _fair_repairs(evidence: Evidence) -> Iterator[Finding]:
     """Yield the repairs on which a promise may rely, if their faults have occurred."""
     system, struck = evidence.check.system, evidence.coverage.struck
     repairs = []
-    if "crashes" in struck and any(map(evidence.relies_on_restarts, evidence.properties)):
+    is_relied_on = any(map(evidence.relies_on_restarts, evidence.properties))
+    if "crashes" in struck and is_relied_on and system.fairness.restarts is not Strength.NONE:
         repairs.append("crashed nodes restart")
     has_liveness = any(prop.kind is PropertyKind.TEMPORAL for prop in evidence.properties.values())
     has_broken_links = bool(struck & {"partitions", "cuts"})
@@ -351,159 +321,6 @@ def _satisfied_by_faults(climb: Climb) -> Iterator[Finding]:
             for notice in find_satisfied_by_fault(system, [prop], sample):
                 pending.remove(prop)
                 yield notice
-
-
-def _breaks(climb: Climb, prop: Property) -> tuple[Break, ...]:
-    return _in_order(_break(climb.evidence, prop, config) for config in _minimal_violations(climb, prop))
-
-
-def _in_order(breaks: Iterable[Break]) -> tuple[Break, ...]:
-    return tuple(sorted(breaks, key=lambda one: (not one.is_mistake, one.order)))
-
-
-def _standing(evidence: Evidence, extent: Extent, prop: Property, breaks: tuple[Break, ...]) -> Standing:
-    budgets = extent.survival(prop.name, evidence.space.default)
-    held, needs = evidence.held[prop.name], None
-    outcome = Outcome.HOLDS if evidence.space.default in held or budgets.checked else Outcome.UNKNOWN
-    if prop.kind is PropertyKind.POSSIBLE and held and evidence.space.default not in held:
-        used = sorted(evidence.used_by_witness(prop.name, config) for config in held)
-        fewest = min((combination(evidence, config) for config in used), key=lambda faults: faults.size)
-        needs = fewest if fewest.size else None
-        outcome, budgets = Outcome.HOLDS, evolve(budgets, checked=())
-    note = boundary_note(evidence, prop.name) if evidence.rests_on_boundary(prop.name) else ""
-    is_goal_unreached = evidence.space.default in evidence.boundary_notes.get(prop.name, {}).keys() - held
-    if is_goal_unreached:  # even if a fault leads to the goal
-        outcome, budgets = Outcome.UNKNOWN, evolve(budgets, checked=())
-    if any(one.is_mistake for one in breaks):
-        outcome = Outcome.VIOLATED
-    kinds = [axis.name for axis in evidence.axes if axis.is_fault]
-
-    def order(counts: Counts) -> tuple[int, list[int]]:
-        return counts.get("restarts", 0) - sum(counts.values()), [counts.get(kind, 0) for kind in kinds]
-
-    survived = tuple(Combination(counts) for counts in sorted(budgets.largest(), key=order))
-    any_of = budgets.any_of(extent.independent_kinds)
-    despite = _despite_restarts(evidence, prop.name)
-    unreached = {} if held else extent.unreached(prop.name)
-    return Standing(
-        prop,
-        outcome,
-        breaks,
-        survived,
-        any_of,
-        budgets,
-        needs,
-        despite,
-        unreached,
-        _sizes(evidence, extent, prop),
-        evidence.relies_on_restarts(prop.name),
-        evidence.doubts.reasons(evidence.space.default).get(prop.name, "")
-        if outcome is Outcome.UNKNOWN
-        else "",
-        boundary_note=note,
-    )
-
-
-def _sizes(evidence: Evidence, extent: Extent, prop: Property) -> tuple[Size, ...]:
-    if prop.kind is PropertyKind.POSSIBLE:
-        return ()
-    kinds, found = extent.independent_kinds, []
-    for axis, config in extent.larger_sizes():
-        if extent.holds(prop.name, config):
-            budgets = extent.survival(prop.name, config)
-            single = tuple(kind for kind in kinds if budgets.holds(only(kind, 1)))
-            is_unlimited = bool(kinds) and single == kinds and budgets.holds(dict.fromkeys(kinds, ANY))
-            value = axis.value(evidence.space.level(axis.name, config))
-            found.append(Size(axis.name, value, single, is_unlimited))
-    return tuple(
-        size for size, larger in zip_longest(found, found[1:]) if larger is None or not larger.includes(size)
-    )
-
-
-def _despite_restarts(evidence: Evidence, name: str) -> tuple[int, bool] | None:
-    for config in sorted(evidence.needed(name, one)[0] for one in evidence.violations[name]):
-        count = evidence.space.level("restarts", config)
-        if combination(evidence, config) == Combination(only("restarts", count)):
-            return count, evidence.space.is_within_assumptions(name, config)
-    return None
-
-
-# Violations.
-
-
-def _minimal_violations(climb: Climb, prop: Property) -> Iterator[Configuration]:
-    """Yield the minimal configurations that break a promise.
-
-    A violation that needs a parameter below its default, such as fewer retries, is not reported.
-    """
-    evidence = climb.evidence
-    is_pending = prop.kind is PropertyKind.POSSIBLE and evidence.may_need_fault(prop.name)
-    if is_pending and climb.ended_by is not Ending.INTERRUPT:
-        return
-    best: dict[Configuration, Configuration] = {}
-    for config in evidence.violations[prop.name]:
-        if evidence.is_held(prop.name, evidence.space.restored(config)):
-            continue
-        more = tuple(
-            level if axis.is_fault else max(level, axis.usual)
-            for level, axis in zip(evidence.needed(prop.name, config)[0], evidence.axes, strict=True)
-        )
-        if more not in best or _distance(evidence, config) < _distance(evidence, best[more]):
-            best[more] = config
-    for more, config in best.items():
-        if not any(other != more and is_below(other, more) for other in best):
-            yield config
-
-
-def _distance(evidence: Evidence, config: Configuration) -> int:
-    return sum(abs(level - axis.usual) for level, axis in zip(config, evidence.axes, strict=True))
-
-
-def _break(evidence: Evidence, prop: Property, config: Configuration) -> Break:
-    needed, violation = evidence.needed(prop.name, config)
-    check, verdict = _as_single_check(evidence, needed, violation)
-    verdict = evolve(verdict, why=evidence.remarks.get((prop.name, config), ""))
-    found = Break(combination(evidence, needed), check, verdict, evidence.is_bug(prop.name, config))
-    return _with_fewest_copies(evidence, found)
-
-
-def _as_single_check(evidence: Evidence, config: Configuration, violation: Verdict) -> tuple[Check, Verdict]:
-    check = evidence.check_at(config)
-    prop = next(prop for prop in check.properties if prop.name == violation.property.name)
-    path = None if violation.path is None else normalize_path(check.system, violation.path)
-    if path is not None and prop.kind in REPAIRABLE and evidence.bounding.is_endless(config):
-        # Only a search that ends is sure to find a loop or a trap again.
-        check = check.with_bound(check.bound | evidence.bounding.around(path, parts_of(check.system)))
-        prop = next(prop for prop in check.properties if prop.name == violation.property.name)
-    broken = None if path is None or prop.kind is PropertyKind.TEMPORAL else explain_violation(prop, path)
-    return evolve(check, properties=[prop]), evolve(violation, property=prop, path=path, broken=broken)
-
-
-def _with_fewest_copies(evidence: Evidence, found: Break) -> Break:
-    """Lower a raised bound on copies to the least one that has the same run. The search only doubles the bound."""
-    path, raised = found.verdict.path, found.combination.copies
-    system, default = found.check.system, evidence.check.system
-    if path is None or raised is None:
-        return found
-    assert isinstance(system, System)
-    assert isinstance(default, System)
-    run = [(visit.action, visit.state) for visit in path]
-    for copies in range(default.copy_bound + 1, raised):
-        smaller = system.replace(copies=copies)
-        if follow(smaller, path[0].state, [visit.action for visit in path[1:]]) == run:
-            check = evolve(found.check, system=smaller)
-            return evolve(found, combination=evolve(found.combination, copies=copies), check=check)
-    return found
-
-
-def combination(evidence: Evidence, config: Configuration) -> Combination:
-    """Return a configuration as fault budgets and parameter values."""
-    at = list(zip(evidence.axes, config, strict=True))
-    return Combination(
-        {axis.name: level for axis, level in at if axis.is_fault and level},
-        {axis.name: axis.value(level) for axis, level in at if axis.is_parameter and level != axis.usual},
-        evidence.space.copies(config),
-    )
 
 
 def _grown(evidence: Evidence, extent: Extent) -> dict[str, Any]:

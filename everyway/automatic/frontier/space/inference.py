@@ -11,6 +11,7 @@ from everyway.invariants.machinery.fair_runs import properties_to_evaluate
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.invariants.machinery.state_constraint import boundary_atom
 from everyway.language import Network, System
+from everyway.language.assumption import Assumption
 from everyway.language.boundary import own_boundary
 from everyway.language.node import Process
 from everyway.language.reads import Read
@@ -45,6 +46,15 @@ def restarts_repair(prop: Property, names: Collection[str]) -> bool:
     They do so for a safety promise only if it reads messages, which are dropped while their receiver may restart.
     """
     return prop.kind in REPAIRABLE or not _MESSAGE_NAMES.isdisjoint(names)
+
+
+def is_about_dead_nodes(assumption: Assumption, prop: Property) -> bool:
+    """Return whether an assumption of no crashes can only be meant for the nodes that stay down.
+
+    That is so if it names a promise about recovery from crashes, which would otherwise promise nothing.
+    """
+    is_named = bool(assumption.promises) and assumption.applies_to(prop.name)
+    return prop.awaits_restarts and is_named and assumption.at_most == (("crashes", 0),)
 
 
 def free_faults(system: TransitionSystem) -> frozenset[str]:

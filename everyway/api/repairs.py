@@ -1,0 +1,89 @@
+"""The second answer of a single check: whether a liveness promise holds if nodes restart and partitions heal."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from attrs import evolve, frozen
+
+from everyway.explorer import Check, Limits, Outcome, Verdict
+from everyway.explorer.decide import AuditLevel, decide
+from everyway.explorer.engine import Allowance, Explored, SearchEngine
+from everyway.language import EverywayError, System
+from everyway.language.semantics.lasting_faults import LastingFaults, with_fair_repairs
+
+from .explanation import decide_further
+from .report import Report
+
+MAX_STATES = 50_000
+"""The limit of a new search. The states of the first one are used again whatever their number."""
+
+
+class RepairedResult(NamedTuple):
+    """The result for a promise whose counterexample lacks a repair that the budgets allow."""
+
+    name: str
+    lasting: LastingFaults
+    system: System
+    """The system in which these repairs are fair, with a restart for each crash."""
+    verdict: Verdict | None
+    """The verdict in that system; None if that search would not be small."""
+
+
+@frozen
+class _FinishedSearch(SearchEngine[Explored]):
+    """Returns a search that has run already."""
+
+    name = "the first search"
+    finished: Explored
+
+    def search(self, check: Check, allowance: Allowance) -> Explored:
+        return self.finished
+
+
+def results_with_repairs(report: Report) -> list[RepairedResult]:
+    """Return the second answer for each violated promise that needs one."""
+    system = report.system
+    lasting = {
+        verdict.property: LastingFaults.of(system, loop).repairable(system, loop[-1])
+        for verdict in report.verdicts
+        if isinstance(system, System)
+        and verdict.outcome is Outcome.VIOLATED
+        and (loop := verdict.loop_states)
+    }
+    promises = [prop for prop, faults in lasting.items() if faults]
+    if not promises:
+        return []
+    fair = _with_fair_repairs(system)
+    check = evolve(report.check, system=fair, properties=promises)
+    decided = {verdict.property: verdict for verdict in _decide(report, check)}
+    return [RepairedResult(prop.name, lasting[prop], fair, decided.get(prop)) for prop in promises]
+
+
+def _with_fair_repairs(system: System) -> System:
+    """Make all repairs fair that have a budget, because otherwise the next counterexample would lack another one."""
+    faults = system.faults
+    may_heal = bool(faults.partitions or faults.cuts) and (faults.heals is None or bool(faults.heals))
+    fairness = with_fair_repairs(system.fairness, restarts=bool(faults.restarts), heals=may_heal)
+    if 0 < faults.restarts.count < faults.crashes.count:
+        system = system.replace(
+            faults=evolve(faults, restarts=evolve(faults.restarts, count=faults.crashes.count))
+        )
+    return system.replace(fairness=fairness)
+
+
+def _decide(report: Report, check: Check) -> list[Verdict]:
+    """Return the verdicts that are decided. If only the fairness differs, the states are not searched again."""
+    graph = None if report.search is None else report.search.with_graph
+    again = None
+    if graph is not None and check.system.faults == report.system.faults:
+        again = graph.with_fairness(check.system)
+    try:
+        if again is None:
+            limits = Limits(check.limits.max_depth, MAX_STATES, report.patience, check.limits.max_memory)
+            verdicts = decide_further(check, limits).verdicts
+        else:
+            verdicts = decide(check, _FinishedSearch(again), audit_level=AuditLevel.SMALL).verdicts
+    except (EverywayError, MemoryError):  # the first answer must still be reported
+        return []
+    return [verdict for verdict in verdicts if verdict.outcome is not Outcome.UNKNOWN]

@@ -1,0 +1,261 @@
+"""Derives the result for each promise from the evidence of a search."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import zip_longest
+
+from attrs import evolve
+
+from everyway.automatic.frontier.checks.cached_checker import normalize_path
+from everyway.automatic.frontier.climb import Climb
+from everyway.automatic.frontier.frontier import Break, Combination, Ending, Size, Standing
+from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.knowledge.extent import Extent
+from everyway.automatic.frontier.space.axes import ANY
+from everyway.automatic.frontier.space.budgets import Counts, only
+from everyway.automatic.frontier.space.configurations import Configuration, is_below
+from everyway.automatic.frontier.space.inference import REPAIRABLE
+from everyway.explorer.check import Check
+from everyway.explorer.conclusion.rules import conclude
+from everyway.explorer.shrinking.violations import explain_violation
+from everyway.explorer.verdict import Outcome, Verdict
+from everyway.invariants.machinery.property import Property, PropertyKind
+from everyway.language import System
+from everyway.language.boundary import parts_of
+from everyway.language.finding import Finding
+from everyway.language.semantics.runs import follow
+
+from .undecided import boundary_note
+
+_REPAIRED = frozenset({"crashes", "partitions", "cuts"})
+"""The faults that a restart or a heal repairs."""
+
+
+def standing_of(evidence: Evidence, extent: Extent, prop: Property, breaks: tuple[Break, ...]) -> Standing:
+    """Return the result for a promise, before ``conclude_standings``."""
+    budgets = extent.survival(prop.name, evidence.space.default)
+    held, needs = evidence.held[prop.name], None
+    outcome = Outcome.HOLDS if evidence.space.default in held or budgets.checked else Outcome.UNKNOWN
+    if prop.kind is PropertyKind.POSSIBLE and held and evidence.space.default not in held:
+        used = sorted(evidence.used_by_witness(prop.name, config) for config in held)
+        fewest = min((combination(evidence, config) for config in used), key=lambda faults: faults.size)
+        needs = fewest if fewest.size else None
+        outcome, budgets = Outcome.HOLDS, evolve(budgets, checked=())
+    note = boundary_note(evidence, prop.name) if evidence.rests_on_boundary(prop.name) else ""
+    is_goal_unreached = evidence.space.default in evidence.boundary_notes.get(prop.name, {}).keys() - held
+    if is_goal_unreached:  # even if a fault leads to the goal
+        outcome, budgets = Outcome.UNKNOWN, evolve(budgets, checked=())
+    if any(one.is_mistake for one in breaks):
+        outcome = Outcome.VIOLATED
+    kinds = [axis.name for axis in evidence.axes if axis.is_fault]
+
+    def order(counts: Counts) -> tuple[int, list[int]]:
+        return counts.get("restarts", 0) - sum(counts.values()), [counts.get(kind, 0) for kind in kinds]
+
+    survived = tuple(Combination(counts) for counts in sorted(budgets.largest(), key=order))
+    any_of = budgets.any_of(extent.independent_kinds)
+    despite = _despite_restarts(evidence, prop.name)
+    unreached = {} if held else extent.unreached(prop.name)
+    return Standing(
+        prop,
+        outcome,
+        breaks,
+        survived,
+        any_of,
+        budgets,
+        needs,
+        despite,
+        unreached,
+        _sizes(evidence, extent, prop),
+        evidence.relies_on_restarts(prop.name),
+        evidence.doubts.reasons(evidence.space.default).get(prop.name, "")
+        if outcome is Outcome.UNKNOWN
+        else "",
+        boundary_note=note,
+    )
+
+
+def _sizes(evidence: Evidence, extent: Extent, prop: Property) -> tuple[Size, ...]:
+    if prop.kind is PropertyKind.POSSIBLE:
+        return ()
+    kinds, found = extent.independent_kinds, []
+    for axis, config in extent.larger_sizes():
+        if extent.holds(prop.name, config):
+            budgets = extent.survival(prop.name, config)
+            single = tuple(kind for kind in kinds if budgets.holds(only(kind, 1)))
+            is_unlimited = bool(kinds) and single == kinds and budgets.holds(dict.fromkeys(kinds, ANY))
+            value = axis.value(evidence.space.level(axis.name, config))
+            found.append(Size(axis.name, value, single, is_unlimited))
+    return tuple(
+        size for size, larger in zip_longest(found, found[1:]) if larger is None or not larger.includes(size)
+    )
+
+
+def _despite_restarts(evidence: Evidence, name: str) -> tuple[int, bool] | None:
+    for config in sorted(evidence.needed(name, one)[0] for one in evidence.violations[name]):
+        count = evidence.space.level("restarts", config)
+        if combination(evidence, config) == Combination(only("restarts", count)):
+            return count, evidence.space.is_within_assumptions(name, config)
+    return None
+
+
+def conclude_standings(
+    evidence: Evidence, standings: Sequence[Standing], findings: Iterable[Finding], probe: Check | None
+) -> tuple[tuple[Standing, ...], tuple[Finding, ...]]:
+    """Apply ``conclude`` to the merged results of all checks."""
+    verdicts, doubts = [], {}
+    for standing in standings:
+        prop = standing.property
+        is_broken_as_given = any(not found.combination.size for found in standing.breaks)
+        has_note = bool(standing.boundary_note) and not is_broken_as_given
+        verdicts.append(Verdict(prop, standing.outcome, why=standing.why, rests_on_boundary=has_note))
+        if (config := first_doubt(evidence, prop.name)) is not None:
+            doubts[prop.name] = evidence.open_doubts(prop.name)[config]
+    goal_needs_more = any(standing.needs is not None for standing in standings)
+    conclusion = conclude(
+        evidence.check, verdicts, findings, doubts=doubts, probe=probe, goal_needs_more=goal_needs_more
+    )
+    concluded = (
+        evolve(
+            standing, outcome=verdict.outcome, why=verdict.why, unconfirmed=_unconfirmed(evidence, verdict)
+        )
+        for standing, verdict in zip(standings, conclusion.verdicts, strict=True)
+    )
+    return tuple(concluded), conclusion.findings
+
+
+def first_doubt(evidence: Evidence, name: str) -> Configuration | None:
+    """Return the smallest configuration with an unconfirmed violation that would be a bug."""
+    space = evidence.space
+    configs = [
+        config
+        for config in evidence.open_doubts(name)
+        if space.is_within_assumptions(name, config)
+        if not (space.is_lowered(config) and evidence.is_held(name, space.restored(config)))
+    ]
+    return min(configs, key=lambda config: (_distance(evidence, config), config[::-1]), default=None)
+
+
+def _unconfirmed(evidence: Evidence, undecided: Verdict) -> Break | None:
+    config, found = first_doubt(evidence, undecided.property.name), undecided.unconfirmed
+    if config is None or found is None or found.verdict.path is None:  # a journal stores no runs
+        return None
+    check, verdict = _as_single_check(evidence, config, found.verdict)
+    verdict = evolve(verdict, outcome=Outcome.UNKNOWN, why=undecided.why)
+    return Break(combination(evidence, config), check, verdict, is_mistake=True)
+
+
+def with_repairs(climb: Climb, standing: Standing) -> Standing:
+    """Add what happens if the nodes restart and the partitions heal that last in the promise's counterexamples."""
+    prop, evidence = standing.property, climb.evidence
+    if (second := climb.with_repairs.get(prop.name)) is not None:
+        extent = Extent(second.evidence, evidence.coverage.impossible(evidence.check))
+        repaired = standing_of(second.evidence, extent, prop, breaks_of(second, prop))
+        [repaired], _ = conclude_standings(second.evidence, [repaired], (), None)
+        needing_repairs = (one for one in repaired.breaks if not _REPAIRED.isdisjoint(one.combination.faults))
+        return evolve(standing, with_repairs=repaired, despite_repairs=next(needing_repairs, None))
+    # A trap is a trap under any fairness, so the first search has the answer. ``breaks`` has only the smaller run.
+    if prop.kind in (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK) and prop.repairs:
+        has_dead_node = any(
+            one.combination.faults.get("crashes", 0) > one.combination.faults.get("restarts", 0)
+            for one in standing.breaks
+        )
+        restarted = [
+            config
+            for config in evidence.violations[prop.name]
+            if evidence.space.has_default_parameters(config)
+            if 0 < evidence.space.level("crashes", config) <= evidence.space.level("restarts", config)
+        ]
+        if has_dead_node and restarted:
+            smallest = min(restarted, key=lambda config: (_distance(evidence, config), config))
+            return evolve(standing, despite_repairs=_break(evidence, prop, smallest))
+    return standing
+
+
+# Violations.
+
+
+def breaks_of(climb: Climb, prop: Property) -> tuple[Break, ...]:
+    """Return the minimal violations of a promise, each with the single check that reproduces it."""
+    return in_order(_break(climb.evidence, prop, config) for config in minimal_violations(climb, prop))
+
+
+def in_order(breaks: Iterable[Break]) -> tuple[Break, ...]:
+    """Sort breaks: bugs first, and then by size."""
+    return tuple(sorted(breaks, key=lambda one: (not one.is_mistake, one.order)))
+
+
+def minimal_violations(climb: Climb, prop: Property) -> Iterator[Configuration]:
+    """Yield the minimal configurations that break a promise.
+
+    A violation that needs a parameter below its default, such as fewer retries, is not reported.
+    """
+    evidence = climb.evidence
+    is_pending = prop.kind is PropertyKind.POSSIBLE and evidence.may_need_fault(prop.name)
+    if is_pending and climb.ended_by is not Ending.INTERRUPT:
+        return
+    best: dict[Configuration, Configuration] = {}
+    for config in evidence.violations[prop.name]:
+        if evidence.is_held(prop.name, evidence.space.restored(config)):
+            continue
+        more = tuple(
+            level if axis.is_fault else max(level, axis.usual)
+            for level, axis in zip(evidence.needed(prop.name, config)[0], evidence.axes, strict=True)
+        )
+        if more not in best or _distance(evidence, config) < _distance(evidence, best[more]):
+            best[more] = config
+    for more, config in best.items():
+        if not any(other != more and is_below(other, more) for other in best):
+            yield config
+
+
+def _distance(evidence: Evidence, config: Configuration) -> int:
+    return sum(abs(level - axis.usual) for level, axis in zip(config, evidence.axes, strict=True))
+
+
+def _break(evidence: Evidence, prop: Property, config: Configuration) -> Break:
+    needed, violation = evidence.needed(prop.name, config)
+    check, verdict = _as_single_check(evidence, needed, violation)
+    verdict = evolve(verdict, why=evidence.remarks.get((prop.name, config), ""))
+    found = Break(combination(evidence, needed), check, verdict, evidence.is_bug(prop.name, config))
+    return _with_fewest_copies(evidence, found)
+
+
+def _as_single_check(evidence: Evidence, config: Configuration, violation: Verdict) -> tuple[Check, Verdict]:
+    check = evidence.check_at(config)
+    prop = next(prop for prop in check.properties if prop.name == violation.property.name)
+    path = None if violation.path is None else normalize_path(check.system, violation.path)
+    if path is not None and prop.kind in REPAIRABLE and evidence.bounding.is_endless(config):
+        # Only a search that ends is sure to find a loop or a trap again.
+        check = check.with_bound(check.bound | evidence.bounding.around(path, parts_of(check.system)))
+        prop = next(prop for prop in check.properties if prop.name == violation.property.name)
+    broken = None if path is None or prop.kind is PropertyKind.TEMPORAL else explain_violation(prop, path)
+    return evolve(check, properties=[prop]), evolve(violation, property=prop, path=path, broken=broken)
+
+
+def _with_fewest_copies(evidence: Evidence, found: Break) -> Break:
+    """Lower a raised bound on copies to the least one that has the same run. The search only doubles the bound."""
+    path, raised = found.verdict.path, found.combination.copies
+    system, default = found.check.system, evidence.check.system
+    if path is None or raised is None:
+        return found
+    assert isinstance(system, System)
+    assert isinstance(default, System)
+    run = [(visit.action, visit.state) for visit in path]
+    for copies in range(default.copy_bound + 1, raised):
+        smaller = system.replace(copies=copies)
+        if follow(smaller, path[0].state, [visit.action for visit in path[1:]]) == run:
+            check = evolve(found.check, system=smaller)
+            return evolve(found, combination=evolve(found.combination, copies=copies), check=check)
+    return found
+
+
+def combination(evidence: Evidence, config: Configuration) -> Combination:
+    """Return a configuration as fault budgets and parameter values."""
+    at = list(zip(evidence.axes, config, strict=True))
+    return Combination(
+        {axis.name: level for axis, level in at if axis.is_fault and level},
+        {axis.name: axis.value(level) for axis, level in at if axis.is_parameter and level != axis.usual},
+        evidence.space.copies(config),
+    )

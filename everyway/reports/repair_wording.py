@@ -1,0 +1,49 @@
+"""Says what a single check has found with fair restarts and heals, and how to ask for that."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from everyway.api.repairs import RepairedResult, results_with_repairs
+from everyway.api.report import Report
+from everyway.explorer import Outcome
+from everyway.invariants.machinery.property import claim_of
+from everyway.support.naming import enumerated
+
+from .dead_nodes import describe_repairs
+from .wording import fairness_arguments, format_fairness
+
+
+def describe_results_with_repairs(report: Report, *, in_python: bool = False) -> Iterator[str]:
+    """Yield one line for each outcome of the promises whose counterexample lacks a restart or a heal."""
+    groups: dict[Outcome, list[RepairedResult]] = {}
+    for result in results_with_repairs(report):
+        groups.setdefault(Outcome.UNKNOWN if result.verdict is None else result.verdict.outcome, []).append(
+            result
+        )
+    for outcome, results in groups.items():
+        given, fair = report.system.fairness, results[0].system.fairness
+        repairs, waived = describe_repairs(
+            restarts=fair.restarts != given.restarts, heals=fair.heals != given.heals
+        )
+        names = enumerated([f'"{claim_of(report[result.name].property)}"' for result in results])
+        suffix = "s" if len(results) == 1 else ""
+        options = _options(report, results[0], in_python=in_python)
+        if outcome is Outcome.HOLDS:
+            yield f"{names} hold{suffix} if {repairs}. To assume that, use {options}. {waived} no longer checked"
+        elif outcome is Outcome.VIOLATED:
+            yield f"{names} also fail{suffix} if {repairs}. To see that run, use {options}"
+        else:
+            yield f"to check {names} for the runs in which {repairs}, use {options}"
+
+
+def _options(report: Report, result: RepairedResult, *, in_python: bool) -> str:
+    system = result.system
+    has_more_restarts = system.faults.restarts != report.system.faults.restarts
+    restarts = f"{system.faults.restarts.limit}:{','.join(system.faults.restarts.only)}".removesuffix(":")
+    if in_python:
+        keywords = (
+            [f"restarts={restarts if restarts.isdecimal() else repr(restarts)}"] if has_more_restarts else []
+        )
+        return ", ".join([*keywords, f'fairness="{format_fairness(system.fairness)}"'])
+    return " ".join([*(["--restarts", restarts] if has_more_restarts else []), *fairness_arguments(system)])

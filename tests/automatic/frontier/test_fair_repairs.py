@@ -1,0 +1,195 @@
+"""A promise that fails while a node stays down also gets an answer for the runs in which the node comes back."""
+
+import math
+from unittest import mock
+
+import pytest
+from attrs import frozen
+from typer.testing import CliRunner
+
+from everyway import (
+    Fairness,
+    Message,
+    Node,
+    Outcome,
+    Protocol,
+    assume,
+    check,
+    choice,
+    climb,
+    durable,
+    eventually,
+    on,
+    recoverable,
+    timeout,
+    volatile,
+)
+from everyway.api import repairs
+from everyway.automatic.frontier.checks import tasks
+from everyway.cli.program import app
+from everyway.invariants import atomic_commit
+from everyway.invariants.atomic_commit import Decision, Vote
+from everyway.reports.dead_nodes import advise_on_repairs
+from everyway.reports.frontier_json import as_json
+from everyway.reports.frontier_table import cell, footnotes
+from everyway.reports.frontier_verdict import describe_outcome
+from everyway.reports.repair_wording import describe_results_with_repairs
+from everyway.testing import CounterexampleFound, assert_holds, assert_survives
+
+pytestmark = pytest.mark.slow
+
+
+class Ballot(Message): ...
+
+
+class Result(Message): ...
+
+
+@frozen
+class Coordinator(Node):
+    decision: Decision | None = durable(None)
+
+    @on(Ballot)
+    def decide(self, ballot, sender):
+        return self.become(decision=Decision.COMMIT).send(sender, Result())
+
+
+@frozen
+class Participant(Node):
+    vote: Vote | None = durable(None)
+    decision: Decision | None = durable(None)
+    is_asking: bool = durable(False)
+
+    @choice
+    def cast(self):
+        if self.vote is None:
+            return self.become(vote=Vote.YES, is_asking=True).send("C", Ballot())
+
+    @timeout
+    def ask_again(self):
+        if self.is_asking and self.decision is None:
+            return self.send("C", Ballot())
+
+    @on(Result)
+    def learn(self):
+        return self.become(decision=Decision.COMMIT)
+
+
+@frozen
+class Forgetful(Participant):
+    is_asking: bool = volatile(False)
+
+
+def ends(world):
+    return world["P"].decision is not None
+
+
+class Right(Protocol):
+    participant = Participant()
+
+    def nodes(self):
+        return {"C": Coordinator(), "P": self.participant}
+
+    def promises(self):
+        return [eventually(ends)]
+
+
+class Wrong(Right):
+    participant = Forgetful()
+
+
+class Limited(Wrong):
+    assumes = (assume("ends", crashes=0, partitions=0),)
+
+
+def search(model, *promises):
+    return climb(
+        model, promises or None, within=math.inf, max_work=1, workers=1, quick=True, stop_at_bug=True
+    )
+
+
+@pytest.mark.parametrize("kind", [eventually, recoverable])
+@pytest.mark.parametrize(("model", "effect", "fails"), [(Right, "unless", False), (Wrong, "even if", True)])
+def test_plain_check_gives_both_answers(kind, model, effect, fails):
+    found = search(model, kind(ends))
+    standing = found["ends"]
+    assert describe_outcome(found) in [
+        f'Bug found: 1 crash breaks "ends", {effect} {node} restarts.' for node in "CP"
+    ]
+    assert cell(standing, "crashes").text == "fails at 1"
+    assert (cell(standing, "restarts").text == "fails at 1") is fails
+    assert (as_json(found)["promises"][0]["broken_despite_repairs"] is not None) is fails
+
+
+def test_a_partition_that_heals_gets_its_own_answer():
+    standing = search(Right)["ends"]
+    assert cell(standing, "partitions").text == "fails at 1"
+    assert [text for text, _ in footnotes(standing, ["partitions"])] == ["if partitions heal: any"]
+
+
+def test_the_second_search_uses_the_tables_of_the_first():
+    def count_tables():
+        with mock.patch.object(tasks, "CachedChecker", wraps=tasks.CachedChecker) as built:
+            return search(Right).repair_work > 0, built.call_count
+
+    has_searched, tables = count_tables()
+    with mock.patch("everyway.automatic.frontier.fair_repairs.search_with_repairs"):
+        assert (has_searched, count_tables()) == (True, (False, tables))
+
+
+def test_a_declared_limit_does_not_hide_the_run_with_a_restart():
+    result = CliRunner().invoke(app, ["check", f"{__file__}:Limited", "--quick", "--on=1", "--max-work=1"])
+    text = " ".join(result.stdout.split())
+    assert result.exit_code == 0, text
+    assert "! ends: violated by 1 crash with restart" in text
+    assert text.endswith('as the model declares. "ends" also fails if the nodes restart.')
+
+
+def test_one_line_of_advice_names_each_promise_and_keeps_the_declared_fairness():
+    class Strong(Right):
+        fairness = Fairness(choices="strong")
+
+    [advice] = advise_on_repairs(search(Strong, eventually(ends), recoverable(ends, name="can end")))
+    assert advice == (
+        'for "ends" and "can end": if crashed nodes restart and partitions heal, declare that: fairness = '
+        'Fairness(choices="strong", restarts="weak", heals="weak"). Faults that last for ever are then no longer '
+        "checked"
+    )
+
+
+@pytest.mark.parametrize("assumptions", [(), (assume("recovery", crashes=0),)])
+@pytest.mark.parametrize(("base", "outcome"), [(Right, Outcome.HOLDS), (Wrong, Outcome.VIOLATED)])
+def test_recovery_passes_only_the_design_that_recovers(base, outcome, assumptions):
+    class Commit(base):
+        assumes = assumptions
+
+    assert search(Commit, *atomic_commit.with_recovery).outcome is outcome
+
+
+@pytest.mark.parametrize("engine", ["auto", "reference"])
+@pytest.mark.parametrize(("model", "answer"), [(Right, '"ends" holds if'), (Wrong, '"ends" also fails if')])
+def test_a_single_check_keeps_its_verdict_and_adds_the_second_answer(model, answer, engine):
+    report = check(model, crashes=1, restarts=1, engine=engine)
+    assert report.trace(report["ends"]).lasting in ("C never restarts", "P never restarts")
+    with mock.patch.object(repairs, "decide_further", wraps=repairs.decide_further) as searched_again:
+        [line] = describe_results_with_repairs(report)
+    assert line.startswith(f"{answer} crashed nodes restart.")
+    assert (report.outcome, searched_again.called) == (Outcome.VIOLATED, engine == "reference")
+
+
+def test_a_second_search_that_is_not_small_is_left_to_the_user(monkeypatch):
+    monkeypatch.setattr(repairs, "MAX_STATES", 3)
+    assert list(describe_results_with_repairs(check(Right, crashes=2, restarts=1))) == [
+        'to check "ends" for the runs in which crashed nodes restart, use --restarts 2 --fairness weak,restarts=weak'
+    ]
+
+
+def test_a_check_without_restarts_says_nothing_about_them():
+    report = check(Right, crashes=1)
+    assert (report.trace(report["ends"]).lasting, list(describe_results_with_repairs(report))) == ("", [])
+
+
+@pytest.mark.parametrize("assertion", [assert_holds, assert_survives])
+def test_an_assertion_gives_the_keyword(assertion):
+    with pytest.raises(CounterexampleFound, match='fairness="weak,restarts=weak"'):
+        assertion(Right, crashes=1, restarts=1)
