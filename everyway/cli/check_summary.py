@@ -23,16 +23,15 @@ from everyway.language.boundary import own_boundary
 from everyway.reports.check_json import as_json
 from everyway.reports.empty_promises import describe_empty_promises
 from everyway.reports.notices import describe_notices
+from everyway.reports.scope import describe_heading, describe_restrictions, other_assumptions
 from everyway.reports.unreached import describe_unreached
 from everyway.reports.wording import (
     describe_action,
     describe_coverage,
     describe_faults,
     describe_limits,
-    describe_scope,
     describe_statistics,
     describe_verdict,
-    other_assumptions,
     violations,
 )
 from everyway.support.naming import counted
@@ -89,13 +88,13 @@ def printing_report(
     under_faults = () if sample is None else sample.results
     replaced = {result.name for result in under_faults}
     summary = Summary(
-        scope=describe_scope(report.check, report.assumptions, describe_faults(report.system)),
+        scope=[describe_heading(report.check, describe_faults(report.system))],
         runs=runs,
         results=[*(result for result in results if result.name not in replaced), *under_faults],
         remarks={
             **coverage,
             **(_details(report) if options.verbose else {}),
-            **_findings(report, runs),
+            **_findings(report, runs, is_verbose=options.verbose),
             "runs": _other_runs(report) if runs and not options.verbose else [],
             **(advice or {}),
         },
@@ -206,16 +205,23 @@ def _coverage(report: Report, *, is_verbose: bool) -> Sections:
     return {"covered": describe_limits(report)}
 
 
-def _findings(report: Report, runs: Sequence[ShownRun]) -> Sections:
+def _findings(report: Report, runs: Sequence[ShownRun], *, is_verbose: bool) -> Sections:
     certain = established(report.notices, is_complete=report.is_complete)
     provisional = [notice.text for notice in report.notices if notice not in certain]
     is_news = report.stopped_by == StopReason.WALKS or report.statistics.states >= MIN_STATES_FOR_NOTICES
     shown = {(condition.file, condition.line) for run in runs for condition in run.trace.deciding}
     holding = [verdict.property for verdict in report.verdicts if verdict.outcome is Outcome.HOLDS]
+    passed = [prop for prop in holding if prop.kind is not PropertyKind.POSSIBLE]
+    # That a goal is never reached also rests on the runs that were left out.
+    passed += [one.property for one in report.verdicts if one.has_run and one.path is None]
+    restrictions = describe_restrictions(
+        report.check, report.assumptions, report.check.properties if is_verbose else passed, is_single=True
+    )
+    assumptions = other_assumptions([one for one in report.assumptions if one.code != SEARCH_BOUNDED])
     return {
         "empty": describe_empty_promises(report.check, holding, report.patience),
         "never ran": describe_unreached(report),
-        "assumes": other_assumptions([one for one in report.assumptions if one.code != SEARCH_BOUNDED]),
+        "assumes": [*restrictions, *assumptions],
         "notice": describe_notices(report.check, certain, shown),
         "so far": provisional if is_news else [],
     }

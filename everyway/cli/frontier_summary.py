@@ -44,8 +44,8 @@ from everyway.reports.frontier_wording import (
     visited_lines,
 )
 from everyway.reports.notices import describe_notices
+from everyway.reports.scope import describe_heading, describe_restrictions, other_assumptions
 from everyway.reports.unreached import describe_unreached_in
-from everyway.reports.wording import describe_scope, other_assumptions
 
 from .frontier_grid import mark_of, table_lines
 from .options import ReportOptions
@@ -72,8 +72,7 @@ class Opening:
     """The beginning of a report, which is printed while the search is running."""
 
     options: ReportOptions
-    scope_from: Frontier | None = None
-    """The results at the time when the scope was printed."""
+    has_heading: bool = False
     drawn: Break | None = None
     table_from: Frontier | None = None
     """The results at the time when the table was printed."""
@@ -84,9 +83,8 @@ class Opening:
         # A later check may still refute an unconfirmed run.
         must_wait = self.drawn is not None or (frontier.unconfirmed and not frontier.mistakes)
         to_draw = [] if must_wait else _breaks_to_draw(frontier, is_verbose=False)
-        scope = []
-        if self.scope_from is None:
-            self.scope_from, scope = frontier, _scope(frontier)
+        scope = [] if self.has_heading else _heading(frontier)
+        self.has_heading = True
         if to_draw:
             self.drawn = to_draw[0]
         print_body(Summary(scope, _runs(frontier, to_draw, None)), console(ascii_only=self.options.ascii))
@@ -150,12 +148,7 @@ def printing_frontier(
     out = console(ascii_only=options.ascii)
     drawn = [] if options.quiet else _breaks_to_draw(frontier, is_verbose=options.verbose)
     opening = opening or Opening(options)
-    scope, to_draw = _scope(frontier), drawn
-    late_rules: list[str] = []  # those that the search applied only after the scope was printed
-    if opening.scope_from is not None:
-        printed = "; ".join(describe_scope(frontier.check, opening.scope_from.findings)).split("; ")
-        rules = "; ".join(describe_scope(frontier.check, frontier.findings)).split("; ")
-        scope, late_rules = [], [rule for rule in rules if rule not in printed]
+    scope, to_draw = [] if opening.has_heading else _heading(frontier), drawn
     if opening.drawn is not None:
         # The bug that the verdict names is always drawn, even if another run was found first.
         named = frontier.mistakes or frontier.unconfirmed
@@ -165,9 +158,9 @@ def printing_frontier(
     if not options.quiet:
         after_repairs = _breaks_despite_repairs(frontier, drawn, is_verbose=options.verbose)
         drawn, to_draw = [*drawn, *after_repairs], [*to_draw, *after_repairs]
-    unstated = [
-        one for one in frontier.findings if not (one.code == SEARCH_BOUNDED and states_bound(frontier))
-    ]
+    is_bound_stated = states_bound(frontier)
+    unstated = [one for one in frontier.findings if not (is_bound_stated and one.code == SEARCH_BOUNDED)]
+    restrictions = _restrictions(frontier, is_verbose=options.verbose)
     unbroken = [standing.property for standing in frontier.standings if not standing.breaks]
     remarks = {
         "undecided": undecided_faults(frontier) if rows(frontier) or not frontier.mistakes else (),
@@ -176,7 +169,11 @@ def printing_frontier(
         "strength": strength_lines(strength),
         "timing": timing_lines(timing),
         "faults": [*exempt_nodes(frontier), *impossible_faults(frontier)],
-        "assumes": [*late_rules, *other_assumptions(unstated), *unstated_exemptions(frontier)],
+        "assumes": [
+            *restrictions,
+            *other_assumptions(unstated),
+            *unstated_exemptions(frontier),
+        ],
         "empty": []
         if frontier.is_interrupted or frontier.stuck_call
         else describe_empty_promises(frontier.check, unbroken),
@@ -218,7 +215,7 @@ def summarize_standings(
 ) -> Summary:
     """Return the scope, the table, and what else is known of each promise. A running search shows only these."""
     return Summary(
-        scope=_scope(frontier),
+        scope=_heading(frontier),
         table=list(table_lines(frontier, rows(frontier), title(frontier), out, is_verbose=is_verbose)),
         results=[
             result
@@ -268,8 +265,24 @@ def _hints(frontier: Frontier, *, has_pictures: bool) -> list[str]:
     return ["--within 10m searches longer"] if frontier.scope.undecided else []
 
 
-def _scope(frontier: Frontier) -> list[str]:
-    return [*describe_scope(frontier.check, frontier.findings), *describe_design(frontier)]
+def _heading(frontier: Frontier) -> list[str]:
+    return [describe_heading(frontier.check), *describe_design(frontier)]
+
+
+def _restrictions(frontier: Frontier, *, is_verbose: bool) -> list[str]:
+    """Return the rules on which the passes rest. That a goal is never reached rests on them too."""
+    passed = [
+        standing.property
+        for standing in frontier.standings
+        if is_verbose or _has_claim_about_all_runs(standing)
+    ]
+    return describe_restrictions(frontier.check, frontier.findings, passed, is_single=False)
+
+
+def _has_claim_about_all_runs(standing: Standing) -> bool:
+    if standing.property.kind is PropertyKind.POSSIBLE:
+        return standing.outcome is Outcome.VIOLATED
+    return standing.outcome is Outcome.HOLDS or bool(standing.survived)
 
 
 def _notices(frontier: Frontier, drawn: Sequence[Break]) -> list[str]:

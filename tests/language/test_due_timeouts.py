@@ -5,7 +5,7 @@ from attrs import frozen
 from testkit.marks import slow_cases
 
 from everyway import Message, Node, Outcome, Protocol, always, check, durable, on, timeout
-from everyway.reports.wording import describe_scope
+from everyway.reports.scope import describe_scope
 
 ROUTES = [
     {},

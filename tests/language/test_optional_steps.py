@@ -17,7 +17,7 @@ from everyway import (
     on,
     timeout,
 )
-from everyway.reports.wording import describe_scope
+from everyway.reports.scope import describe_scope
 
 ENGINES = ["auto", "reference", "diagrams"]
 

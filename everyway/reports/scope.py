@@ -1,0 +1,88 @@
+"""What a check was about. The heading says what can go wrong; what cannot qualifies only the promises that pass."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+
+from everyway.explorer import Check, Finding
+from everyway.explorer.conclusion.more_copies import FEWER_COPIES
+from everyway.invariants.machinery.property import Property, PropertyKind
+from everyway.language import Network, System, Timeouts
+from everyway.language.finding import COPY_WITHHELD
+from everyway.language.handler import Occasion
+from everyway.language.semantics.due_timeouts import TIMEOUTS_BOUNDED
+from everyway.language.semantics.fairness_summary import summarize_fairness
+from everyway.language.time.timing import Bounds
+
+from .wording import short_subject
+
+_FAULTY_NETWORKS = (Network.SET, Network.AT_LEAST_ONCE)
+"""These lose or repeat messages without a budget."""
+
+
+def describe_heading(check: Check, faults: str = "") -> str:
+    """Return the first line of a report: the model, some fault budgets, and the faults that need no budget."""
+    system = check.system
+    parts = [short_subject(system), faults]
+    if isinstance(system, System):
+        if check.timing:
+            parts.append(Bounds(system, check.timing).describe())
+        elif system.timeouts is Timeouts.EARLY and system.has_handlers(Occasion.TIMEOUT):
+            parts.append(system.timeout_conditions)
+        if not system.networks.isdisjoint(_FAULTY_NETWORKS):
+            parts.append(system.network_conditions)
+    return "; ".join(filter(None, parts))
+
+
+def describe_restrictions(
+    check: Check, findings: Sequence[Finding], passed: Collection[Property], *, is_single: bool
+) -> list[str]:
+    """Return the rules that have left out runs, on which the passes of some promises rest.
+
+    Args:
+        check: the check.
+        findings: its findings, which say whether a rule has had an effect.
+        passed: the promises that hold, at least under some faults.
+        is_single: whether it is a single check. The automatic search tries early timeouts as faults.
+    """
+    system = check.system
+    if not passed:
+        return []
+    rules = (
+        _rules_of_protocol(check, system, findings, is_single=is_single) if isinstance(system, System) else []
+    )
+    lines = ["; ".join(rules), *check.promise_scope]
+    has_optional_steps = isinstance(system, System) and system.has_optional_steps_and_late_timeouts
+    if has_optional_steps or any(prop.kind is PropertyKind.TEMPORAL for prop in passed):
+        lines.append(summarize_fairness(system))
+    return list(filter(None, lines))
+
+
+def _rules_of_protocol(
+    check: Check, system: System, findings: Sequence[Finding], *, is_single: bool
+) -> list[str]:
+    rules, codes = [], {finding.code for finding in findings}
+    if system.has_handlers(Occasion.TIMEOUT) and not check.timing and system.timeouts is not Timeouts.EARLY:
+        if is_single or system.timeouts is Timeouts.NEVER:
+            rules.append(system.timeout_conditions)
+        elif system.timeouts is Timeouts.STAGGERED:
+            rules.append("staggered timeouts")
+    if TIMEOUTS_BOUNDED.code in codes:
+        rules.append("at most 2 timeouts fire together")
+    if system.networks != {Network.BAG} and system.networks.isdisjoint(_FAULTY_NETWORKS):
+        rules.append(system.network_conditions)
+    if system.copies is not None or COPY_WITHHELD.code in codes:
+        rules.append(system.copy_conditions + (", searched only in part" if FEWER_COPIES in codes else ""))
+    return rules
+
+
+def describe_scope(check: Check, findings: Sequence[Finding], faults: str = "") -> list[str]:
+    """Return the heading, and the restrictions on all promises."""
+    restrictions = describe_restrictions(check, findings, check.properties, is_single=bool(faults))
+    return [describe_heading(check, faults), *restrictions]
+
+
+def other_assumptions(findings: Sequence[Finding]) -> list[str]:
+    """Return the assumptions that ``describe_restrictions`` does not state."""
+    stated = (COPY_WITHHELD.code, TIMEOUTS_BOUNDED.code)
+    return [finding.text for finding in findings if finding.is_assumption and finding.code not in stated]
