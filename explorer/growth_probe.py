@@ -322,7 +322,9 @@ def is_library_model(system: TransitionSystem) -> bool:
     return owner_of_class(type(model_of(system))) is Owner.RUNTIME
 
 
-def probe_growth(system: TransitionSystem, seed: int = 0, patience: float = 2) -> Growth | None:
+def probe_growth(
+    system: TransitionSystem, seed: int = 0, patience: float = 2, max_seconds: float = MAX_SECONDS
+) -> Growth | None:
     """Return what grows in a system, for a hint. The probe has its own instance, and no error ends the check."""
 
     def probe() -> Growth | None:
@@ -330,7 +332,7 @@ def probe_growth(system: TransitionSystem, seed: int = 0, patience: float = 2) -
         return GrowthProbe(own, seed=seed, patience=patience).find()
 
     try:
-        return try_until(time.monotonic() + MAX_SECONDS, probe)
+        return try_until(time.monotonic() + max_seconds, probe)
     except Exception:  # a plain system may raise anything beyond the states that were searched
         return None
 

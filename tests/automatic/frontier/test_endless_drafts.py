@@ -32,7 +32,7 @@ FINE = always(lambda world: world["A"].count >= 0, name="fine")
 
 @pytest.fixture(autouse=True)
 def short_searches_without_the_random_probe(monkeypatch):
-    monkeypatch.setattr("everyway.automatic.frontier.results.undecided.probe_growth", lambda system: None)
+    monkeypatch.setattr("everyway.automatic.frontier.results.undecided.probe_growth", lambda *_, **__: None)
     monkeypatch.setattr("everyway.automatic.frontier.climb.MAX_DEPTH", 1)
     monkeypatch.setattr(plan, "MIN_SLICE_WORK", 0.1)
     monkeypatch.setattr(plan, "CELL_WORK", 0.1)

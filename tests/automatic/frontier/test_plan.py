@@ -259,6 +259,6 @@ def test_a_counter_is_named_if_the_first_check_is_interrupted(monkeypatch):
     def interrupt(_):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("everyway.explorer.growth_probe.MAX_SECONDS", math.inf)
+    monkeypatch.setattr("everyway.automatic.frontier.results.undecided.HURRIED_PROBE_SECONDS", math.inf)
     found = search(Ticking(), always(lambda world: True, name="anything"), on_progress=interrupt)
     assert (found.checks, found.growth.component) == (0, "node T, field ticks")

@@ -8,8 +8,11 @@ from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.configurations import Configuration, is_below, moved
 from everyway.explorer.growth import Growth
-from everyway.explorer.growth_probe import is_library_model, probe_growth
+from everyway.explorer.growth_probe import MAX_SECONDS, is_library_model, probe_growth
 from everyway.invariants.machinery.property import PropertyKind
+
+HURRIED_PROBE_SECONDS = 1.0
+_HURRIED = (Ending.MAX_SECONDS, Ending.INTERRUPT)
 
 
 def why_undecided(climb: Climb, config: Configuration) -> str:
@@ -111,10 +114,14 @@ def find_growth(climb: Climb, config: Configuration) -> Growth | None:
     if not (is_exhausted and is_unfinished) or climb.stuck_call:
         return None
     in_search = climb.history.growth.get(config)
-    is_hurried = climb.ended_by in (Ending.MAX_SECONDS, Ending.INTERRUPT) and config != evidence.space.default
+    is_hurried = climb.ended_by in _HURRIED and config != evidence.space.default
     if in_search is not None and in_search.parts:
         return in_search
     if evidence.is_timed or is_hurried:  # a random run ignores time bounds, and takes too long for each fault
         return in_search
     system = evidence.check_at(config).system
-    return None if is_library_model(system) else probe_growth(system) or in_search
+    if is_library_model(system):
+        return None
+    # After Ctrl-C the user expects a quick exit, and the search may have been stuck in a handler.
+    max_seconds = HURRIED_PROBE_SECONDS if climb.ended_by in _HURRIED else MAX_SECONDS
+    return probe_growth(system, max_seconds=max_seconds) or in_search
