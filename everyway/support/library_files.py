@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from contextlib import suppress
 from functools import cache, lru_cache
+from importlib.util import find_spec
 from pathlib import Path
 
 MODELS = "everyway.models"
@@ -21,13 +22,20 @@ _NOT_COPIED = ("__init__", "catalogue", "claims", "deprecated")
 @cache
 def library_files() -> Mapping[str, Path]:
     """Return the library's files by their module names, without importing them."""
-    root = Path(__file__).parents[1]
     files = {}
     for package in PACKAGES:
-        for file in sorted(root.joinpath(*package.split(".")[1:]).glob("*.py")):
+        for file in sorted(_folder_of(package).glob("*.py")):
             if file.stem not in _NOT_COPIED:
                 files[f"{package}.{file.stem}"] = file.resolve()
     return files
+
+
+def _folder_of(package: str) -> Path:
+    """Return a package's folder. It is not below ``everyway/`` in a checkout without symbolic links, as on Windows."""
+    root, top, *below = package.split(".")
+    spec = find_spec(f"{root}.{top}")
+    assert spec is not None and spec.origin is not None
+    return Path(spec.origin).parent.joinpath(*below)
 
 
 def original_of(file: Path) -> str | None:
