@@ -69,7 +69,7 @@ def parts_of(value: Any, is_model_type: IsModelType) -> list[Any] | None:
     if is_code(value) or issubclass(kind, Enum):
         return None
     parts = _builtin_parts(value) if issubclass(kind, _WITH_BUILTIN_PARTS) else None
-    if is_model_type(kind) or _is_library_container(kind):
+    if is_model_type(kind) or is_library_container(kind):
         return [*(parts or ()), *(part for pair in data_attributes(value) for part in pair)]
     return parts
 
@@ -95,7 +95,7 @@ def _builtin_parts(value: Any) -> list[Any] | None:
 
 
 @per_class
-def _is_library_container(kind: type) -> bool:
+def is_library_container(kind: type) -> bool:
     """Return whether a library class keeps its user's data in attributes, as ``UserDict`` and ``Queue`` do."""
     if issubclass(kind, Collection):
         # Subclasses of built-in containers keep their items elsewhere, and os.environ belongs to the process.

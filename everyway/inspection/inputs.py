@@ -7,6 +7,7 @@ import hashlib
 import io
 import os
 import sys
+import threading
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 from functools import lru_cache, partial
@@ -26,7 +27,8 @@ Queries = dict[str, Callable[[], object]]
 
 ABSENT, UNSTABLE = "absent", "changed during the search"
 _TEST_VARIABLE = "PYTEST_CURRENT_TEST"  # no input, because pytest changes it for each test
-_FLAGS_OF_MODES = {"w": os.O_TRUNC, "x": os.O_EXCL, "a": os.O_APPEND}
+_FLAGS_OF_MODES = {"w": os.O_TRUNC, "x": os.O_EXCL, "a": os.O_WRONLY}
+_IMPORT_SYSTEM = ("importlib._bootstrap", "_frozen_importlib", "importlib.metadata", "importlib_metadata")
 _PATH_QUERIES = {
     os: "getcwd access readlink",
     os.path: "realpath getsize getmtime exists lexists islink isfile isdir",
@@ -47,6 +49,12 @@ running_imports: list[Queries] = []
 _interception = ExitStack()
 _created: set[str] = set()
 """Files that the model wrote from scratch during the recordings; reading them back is not an input."""
+_locks: dict[int, threading.RLock] = {}
+
+
+def loading_lock() -> threading.RLock:
+    """Return the lock for changes of ``sys.path`` and of intercepted functions. A forked process gets its own."""
+    return _locks.setdefault(os.getpid(), threading.RLock())
 
 
 @contextmanager
@@ -55,17 +63,19 @@ def recording_inputs(*, enabled: bool = True) -> Iterator[Inputs]:
     if not enabled:
         yield {}
         return
-    inputs = dict(_recordings[-1]) if _recordings else {}
-    if not _recordings:
-        _intercept_reads()
-    _recordings.append(inputs)
+    with loading_lock():
+        inputs = dict(_recordings[-1]) if _recordings else {}
+        if not _recordings:
+            _intercept_reads()
+        _recordings.append(inputs)
     try:
         yield inputs
     finally:
-        _recordings[:] = [other for other in _recordings if other is not inputs]
-        if not _recordings:
-            _interception.close()
-            _created.clear()
+        with loading_lock():
+            _recordings[:] = [other for other in _recordings if other is not inputs]
+            if not _recordings:
+                _interception.close()
+                _created.clear()
 
 
 def record_query(description: str, query: Callable[[], object]) -> None:
@@ -105,11 +115,11 @@ def _intercept_reads() -> None:
         **{function: partial(_on_query, function) for function in queries},
         **dict.fromkeys([os.open, os.listdir, os.scandir, io.open_code], _on_path),
         **dict.fromkeys([open, io.open], _on_open),
-        type(os.environ).__getitem__: _on_variable,
-        type(os.environ).__iter__: _on_environment,
+        os._Environ.__getitem__: _on_variable,
+        os._Environ.__iter__: _on_environment,
         SourceFileLoader.get_code: _on_import,
     }
-    classes: list[type] = [Path, type(os.environ), SourceFileLoader]
+    classes: list[type] = [Path, os._Environ, SourceFileLoader]
     with suppress(ImportError):
         import sqlite3
 
@@ -132,8 +142,17 @@ def _on_query(function: Any, caller: FrameType, /, *arguments: object, **named: 
 
 
 def _on_environment(caller: FrameType, environment: Mapping[str, str]) -> None:
-    if running_imports and is_model_reading(caller):
-        record_query("the environment", lambda: {**os.environ, _TEST_VARIABLE: ""})
+    # Each HTTP client lists the names to find those of proxies. The values that it then reads are recorded.
+    is_for_proxies = any(frame.f_code.co_name == "getproxies_environment" for frame, _ in walk_stack(caller))
+    if running_imports and not is_for_proxies and is_model_reading(caller):
+        record_environment()
+
+
+def record_environment() -> None:
+    """Make the module that is being imported depend on all environment variables."""
+    record_query(
+        "$", lambda: {f"${name}": text for name, text in os.environ.items() if name != _TEST_VARIABLE}
+    )
 
 
 def _on_variable(caller: FrameType, environment: object, key: str | bytes) -> None:
@@ -150,7 +169,8 @@ def _on_import(caller: FrameType, loader: SourceFileLoader, fullname: str | None
 
 
 def _on_open(caller: FrameType, file: object, mode: str = "r", *_: object, **__: object) -> None:
-    _on_path(caller, file, sum(_FLAGS_OF_MODES.get(letter, 0) for letter in mode))
+    flags = sum(_FLAGS_OF_MODES.get(letter, 0) for letter in mode)
+    _on_path(caller, file, flags & ~os.O_WRONLY if "+" in mode else flags)
 
 
 def _on_path(caller: FrameType, path: object = None, flags: int = 0, *_: object, **__: object) -> None:
@@ -160,9 +180,10 @@ def _on_path(caller: FrameType, path: object = None, flags: int = 0, *_: object,
     name = os.fsdecode(path or os.curdir)
     if flags & (os.O_TRUNC | os.O_EXCL) and is_model_reading(caller):
         _created.add(name)
-    if flags & (os.O_WRONLY | os.O_TRUNC | os.O_APPEND) or name in _created:
+    if flags & (os.O_WRONLY | os.O_TRUNC) or name in _created:
         return
-    is_quoted = caller.f_globals.get("__name__") == "tokenize"  # for a warning or a traceback
+    # linecache calls tokenize.open, to quote a line in a warning or a traceback.
+    is_quoted = (caller.f_back or caller).f_globals.get("__name__") == "linecache"
     if is_quoted or name.endswith(".pyc") or name.startswith(("/dev/", "/proc/", "/sys/", ":memory:")):
         return
     if name.lower().endswith(".sql") or is_model_reading(caller):  # everyway opens schemas for the model
@@ -173,10 +194,13 @@ def is_model_reading(frame: FrameType | None, *, through_imports: bool = False) 
     """Return whether a frame runs on behalf of the model's code, rather than of everyway or of a library's import."""
     has_user_frame = has_library_frame = False
     while frame is not None:
-        module, file = str(frame.f_globals.get("__name__")), frame.f_code.co_filename
+        module = str(frame.f_globals.get("__name__"))
         if module.startswith("everyway.") and module != Intercepted.__module__:
             return (has_user_frame or has_library_frame) and module.startswith(_MODEL_CALLERS)
-        if file.startswith("<frozen importlib") and not (has_user_frame or through_imports):
+        is_importing = (
+            module.startswith(_IMPORT_SYSTEM) and frame.f_code.co_name != "get_data"
+        )  # as in pkgutil
+        if is_importing and not (has_user_frame or through_imports):
             return False
         owner = owner_of(frame.f_globals)
         has_user_frame |= owner is Owner.USER

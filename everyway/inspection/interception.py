@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pkgutil
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
@@ -13,7 +14,8 @@ from typing import Any
 class Intercepted:
     """Stands for a function. It passes the caller's frame and the arguments to a listener before each call.
 
-    A module that is imported meanwhile may keep it in a class or a table. So it binds and compares like the function.
+    A module that is imported meanwhile may keep it in a class or a table. So it binds, compares and pickles like the
+    function.
     """
 
     __wrapped__: Callable[..., Any]
@@ -36,6 +38,9 @@ class Intercepted:
 
     def __hash__(self) -> int:
         return hash(self.__wrapped__)
+
+    def __reduce__(self) -> tuple[Callable[[str], object], tuple[str]]:
+        return pkgutil.resolve_name, (f"{self.__wrapped__.__module__}:{self.__wrapped__.__qualname__}",)
 
 
 def original(value: Any) -> Any:

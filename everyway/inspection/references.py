@@ -157,6 +157,45 @@ def globals_in_source(source: bytes) -> list[str]:
     ]
 
 
+def names_read_at_import(source: bytes, others: Iterable[bytes]) -> set[str]:
+    """Return the names and constants that a file reads outside its functions, and in the functions that it names there.
+
+    Args:
+        source: the file.
+        others: further files whose functions it may call.
+    """
+    tables = [_names_by_function(one) for one in (source, *others)]
+    names: set[str] = set()
+    new = tables[0][None]
+    while new:
+        names |= new
+        new = {read for table in tables for name in new & table.keys() for read in table[name]} - names
+    return names
+
+
+@lru_cache(maxsize=256)
+def _names_by_function(source: bytes) -> dict[str | None, set[str]]:
+    """Return what each function reads. Special methods are listed under their class, and all other code under None."""
+    names: dict[str | None, set[str]] = {None: set()}
+    pending: list[tuple[ast.AST, str | None]] = [(_parse(source), None)]
+    while pending:
+        node, function = pending.pop()
+        if isinstance(node, ast.Name | ast.Attribute) and isinstance(node.ctx, ast.Load):
+            names[function].add(node.id if isinstance(node, ast.Name) else node.attr)
+        elif isinstance(node, ast.Constant) and type(node.value) in (str, int):
+            names[function].add(str(node.value))
+        for child in ast.iter_child_nodes(node):
+            if function is None and isinstance(child, ast.FunctionDef | ast.AsyncFunctionDef):
+                is_special = child.name.startswith("__")
+                name = node.name if is_special and isinstance(node, ast.ClassDef) else child.name
+                names.setdefault(name, set())
+                pending += [(statement, name) for statement in child.body]
+                pending += [(part, None) for part in (child.args, *child.decorator_list)]
+            else:
+                pending.append((child, function))
+    return names
+
+
 @lru_cache(maxsize=1)  # loading a file asks for its imports twice
 def _parse(source: bytes) -> ast.Module:
     try:

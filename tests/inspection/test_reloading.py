@@ -2,13 +2,17 @@
 
 import importlib
 import os
+import pickle
 import sqlite3
 import sys
 import tarfile
+import threading
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import closing
 from importlib.util import spec_from_file_location
 from pathlib import Path
 from types import SimpleNamespace
+from unittest import mock
 
 import numpy  # noqa: F401 (it has kept Python's open before a model is loaded)
 import pytest
@@ -104,6 +108,121 @@ def test_a_variable_that_the_import_has_read_counts(text, monkeypatch):
     assert load().VALUE == 2
 
 
+SETTINGS = """
+import collections, dataclasses, types
+@dataclasses.dataclass(slots=True)
+class Slotted:
+    limit: int = 1
+class Settings:
+    limit = other = 1
+    @property
+    def derived(self):
+        return self.limit
+    def method(self):
+        return 1
+settings, slotted, table, sizes = Settings(), Slotted(), collections.OrderedDict(), [1]
+nested = types.SimpleNamespace(retry=types.SimpleNamespace(limit=1))
+"""
+MEMBERS = {
+    "Settings.limit": lambda module: mock.patch.object(module.Settings, "limit", 2),
+    "settings.limit": lambda module: mock.patch.object(module.settings, "limit", 2),
+    "settings.derived": lambda module: mock.patch.object(module.settings, "limit", 2),
+    "settings.method()": lambda module: mock.patch.object(module.settings, "method", return_value=2),
+    "slotted.limit": lambda module: mock.patch.object(module.slotted, "limit", 2),
+    "nested.retry.limit": lambda module: mock.patch.object(module.nested.retry, "limit", 2),
+    "table.get('limit', 1)": lambda module: mock.patch.dict(module.table, limit=2),
+    "__dict__.get('sizes')[0]": lambda module: mock.patch.object(module, "sizes", [2]),
+}
+
+
+@pytest.mark.parametrize("member", MEMBERS)
+@pytest.mark.parametrize("text", ["VALUE = app.{}", "def read():\n    return app.{}\nVALUE = read()"])
+def test_a_member_that_the_import_has_read_counts(member, text):
+    save("kiosk_app.py", SETTINGS)
+    app = load(f"import kiosk_app as app\n{text.format(member)}").app
+    with MEMBERS[member](app):
+        assert load().VALUE == 2
+    assert load().VALUE == 1
+
+
+def test_a_member_that_only_functions_read_may_change():
+    save("kiosk_app.py", SETTINGS)
+    module = load(
+        "from kiosk_app import settings\nVALUE = settings.limit\ndef read():\n    return settings.other"
+    )
+    module.settings.other = 2
+    assert load() is module
+
+
+@pytest.mark.parametrize("member", MEMBERS)
+def test_a_patch_of_any_member_is_refused_rather_than_lost(member, monkeypatch):
+    module = load(f"{SETTINGS}\nos.getenv('KIOSK')")
+    monkeypatch.setenv("KIOSK", "2")
+    with MEMBERS[member](module), pytest.raises(UsageError, match="would discard the new value of"):
+        load()
+
+
+def test_a_patch_of_a_module_that_has_run_again_is_refused(monkeypatch):
+    old = load(f"{CONFIG}\nCACHE = {{}}\nos.getenv('KIOSK')")
+    monkeypatch.setenv("KIOSK", "2")
+    new = load()
+    old.connect()
+    old.CACHE["key"] = 1
+    assert load() is new
+    with (
+        mock.patch.object(old, "LIMIT", 2),
+        pytest.raises(UsageError, match="value of LIMIT in its old module"),
+    ):
+        load()
+    assert load() is new
+
+
+def test_a_variable_that_was_absent_counts():
+    config = load("import kiosk_config\nVALUE = getattr(kiosk_config, 'SIZE', 1)").kiosk_config
+    config.SIZE = 2
+    assert load().VALUE == 2
+
+
+@pytest.mark.parametrize(
+    "patch",
+    [
+        mock.patch("os.environ", {"KIOSK": "2"}),
+        mock.patch("os.getenv", return_value="2"),
+        mock.patch.dict(sys.modules, kiosk_sizes=SimpleNamespace(SIZE="2")),
+    ],
+)
+def test_a_module_that_got_a_mock_runs_again_without_it(patch):
+    save("kiosk_sizes.py", "import os\nSIZE = os.getenv('KIOSK')")
+    with patch:
+        module = load("from kiosk_sizes import SIZE")
+        assert module.SIZE == "2"
+    sys.modules["kiosk"] = module  # patch.dict has removed it
+    assert load().SIZE == "1"
+
+
+def test_a_search_for_proxies_or_versions_reads_nothing_else(monkeypatch):
+    module = load(
+        "import importlib.metadata, urllib.request\n"
+        "importlib.metadata.version('attrs'), urllib.request.getproxies_environment()"
+    )
+    monkeypatch.setenv("KIOSK", "2")
+    save("notes.txt", "")
+    assert load() is module
+
+
+def test_a_thread_waits_for_the_import_in_another(monkeypatch):
+    gate = SimpleNamespace(reached=threading.Event(), opened=threading.Event())
+    monkeypatch.setitem(sys.modules, "kiosk_gate", gate)
+    save("kiosk.py", "from kiosk_gate import opened, reached\nreached.set()\nopened.wait()\nVALUE = 1")
+    with ThreadPoolExecutor(2) as pool:
+        first = pool.submit(load)
+        gate.reached.wait(60)
+        second = pool.submit(lambda: load().VALUE)
+        wait([second], timeout=0.2)
+        gate.opened.set()
+    assert (first.result().VALUE, second.result()) == (1, 1)
+
+
 def write_data(number):
     save("data/limit.txt", str(number))
     save(f"data/{number}.flag", "")
@@ -122,6 +241,9 @@ def write_data(number):
         "import tarfile\nwith tarfile.open('data.tar') as tar:\n    VALUE = tar.extractfile('data/limit.txt').read()",
         "import sqlite3\ndb = sqlite3.connect('data.db')\n[[VALUE]] = db.execute('PRAGMA user_version')\ndb.close()",
         "VALUE = len(list(Path('data').glob('*.flag')))",
+        "with open('data/limit.txt', 'a+') as file:\n    file.seek(0)\n    VALUE = file.read()",
+        "import tokenize\nwith tokenize.open('data/limit.txt') as file:\n    VALUE = file.read()",
+        "import pkgutil\nVALUE = pkgutil.get_data('kiosk_files', 'data/limit.txt')",
         "from kiosk_files import listdir\nVALUE = len(listdir('data')) - 1",
     ],
 )
@@ -138,8 +260,10 @@ def test_a_file_counts_however_it_is_read(text, monkeypatch):
 
 def test_a_module_that_keeps_a_function_of_python_gets_one_that_behaves_alike():
     module = load(
-        "from os import listdir\nclass Files:\n    opener = open\nHAS_FD = os.open in os.supports_dir_fd"
+        "from os import listdir\nclass Files:\n    opener = open\nHAS_FD = os.open in os.supports_dir_fd\n"
+        "import pickle\nTABLE = [open, os.path.exists]\nPICKLED = pickle.dumps(TABLE)"
     )
+    assert pickle.loads(pickle.dumps(module.TABLE)) == pickle.loads(module.PICKLED) == [open, os.path.exists]
     module.Files().opener("kiosk.py").close()
     assert module.listdir is os.listdir
     assert (os.open in os.supports_dir_fd) == module.HAS_FD
