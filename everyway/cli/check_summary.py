@@ -257,7 +257,7 @@ def _conclusion(report: Report) -> str:
     if not text:
         text = "The model promises nothing, so there was nothing to decide"
     elif faults := describe_faults(report.system):
-        text += f" with {faults}"
+        text += f" with {faults}".replace("with no faults", "without faults")
     if report.check.bound and report.statistics.pruned:
         text += f"{',' if describe_faults(report.system) else ''} while {report.check.bound}"
     unit = "zone" if report.check.timing else "state"

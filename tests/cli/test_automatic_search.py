@@ -86,7 +86,7 @@ def test_combinations_are_listed_only_with_verbose(everyway, transfer):
 @pytest.mark.slow
 def test_the_heading_leaves_out_parameters_that_are_off(everyway):
     result = everyway("check", "raft", "--max-work", 0.01, "--on", 1, "--entries", 0, "--terms", 1)
-    assert result.stdout.startswith("raft, 3 servers, 1 term, 0 entries, 0 heartbeats\n")
+    assert result.stdout.startswith("raft, 3 servers, 1 term, 0 entries, 0 heartbeats;")
 
 
 def test_a_model_with_shared_variables_names_the_option_that_raises_its_parameters(everyway):
@@ -123,7 +123,7 @@ def test_climb_starts_at_the_given_bounds(everyway, transfer):
 
 
 def test_a_bound_selects_a_single_check(everyway, transfer):
-    assert "1 holds with no faults (all " in everyway("check", transfer, "--crashes", "0").stdout
+    assert "1 holds without faults (all " in everyway("check", transfer, "--crashes", "0").stdout
 
 
 def test_invalid_and_incompatible_options_are_refused(everyway, transfer):
@@ -172,7 +172,7 @@ def test_the_first_counterexample_is_printed_once_and_before_the_search_goes_on(
     monkeypatch.setattr("everyway.automatic.frontier.planning.plan.Plan._probe", next_stage)
     before, after = everyway("check", transfer, "--on", 1).stdout.split("the next stage")
     assert (before.count("ann: transfer"), after.count("ann: transfer")) == (1, 0)
-    assert before.splitlines()[1] not in after
+    assert before.splitlines()[0] not in after.splitlines()
 
 
 def test_json_has_the_keys_of_mutation_testing_without_running_it(everyway, transfer, monkeypatch):

@@ -17,7 +17,7 @@ import everyway as package
 def test_zero_when_everything_holds(everyway):
     result = everyway("check", "2pc", "--crashes", "0")
     assert result.exit_code == 0
-    assert "5 hold with no faults (all 39 states, " in result.stdout
+    assert "5 hold without faults (all 39 states, " in result.stdout
     assert result.stderr == ""
 
 

@@ -81,9 +81,8 @@ class Fragile(Protocol):
         return [always(lambda world: any(world.up) and not world.is_partitioned, name="whole")]
 
 
-def test_the_ending_mentions_the_limits_that_it_does_not_name(everyway):
+def test_the_ending_names_only_the_smallest_declared_limit(everyway):
     text = everyway("check", f"{__file__}:Fragile", "--on", 1, "--quick").stdout
     assert " ".join(text.split()).endswith(
-        '1 partition breaks "whole", as the model declares. '
-        "The search also reached further declared limits. No other violation found."
+        '1 partition breaks "whole", as the model declares. No other violation found.'
     )

@@ -111,7 +111,7 @@ def find_flaws_in_rows(svg):
         ("job-table --variant read-then-write", find_flaws_in_rows),
         ("election --crashes 0", find_flaws_in_rows),
         ("leader-workers --crashes 1", find_flaws_in_rows),
-        ("duel --crashes 0", find_flaws_in_rows),
+        ("duel --losses 1", find_flaws_in_rows),
         ("2pc --crashes 0", find_flaws),
         ("2pc --crashes 1:C --participants 1", find_flaws),
         ("3pc --crashes 0 --participants 1", find_flaws),
