@@ -22,12 +22,15 @@ from everyway import (
     on,
     parameter,
     possible,
+    simulate,
     timeout,
 )
 from everyway.automatic.frontier.planning import plan
 from everyway.explorer.growth_probe import GrowthProbe, KnownParts
 from everyway.reports.frontier_json import as_json
+from everyway.reports.frontier_table import cell
 from everyway.reports.frontier_verdict import describe_outcome
+from everyway.reports.frontier_wording import LineKind
 from everyway.testing import CounterexampleFound, assert_survives
 
 
@@ -227,3 +230,43 @@ class WithTimer(Orders):
 )
 def test_a_waiting_timer_leaves_open_only_what_early_timeouts_break(promise, outcome):
     assert check(WithTimer(), promise, bound={"client.issued": 2}, crashes=0).outcome is outcome
+
+
+@frozen
+class Sender(Node):
+    """Its timer waits for the endless orders, and then sends two of its own."""
+
+    can_crash = False
+    has_sent: bool = durable(False)
+
+    @timeout
+    def flush(self):
+        if not self.has_sent:
+            return self.become(has_sent=True).send("shop", Order(1)).send("shop", Order(2))
+
+
+@frozen
+class Spinner(Node):
+    can_crash = False
+    turns: int = durable(0)
+
+    @choice
+    def turn(self):
+        return self.become(turns=self.turns + 1)
+
+
+class SendsLate(Orders):
+    def nodes(self):
+        return {"spinner": Spinner(), "sender": Sender(), "shop": Shop()}
+
+
+@pytest.mark.slow
+def test_a_fault_is_not_called_harmless_because_a_waiting_timer_has_sent_nothing():
+    no_gap = always(lambda world: not world["shop"].missed, name="no gap")
+    found = search(SendsLate(), no_gap, 10)
+    assert cell(found["no gap"], "losses").kind is LineKind.UNDECIDED
+
+
+def test_a_simulation_ends_although_a_timer_waits_for_a_counter():
+    report = simulate(SendsLate(), FINE, walks=3, crashes=0)
+    assert "3 random walks" in report.stopped

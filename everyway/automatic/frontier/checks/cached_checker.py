@@ -19,7 +19,6 @@ from everyway.explorer.check import Check
 from everyway.explorer.conclusion.early_timeouts import (
     waiting_promises,
     with_early_timeouts,
-    with_passes,
     without_premature,
 )
 from everyway.explorer.control.limits import Limits
@@ -45,12 +44,12 @@ from everyway.language.transition_system import TransitionSystem, with_bound
 from .coverage import with_budgets
 from .result import AttemptResult, CheckResult
 from .shared_tables import SharedTableEngine, SharedTableSearch, initial_states
-from .work import Effort, work_of
+from .work import Effort
 
 UNLIMITED_WIDTH = 1 << 40
 """A beam width that no level reaches."""
-MIN_EARLY_WORK, MAX_EARLY_WORK = 1.0, 20.0
-"""A search with early timeouts gets the work limit of the check that needs it, within these bounds."""
+MAX_EARLY_WORK = 20.0
+"""A search with early timeouts gets the work limit of the check that needs it, up to this."""
 
 
 class CachedChecker:
@@ -136,9 +135,7 @@ class CachedChecker:
         result = self._result(check, decision, samples_predicates=samples_predicates)
         if names := {prop.name for prop in waiting_promises(system, decision.verdicts)}:
             early = self._run_early(faults, names, limits, on_progress, max_work, known_parts)
-            effort = result.effort.with_extra_work(work_of(early.effort))
-            verdicts = with_passes(result.verdicts, early.held)
-            result = evolve(result, verdicts=verdicts, effort=effort, growth=early.growth)
+            result = result.with_early_timeouts(early)
         return result
 
     def _run_early(
@@ -163,7 +160,7 @@ class CachedChecker:
                 on_progress=on_progress,
                 reduces=True,
                 samples_predicates=False,
-                max_work=min(max(max_work, MIN_EARLY_WORK), MAX_EARLY_WORK),
+                max_work=min(max_work, MAX_EARLY_WORK),
                 known_parts=known_parts,
             )
         except ModelError:  # the model need not be written for early timeouts

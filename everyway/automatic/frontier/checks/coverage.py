@@ -79,6 +79,15 @@ class Coverage:
     code_findings: tuple[Finding, ...] = field(converter=_findings)
     """The findings about the code itself, which cannot be derived from the other fields."""
 
+    def with_faults_of(self, other: Coverage) -> Coverage:
+        """Return this coverage, with the faults and the messages of another search of the same budgets."""
+        return evolve(
+            self,
+            struck=(*self.struck, *other.struck),
+            exhausted=(*self.exhausted, *other.exhausted),
+            traffic=(*self.traffic, *other.traffic),
+        )
+
 
 def measure_coverage(
     system: TransitionSystem,

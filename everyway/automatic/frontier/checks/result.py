@@ -10,6 +10,7 @@ from attrs import evolve, field, frozen
 from everyway.automatic.novelty.search import Sample
 from everyway.automatic.novelty.strategy import Strategy
 from everyway.explorer.check import Check
+from everyway.explorer.conclusion.early_timeouts import with_passes
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.copies import needs_copies
 from everyway.explorer.decide import Decision
@@ -23,7 +24,7 @@ from everyway.language.faults import FAULTS
 from everyway.language.finding import COPY_WITHHELD
 
 from .coverage import Coverage, measure_coverage
-from .work import Effort
+from .work import Effort, work_of
 
 
 def _not_available(*_: object) -> NoReturn:
@@ -142,6 +143,23 @@ class CheckResult:
         """Whether some run may have left the boundary."""
         codes = (SEARCH_PRUNED, SEARCH_BOUNDED)
         return self.coverage is None or any(rule.code in codes for rule in self.coverage.findings)
+
+    def with_early_timeouts(self, early: CheckResult) -> CheckResult:
+        """Add the search with early timeouts of the promises that a waiting timer has left undecided."""
+        coverage = self.coverage
+        if coverage is not None and early.coverage is not None:
+            # The waiting timers would send messages, and only that search has seen faults strike these.
+            coverage = coverage.with_faults_of(early.coverage)
+        result = evolve(
+            self,
+            verdicts=with_passes(self.verdicts, early.held),
+            coverage=coverage,
+            effort=self.effort.with_extra_work(work_of(early.effort)),
+            growth=early.growth,
+        )
+        if early.is_cut and not early.broken:  # more work or a smaller bound may decide them
+            return evolve(result, is_complete=False, is_cut=True, stopped_by=early.stopped_by)
+        return result
 
     def without_passes(self) -> CheckResult:
         """Return a result in which nothing holds, for a search that cannot be trusted."""

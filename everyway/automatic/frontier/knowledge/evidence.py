@@ -438,7 +438,8 @@ class Evidence:
             self._has_given_axes or space.is_within_assumptions(name, config)
         ):
             return True  # an assert may rely on the assumptions, unless the caller asks for more faults
-        if config in self.boundary_notes.get(name, ()) and self.bounding.level(name, config) >= rises:
+        is_noted = config in self.boundary_notes.get(name, ()) and config not in self.cut
+        if is_noted and self.bounding.level(name, config) >= rises:
             return True  # that search was complete, even if it left the promise undecided
         if rises < UNBOUNDED and self.has_stalled(name, config):
             return True  # following runs beyond the bound is slow, and only one stall is reported
