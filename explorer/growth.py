@@ -35,6 +35,11 @@ class GrowingPart:
     name: str
     sizes: tuple[float, ...]
 
+    @property
+    def is_length(self) -> bool:
+        """Whether the part is the length of a collection."""
+        return self.name.startswith("len(")
+
 
 def bound_after(rises: int, parts: Iterable[GrowingPart]) -> Bound:
     """Return the bound that lets each part grow some number of times, or as often as it was seen to."""

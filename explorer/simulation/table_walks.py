@@ -31,6 +31,8 @@ FIRST_WIDTH, MAX_WIDTH = 64, 1 << 14
 """The number of simultaneous walkers starts at the first value and doubles with every step, up to the second."""
 REPLAY_LOOKAHEAD_STATES = 200
 """Beyond this look-ahead for late timeouts, a replay asks the tables whether it is needed. It affects only speed."""
+MAX_LOOKAHEAD_DEPTH = 500
+"""A walker looks this far for a livelock, because a counter without a limit would lead on for ever."""
 
 
 class _MoveCache:
@@ -59,6 +61,7 @@ class TableWalks(Walks):
         self._tables = ProtocolTables(system, self.time_limit)
         self._model = self._tables.model
         self._expander = Expander(self._tables, looks_ahead=True)
+        self._expander.livelocks.max_lookahead_depth = MAX_LOOKAHEAD_DEPTH
         self._promises = PropertyTables(self._tables)
         self._kinds = _MoveCache(step_kind)
         self._going_on = [_MoveCache(ends.forces_progress) for ends in self._ends]

@@ -97,7 +97,7 @@ class SharedTableSearch(TableSearch):
             work = work_of(self.effort, self.known_moves)
             if self._has_counterexample():
                 self.max_work = min(self.max_work, WORK_FACTOR_AFTER_VIOLATION * max(work, WORK_AFTER_BUG))
-            elif work >= self.probe_work:
+            if work >= self.probe_work:
                 self.probe_work = PROBE_FACTOR * work
                 self._probe_growth()
             if work > self.max_work or self.endless is not None:

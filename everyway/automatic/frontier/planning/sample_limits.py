@@ -87,6 +87,8 @@ class SampleLimits:
         result = self._history.stopped_samples.get(config)
         if result is None or not _is_out_of_work(result):
             return False
+        if any(part.is_length for part in self._evidence.bounding.parts):
+            return False
         if result.growth is None:
             return True
         is_counter = result.growth.latest.removeprefix("-").isdigit()
