@@ -574,7 +574,9 @@ def deciding_commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]
         options += [word for prop in undecided for word in ("-p", frontier.check.word_for(prop.name))]
     else:
         options += outside_arguments(frontier.check)
-    yield command_line(["everyway", "check", *words, *options, *copies, *bound_arguments(system)])
+    # A goal may lie beyond the bound. Without one, the search raises its own while work is left.
+    bound = [] if is_goal and not exceeded else bound_arguments(system)
+    yield command_line(["everyway", "check", *words, *options, *copies, *bound])
 
 
 def advise_on_switches(frontier: Frontier) -> Iterator[str]:

@@ -40,7 +40,8 @@ NOTHING_PROMISED = Finding(
 )
 SEARCH_PRUNED, SEARCH_BOUNDED = "search-pruned", "search-bounded"
 START_OUTSIDE_BOUNDARY = Finding(
-    "start-outside-boundary", "within_boundary excludes every initial state, so no step was taken"
+    "start-outside-boundary",
+    "the bound or within_boundary excludes every initial state, so no step was taken",
 )
 UNSENT_MESSAGE = "message-never-sent"
 IDLE_HANDLER = "handler-never-ran"

@@ -415,7 +415,7 @@ def _describe_difference(state: Any, expected: dict[Any, Any], actual: dict[Any,
     for mutated, action in new.items():
         for original, usual in missing.items():
             if _step_key(usual) == _step_key(action):
-                return f"{action}, {enumerated([*_changes(usual, original, action, mutated)])}"
+                return f"{action}, but {enumerated([*_changes(usual, original, action, mutated)])}"
         return f"{action}, which should not happen there"
     return next((f"it cannot happen any more that {action}" for action in missing.values()), "")
 
@@ -430,12 +430,12 @@ def _changes(usual: Any, original: Any, action: Any, mutated: Any) -> Iterator[s
     """Yield how the result of the mutant's step differs from that of the original."""
     sent, should = getattr(action, "sent", ()), getattr(usual, "sent", ())
     if unsent := [f"{one.message} to {one.to}" for one in should if one not in sent]:
-        yield f"but does not send {enumerated(unsent)}"
+        yield f"does not send {enumerated(unsent)}"
     if more := [f"{one.message} to {one.to}" for one in sent if one not in should]:
-        yield f"but sends {enumerated(more)}"
+        yield f"sends {enumerated(more)}"
     for (name, one), (_, other) in zip(_values(original), _values(mutated), strict=True):
         if one != other:
-            yield f"but {name} is {shown(other)} instead of {shown(one)}"
+            yield f"{name} is {shown(other)} instead of {shown(one)}"
 
 
 def _values(state: Any) -> Iterator[tuple[str, Any]]:

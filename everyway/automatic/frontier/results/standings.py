@@ -18,6 +18,7 @@ from everyway.automatic.frontier.space.configurations import Configuration, is_b
 from everyway.automatic.frontier.space.inference import REPAIRABLE
 from everyway.explorer.check import Check
 from everyway.explorer.conclusion.rules import conclude
+from everyway.explorer.liveness.boundary import GOAL_SAMPLED
 from everyway.explorer.shrinking.violations import explain_violation
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind
@@ -108,7 +109,7 @@ def conclude_standings(
     for standing in standings:
         prop = standing.property
         is_broken_as_given = any(not found.combination.size for found in standing.breaks)
-        has_note = bool(standing.boundary_note) and not is_broken_as_given
+        has_note = standing.boundary_note not in ("", GOAL_SAMPLED) and not is_broken_as_given
         verdicts.append(Verdict(prop, standing.outcome, why=standing.why, rests_on_boundary=has_note))
         if (config := first_doubt(evidence, prop.name)) is not None:
             doubts[prop.name] = evidence.open_doubts(prop.name)[config]
