@@ -9,6 +9,7 @@ from everyway.automatic.frontier.checks.handler_errors import NO_HANDLER_FAILS
 from everyway.automatic.frontier.checks.result import CheckResult
 from everyway.automatic.frontier.checks.tasks import CheckTemplate, TaskFailure
 from everyway.automatic.frontier.knowledge.evidence import MANY_STATES, Evidence
+from everyway.automatic.frontier.knowledge.extent import Extent
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.implicit import ImplicitPromise
@@ -269,6 +270,14 @@ def test_a_doubt_with_more_copies_discounts_the_passes_that_allow_its_faults(evi
         add(evidence, at(losses=losses), holds(SAFE))
     add(evidence, at(losses=1, copies=2), doubted(SAFE))
     assert evidence.undoubted_passes("safe") == {at()}
+
+
+def test_the_table_claims_no_faults_under_which_a_violation_is_unconfirmed(evidence):
+    add(evidence, at(), holds(SAFE))
+    add(evidence, at(losses=1), holds(SAFE), struck=["losses"], exhausted=["losses"])
+    add(evidence, at(losses=1, copies=2), doubted(SAFE), struck=["losses"], exhausted=["losses"])
+    extent = Extent(evidence, ())
+    assert (extent.holds("safe", at()), extent.holds("safe", at(losses=1))) == (True, False)
 
 
 @pytest.mark.parametrize(("config", "expected"), [(at(losses=1), True), (at(copies=2), False)])

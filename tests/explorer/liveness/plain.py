@@ -40,5 +40,23 @@ def drawn(draw, most=5):
     return Drawn(count, tuple(steps), draw(st.booleans()), tuple(sorted(begin)))
 
 
+@st.composite
+def nested(draw):
+    """Draw strongly fair components within each other, around a cycle of states 0 and 1. The last state is a sink.
+
+    Each further state lies on a detour from the state before it. If strong fairness excludes that detour, its class is
+    no longer taken, which may exclude the state before it too.
+    """
+    sink = draw(st.integers(3, 4))
+    kinds = draw(st.permutations(["a", "b", "c"]))
+    steps = [(0, 1, kinds[0]), (1, 0, kinds[0]), (sink - 1, sink, kinds[2])]
+    for state in range(2, sink):
+        steps.append((state - 1, state, draw(st.sampled_from(kinds[:2]))))
+        steps.append((state, draw(st.integers(0, state - 1)), kinds[0]))
+    inner = st.integers(0, sink - 1)
+    steps += draw(st.lists(st.tuples(inner, inner, st.sampled_from([None, *kinds])), max_size=1))
+    return Drawn(sink + 1, tuple(steps), strong=True, begin=(draw(inner),))
+
+
 def states(most=5):
     return st.frozensets(st.integers(0, most - 1))

@@ -7,7 +7,7 @@ may assume that it takes all of them, which is the fairest case.
 from itertools import chain, combinations
 
 from hypothesis import strategies as st
-from plain import drawn, states
+from plain import Drawn, drawn, nested, states
 from testkit.random_cases import tried
 
 from everyway.explorer import Exploration, Outcome
@@ -20,6 +20,8 @@ from everyway.invariants.machinery.temporal import (
     until,
 )
 from everyway.language.fairness import fairness_classes
+
+KINDS = st.sampled_from(["eventually", "always eventually", "eventually always", "leads to", "until"])
 
 
 def reached(system, begin, within):
@@ -109,15 +111,7 @@ def promise_of(kind, p, q):
     return until(in_p, in_q)
 
 
-@tried(
-    33,
-    133,
-    system=drawn(),
-    kind=st.sampled_from(["eventually", "always eventually", "eventually always", "leads to", "until"]),
-    p=states(),
-    q=states(),
-)
-def test_a_promise_is_broken_exactly_if_some_fair_run_breaks_it(system, kind, p, q):
+def assert_same_as_brute_force(system, kind, p, q):
     promise = promise_of(kind, p, q)
     (verdict,) = Exploration(system, [promise]).run().verdicts()
     assert (verdict.outcome is Outcome.HOLDS) == expected_to_hold(system, kind, p, q)
@@ -129,6 +123,26 @@ def test_a_promise_is_broken_exactly_if_some_fair_run_breaks_it(system, kind, p,
         run = [(visit.action, visit.state) for visit in verdict.path]
         assert not unfairness(system, run, verdict.loop, fairness_classes(system))
         assert not lasso_satisfies(promise.formula, run, verdict.loop)
+
+
+@tried(33, 133, system=drawn(), kind=KINDS, p=states(), q=states())
+def test_a_promise_is_broken_exactly_if_some_fair_run_breaks_it(system, kind, p, q):
+    assert_same_as_brute_force(system, kind, p, q)
+
+
+@tried(33, 133, system=nested(), kind=KINDS)
+def test_nested_components_are_left_exactly_if_no_fair_run_stays_in_one(system, kind):
+    sink = {system.count - 1}
+    p = set(range(system.count)) if kind in ("leads to", "until") else sink
+    assert_same_as_brute_force(system, kind, p, sink)
+
+
+def test_a_strongly_fair_cycle_is_found_inside_an_unfair_component():
+    # Only state 2 enables the way out, and the cycle between 0 and 1 avoids it.
+    system = Drawn(4, ((0, 1, "a"), (1, 0, "a"), (1, 2, "a"), (2, 1, "a"), (2, 3, "b")), strong=True)
+    (verdict,) = Exploration(system, [eventually(lambda state: state == 3)]).run().verdicts()
+    assert verdict.outcome is Outcome.VIOLATED
+    assert {visit.state for visit in verdict.path[verdict.loop :]} == {0, 1}
 
 
 @tried(33, 133, system=drawn(), p=states(), q=states())
