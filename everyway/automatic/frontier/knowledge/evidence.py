@@ -138,11 +138,14 @@ class Evidence:
         """Whether the checks have time bounds. Only zones keep to these: no other search, sample or shrinking does."""
         self._add_properties(self.check.properties)
 
+    def template_at(self, config: Configuration) -> CheckTemplate:
+        """Return the template with the settings of a configuration that are neither parameters nor faults."""
+        return self.template.with_options(copies=self.space.copies(config))
+
     def check_at(self, config: Configuration) -> Check:
         """Return the single check of a configuration."""
         parameters, faults = self.space.subject(config)
-        template = self.template.with_options(copies=self.space.copies(config))
-        return template.check(with_parameters(self.model, parameters), faults)
+        return self.template_at(config).check(with_parameters(self.model, parameters), faults)
 
     def add_result(self, config: Configuration, result: CheckResult, rises: float = UNBOUNDED) -> bool:
         """Record the result of a check; return whether it has a new violation, or reaches a goal with fewer faults.

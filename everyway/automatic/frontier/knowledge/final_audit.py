@@ -34,9 +34,7 @@ def audit_final_claims(evidence: Evidence, search_work: float, deadline: float) 
 
     def audit_each() -> None:
         for config in largest:
-            check = evidence.check_at(config)
-            if bound := evidence.stated_bound:
-                check = check.with_bound(check.bound | bound)
+            check = evidence.check_at(config).with_added_bound(evidence.stated_bound)
             properties = [prop for prop in check.properties if prop.name in claims[config]]
             sample = Sample(check.system, properties).draw(total / len(largest))
             audited = compare(sample, [Verdict(prop, Outcome.HOLDS) for prop in properties])

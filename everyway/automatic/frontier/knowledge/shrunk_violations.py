@@ -278,9 +278,7 @@ def _shrink(
 
 def _check_factory(evidence: Evidence, found: Counterexample) -> CheckFactory:
     """Return a factory of checks with the bound on copies that a run belongs to."""
-    return evidence.template.with_options(
-        copies=evidence.space.copies(_configuration_of(evidence, found))
-    ).check
+    return evidence.template_at(_configuration_of(evidence, found)).check
 
 
 def _configuration_of(evidence: Evidence, found: Counterexample) -> Configuration:

@@ -148,8 +148,7 @@ def _stated_bound(climb: Climb) -> Bound:
 
 def _bounded(climb: Climb) -> Check:
     """Return the first check, with that bound."""
-    check, bound = climb.evidence.check, _stated_bound(climb)
-    return check.with_bound(check.bound | bound) if bound else check
+    return climb.evidence.check.with_added_bound(_stated_bound(climb))
 
 
 def _rests_on_bound(climb: Climb, findings: Iterable[Finding]) -> bool:

@@ -229,7 +229,7 @@ def _as_single_check(evidence: Evidence, config: Configuration, violation: Verdi
     path = None if violation.path is None else normalize_path(check.system, violation.path)
     if path is not None and prop.kind in REPAIRABLE and evidence.bounding.is_endless(config):
         # Only a search that ends is sure to find a loop or a trap again.
-        check = check.with_bound(check.bound | evidence.bounding.around(path, parts_of(check.system)))
+        check = check.with_added_bound(evidence.bounding.around(path, parts_of(check.system)))
         prop = next(prop for prop in check.properties if prop.name == violation.property.name)
     broken = None if path is None or prop.kind is PropertyKind.TEMPORAL else explain_violation(prop, path)
     return evolve(check, properties=[prop]), evolve(violation, property=prop, path=path, broken=broken)
