@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections import defaultdict
 from collections.abc import Callable, Hashable
 from typing import Generic, TypeVar
@@ -41,22 +42,34 @@ class Doubts(Generic[Setting]):
 
     def __init__(self, covers: Callable[[str, Setting, Setting], bool]) -> None:
         self._covers = covers
-        self._doubts: dict[str, dict[tuple[Setting, int], Verdict]] = defaultdict(dict)
-        self._passes: dict[str, set[tuple[Setting, int]]] = defaultdict(set)
+        self._doubts: dict[str, dict[tuple[Setting, int, float], Verdict]] = defaultdict(dict)
+        self._passes: dict[str, set[tuple[Setting, int, float]]] = defaultdict(set)
         self._reasons: dict[Setting, dict[str, str]] = defaultdict(dict)
 
-    def add(self, verdict: Verdict, setting: Setting, copies: int) -> None:
-        """Record a verdict, if it is undecided because of this bound on copies."""
+    def add(self, verdict: Verdict, setting: Setting, copies: int, *, rises: float = math.inf) -> None:
+        """Record a verdict, if it is undecided because of this bound on copies, or because a run has stalled.
+
+        ``rises`` is the level of the search's bound on growing parts. A pass at a lower level does not outweigh a
+        stall, because it may have pruned the state in which the stall begins.
+        """
         if verdict.unconfirmed is not None:
-            self._doubts[verdict.property.name].setdefault((setting, copies), verdict)
+            needed_rises = 0 if verdict.unconfirmed.verdict.stall is None else rises
+            self._doubts[verdict.property.name].setdefault((setting, copies, needed_rises), verdict)
             self._reasons[setting][verdict.property.name] = verdict.why
 
     def add_pass(
-        self, verdict: Verdict, setting: Setting, copies: int, *, is_pruned: bool, is_audited: bool
+        self,
+        verdict: Verdict,
+        setting: Setting,
+        copies: int,
+        *,
+        is_pruned: bool,
+        is_audited: bool,
+        rises: float = math.inf,
     ) -> None:
         """Record a verdict, if it ``removes_doubt``. The order of doubts and passes does not matter."""
         if removes_doubt(verdict, is_pruned=is_pruned, is_audited=is_audited):
-            self._passes[verdict.property.name].add((setting, copies))
+            self._passes[verdict.property.name].add((setting, copies, rises))
 
     def withdraw_passes(self) -> None:
         """Open all doubts again, because an audit has found that the engine is wrong."""
@@ -64,13 +77,15 @@ class Doubts(Generic[Setting]):
 
     def open(self, name: str) -> dict[tuple[Setting, int], Verdict]:
         """Return the doubts about a promise that no pass outweighs, by setting and bound; the oldest comes first."""
-        return {
-            (setting, copies): evolve(verdict, why=self._reasons[setting][name])
-            for (setting, copies), verdict in self._doubts[name].items()
-            if not any(
-                bound > copies and self._covers(name, passed, setting) for passed, bound in self._passes[name]
+        found: dict[tuple[Setting, int], Verdict] = {}
+        for (setting, copies, needed_rises), verdict in self._doubts[name].items():
+            is_outweighed = any(
+                bound > copies and rises >= needed_rises and self._covers(name, passed, setting)
+                for passed, bound, rises in self._passes[name]
             )
-        }
+            if not is_outweighed:
+                found.setdefault((setting, copies), evolve(verdict, why=self._reasons[setting][name]))
+        return found
 
     def reasons(self, setting: Setting) -> dict[str, str]:
         """Return why promises were in doubt in a setting, by name. A reason names the last bound that was tried."""

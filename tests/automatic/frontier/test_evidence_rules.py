@@ -13,8 +13,8 @@ from everyway.automatic.frontier.knowledge.extent import Extent
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.implicit import ImplicitPromise
-from everyway.explorer.mistakes.vacuity import SEARCH_PRUNED
-from everyway.explorer.verdict import Unconfirmed, Verdict, Visit
+from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED, SEARCH_PRUNED
+from everyway.explorer.verdict import Stall, Unconfirmed, Verdict, Visit
 from everyway.language.finding import COPY_WITHHELD, Finding
 
 SAFE = always(lambda world: True, name="safe")
@@ -300,6 +300,57 @@ def test_a_withheld_copy_counts_for_all_faults_of_its_instance(evidence):
         False,
         False,
     ]
+
+
+# Levels of the bound on growing parts.
+
+
+def add_within_bound(evidence, config, verdict, rises):
+    coverage = Coverage((), (), (), (), (), (), (Finding(SEARCH_BOUNDED, ""),), ())
+    evidence.add_result(config, CheckResult(10, True, False, "", (verdict,), coverage), rises)
+
+
+def test_a_pass_within_a_bound_is_valid_only_up_to_its_level(evidence):
+    add_within_bound(evidence, at(), holds(SAFE), 3)
+    assert [evidence.is_held("safe", at(), rises) for rises in (2, 3, 4)] == [True, True, False]
+
+
+@pytest.mark.parametrize(("rises", "is_open"), [(2, True), (4, False), (8, False)])
+def test_a_pass_with_more_copies_outweighs_no_stall_beyond_its_bound(evidence, rises, is_open):
+    stalled = Verdict(LIVE, Outcome.UNKNOWN, unconfirmed=Unconfirmed(violated(LIVE, stall=Stall()), 1))
+    add_within_bound(evidence, at(copies=2), holds(LIVE), rises)
+    add_within_bound(evidence, at(), stalled, 4)
+    assert list(evidence.open_doubts("live")) == ([at()] if is_open else [])
+
+
+# The extent of the search.
+
+
+def test_a_promise_that_only_a_larger_instance_makes_must_be_decided_there():
+    class Growing(Cluster):
+        def promises(self):
+            return [SAFE, LIVE] if self.size > 2 else [SAFE]
+
+    evidence = Evidence(Growing(), CheckTemplate(None, ()), NO_FAULTS, AXES)
+    passes = [holds(promise) for promise in evidence.properties.values()]
+    add(evidence, at(), *passes)
+    add(evidence, at(size=3), *passes, holds(LIVE))
+    add(evidence, at(size=3, losses=1), *passes, struck=["losses"], exhausted=["losses"])
+    extent = Extent(evidence, ())
+    assert [extent.is_decided(config) for config in (at(), at(size=3), at(size=3, losses=1))] == [
+        True,
+        True,
+        False,
+    ]
+
+
+def test_a_pass_under_any_number_of_faults_covers_the_most_that_are_known_to_occur():
+    evidence = Evidence(Cluster(), CheckTemplate((SAFE,), ()), NO_FAULTS, AXES)
+    passes = [holds(promise) for promise in evidence.properties.values()]
+    add(evidence, at(losses=2), is_cut=True, struck=["losses"], exhausted=["losses"])
+    add(evidence, at(losses=ANY, crashes=ANY), *passes, struck=["losses", "crashes"])
+    add(evidence, at(crashes=1), is_cut=True, struck=["crashes"], exhausted=["crashes"])
+    assert Extent(evidence, ()).covered() == [at(losses=2), at(crashes=1), at(losses=2, crashes=1)]
 
 
 # Fair restarts.

@@ -192,9 +192,11 @@ class Evidence:
             self.held[name].add(config)
             setting, level = self.space.split_copies(config)
             # A result has passes only if its audit has succeeded.
-            self.doubts.add_pass(verdict, setting, level, is_pruned=result.is_pruned, is_audited=True)
+            self.doubts.add_pass(
+                verdict, setting, level, is_pruned=result.is_pruned, is_audited=True, rises=rises
+            )
         else:
-            self.doubts.add(verdict, *self.space.split_copies(config))
+            self.doubts.add(verdict, *self.space.split_copies(config), rises=rises)
         self._add_extent(config, verdict, rises)
         return is_news
 
