@@ -88,13 +88,32 @@ AREAS = {
             "everyway/automatic/frontier/space/inference.py",
             "everyway/automatic/frontier/space/budgets.py",
             "everyway/automatic/frontier/space/configurations.py",
-            "everyway/automatic/frontier/knowledge/evidence.py",
         ],
         [
             "tests/automatic/frontier/test_budget_rules.py",
             "tests/automatic/frontier/test_configuration_rules.py",
             "tests/automatic/frontier/test_evidence_rules.py",
         ],
+    ),
+    "knowledge": Area(
+        ["everyway/automatic/frontier/knowledge/*.py"],
+        [
+            "tests/automatic/frontier/test_evidence_rules.py",
+            "tests/automatic/frontier/test_moved_violations.py",
+            "tests/automatic/frontier/test_coverage.py::test_a_search_without_a_bug_reports_its_extent",
+        ],
+    ),
+    "liveness": Area(["explorer/liveness/*.py"], ["tests/explorer/liveness"]),
+    "bounds": Area(
+        [
+            "language/semantics/bound.py",
+            "explorer/liveness/beyond.py",
+            "explorer/liveness/pending.py",
+            "explorer/liveness/stalls.py",
+            "explorer/conclusion/early_timeouts.py",
+            "everyway/automatic/frontier/knowledge/bounding.py",
+        ],
+        ["tests/explorer/liveness/test_stalls.py", "tests/automatic/frontier/test_bounding.py"],
     ),
 }
 
@@ -150,13 +169,22 @@ def mutants_by_place(area: str, path: Path) -> Iterator[list[Mutant]]:
     yield from places.values()
 
 
+def area_of_each_file() -> dict[Path, str]:
+    """Return the area of each source file. If several match it, the last one has it."""
+    return {
+        path: name
+        for name, area in AREAS.items()
+        for pattern in area.sources
+        for path in sorted(Path().glob(pattern))
+    }
+
+
 def draw_sample(areas: Sequence[str], count: int, seed: int) -> list[Mutant]:
     """Return mutants at distinct random places. Otherwise the eleven replacements of each ``+`` would dominate."""
     places: list[list[Mutant]] = []
-    for area in areas:
-        for pattern in AREAS[area].sources:
-            for path in sorted(Path().glob(pattern)):
-                places += mutants_by_place(area, path)
+    for path, area in area_of_each_file().items():
+        if area in areas:
+            places += mutants_by_place(area, path)
     rng = random.Random(seed)
     rng.shuffle(places)
     drawn = map(rng.choice, places)

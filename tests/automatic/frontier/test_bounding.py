@@ -27,6 +27,7 @@ from everyway import (
 )
 from everyway.automatic.frontier.planning import plan
 from everyway.explorer.growth_probe import GrowthProbe, KnownParts
+from everyway.language.semantics.bound import size_of
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_table import cell
 from everyway.reports.frontier_verdict import describe_outcome
@@ -190,6 +191,24 @@ def test_a_state_beyond_the_bound_is_checked_but_not_expanded(bound, highest):
     ]
     report = check(Orders(), goals, bound=bound)
     assert [verdict.outcome for verdict in report.verdicts] == [Outcome.HOLDS, Outcome.UNKNOWN]
+
+
+@pytest.mark.parametrize(
+    ("value", "size"),
+    [
+        (None, 0),
+        (True, 0),
+        ("text", 0),
+        (math.inf, 0),
+        (-3, 3),
+        (2.5, 2.5),
+        ((0, 0, 0), 3),
+        ((1, (7,)), 7),
+        (Order(5), 5),
+    ],
+)
+def test_the_size_of_a_value_is_its_largest_number_or_length(value, size):
+    assert size_of(value) == size
 
 
 def test_a_parameter_called_bound_keeps_its_keyword():

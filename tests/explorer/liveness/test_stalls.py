@@ -1,0 +1,172 @@
+"""A progress promise passes within a bound only if the runs that leave the bound reach its goal."""
+
+import pytest
+from attrs import frozen
+
+from everyway import (
+    Fairness,
+    Node,
+    Outcome,
+    Protocol,
+    Shared,
+    action,
+    always_eventually,
+    check,
+    choice,
+    durable,
+    eventually,
+    eventually_always,
+    recoverable,
+)
+from everyway.explorer.liveness import beyond
+from everyway.explorer.liveness.boundary import GOAL_SAMPLED, NOT_FOLLOWED
+from everyway.language.semantics.livelocks import LookaheadLimitError
+
+SAMPLED = (Outcome.HOLDS, GOAL_SAMPLED)
+STALLED = (Outcome.UNKNOWN, "no progress in the next 92 steps of a fair run")
+
+
+class Counter(Shared):
+    def variables(self):
+        return {"n": 0, "is_done": False}
+
+    @action
+    def count(self, now):
+        if not now.is_done:
+            now.n += 1
+
+
+class MayFinish(Counter):
+    """Finishing is enabled in every second state, so only strong fairness forces it."""
+
+    @action
+    def finish(self, now):
+        if now.n % 2 and not now.is_done:
+            now.is_done = True
+
+
+class MustFinish(Counter):
+    @action
+    def finish(self, now):
+        now.is_done = True
+
+
+def is_done(now):
+    return now.is_done
+
+
+def decide(model, promise):
+    verdict = check(model, promise, bound={"n": 2}, deadlock=False).verdicts[0]
+    return verdict.outcome, verdict.why
+
+
+# Whether the goal can be reached.
+
+
+def test_a_goal_that_no_run_beyond_the_bound_reaches_is_undecided():
+    assert decide(Counter(), recoverable(is_done)) == (
+        Outcome.UNKNOWN,
+        "no progress in the next 16 increases of n",
+    )
+
+
+def test_a_goal_beyond_the_bound_counts():
+    assert decide(Counter(), recoverable(lambda now: now.n > 30)) == (Outcome.HOLDS, "")
+
+
+def test_a_complete_search_finds_the_goal_that_random_runs_miss(monkeypatch):
+    monkeypatch.setattr(beyond.Beyond, "_runs_to_goal", lambda *_: False)
+    assert decide(Counter(), recoverable(lambda now: now.n > 5)) == (Outcome.HOLDS, "")
+
+
+def test_a_trap_that_only_the_bound_has_cut_off_is_a_violation():
+    class Stops(Counter):
+        @action
+        def count(self, now):
+            if now.n < 5:
+                now.n += 1
+
+    assert decide(Stops(), recoverable(is_done))[0] is Outcome.VIOLATED
+
+
+@pytest.mark.parametrize(
+    ("error", "why"),
+    [(LookaheadLimitError, "no progress in long random runs from here"), (MemoryError, NOT_FOLLOWED)],
+)
+def test_a_search_beyond_the_bound_that_reaches_a_limit_decides_nothing(monkeypatch, error, why):
+    def fail(*_):
+        raise error
+
+    monkeypatch.setattr(beyond.WeightedRuns, "all_steps", fail)
+    assert decide(Counter(), recoverable(is_done)) == (Outcome.UNKNOWN, why)
+
+
+@frozen
+class Ticker(Node):
+    can_crash = False
+    n: int = durable(0)
+
+    @choice
+    def count(self):
+        return self.become(n=self.n + 1)
+
+
+@frozen
+class Server(Node):
+    pass
+
+
+class Pair(Protocol):
+    def nodes(self):
+        return {"server": Server(), "ticker": Ticker()}
+
+
+@pytest.mark.parametrize(("repairs", "outcome"), [(True, Outcome.HOLDS), (False, Outcome.UNKNOWN)])
+def test_the_way_to_the_goal_has_a_restart_only_if_the_promise_allows_it(repairs, outcome):
+    runs = recoverable(lambda world: world.is_up("server"), name="runs", repairs=repairs)
+    assert check(Pair(), runs, bound={"ticker.n": 1}, crashes=1, restarts=1)["runs"].outcome is outcome
+
+
+# Whether a fair run can avoid it.
+
+
+def test_a_fair_run_that_avoids_the_goal_leaves_the_promise_undecided():
+    assert decide(MayFinish(), eventually(is_done)) == STALLED
+
+
+def test_a_run_that_refuses_a_strongly_fair_step_is_no_stall():
+    class Strong(MayFinish):
+        fairness = Fairness(choices="strong")
+
+    assert decide(Strong(), eventually(is_done)) == SAMPLED
+
+
+def test_a_run_that_refuses_a_weakly_fair_step_is_no_stall():
+    assert decide(MustFinish(), eventually(is_done)) == SAMPLED
+
+
+def test_a_run_that_refuses_an_exempt_step_is_a_stall():
+    class Exempt(MustFinish):
+        fairness = Fairness(exempt="finish")
+
+    assert decide(Exempt(), eventually(is_done)) == STALLED
+
+
+def test_a_goal_that_recurs_is_progress_unless_it_must_last():
+    def is_even(now):
+        return now.n % 2 == 0
+
+    assert decide(Counter(), always_eventually(is_even)) == SAMPLED
+    outcome, why = decide(Counter(), eventually_always(is_even))
+    assert (outcome, why.endswith("steps of a fair run")) == (Outcome.UNKNOWN, True)
+
+
+def test_a_goal_that_lasts_beyond_the_bound_counts():
+    assert decide(Counter(), eventually_always(lambda now: now.n > 0)) == SAMPLED
+
+
+def test_fair_runs_begin_only_in_the_states_outside_the_bound(monkeypatch):
+    starts = []
+    monkeypatch.setattr(beyond.Beyond, "find_fair_run", lambda _, states: starts.extend(states))
+    decide(MayFinish(), eventually(is_done))
+    assert [(now.n, now.is_done) for now in starts] == [(3, False)]
