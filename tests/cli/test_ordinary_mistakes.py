@@ -1,6 +1,9 @@
 """An ordinary mistake in a model is accepted or gets an error that says what to write, never "internal error"."""
 
 import pytest
+from attrs import frozen
+
+from everyway import Shared
 
 HEAD = """
 from attrs import field, frozen
@@ -130,6 +133,14 @@ def test_a_mistake_gets_an_error_that_says_what_to_write(everyway, model, place,
 )
 def test_what_has_a_clear_meaning_is_accepted(everyway, model, place, lines):
     assert everyway("check", model(place, lines), "--max-states", 100).exit_code == 1
+
+
+def test_a_model_object_may_have_a_parameter_called_title():
+    @frozen
+    class Book(Shared):
+        title: str = "Emma"
+
+    assert str(Book()).startswith("book, ")
 
 
 @pytest.mark.slow
