@@ -37,6 +37,8 @@ START_BYTES = 48 * MIB
 def main() -> None:
     """Run the command line; the entry point of the program ``everyway``."""
     try:
+        if signal.getsignal(signal.SIGTERM) is signal.SIG_DFL:  # unless the parent process ignores it
+            signal.signal(signal.SIGTERM, signal.default_int_handler)
         _prepare_for_address_limit()
         _run_with_reduced_gc()
     except KeyboardInterrupt:  # during the imports, before a command can handle it
@@ -95,8 +97,6 @@ def _run() -> None:
 
     # BLAS is hardly used here, and starting its threads takes a sixth of the time of a small check.
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
-    if signal.getsignal(signal.SIGTERM) is signal.SIG_DFL:  # unless the parent process ignores it
-        signal.signal(signal.SIGTERM, signal.default_int_handler)
     if sys.platform == "win32":
         # On Windows, Ctrl-Break is the only signal that can be sent to a single child process.
         signal.signal(signal.SIGBREAK, lambda *_: signal.raise_signal(signal.SIGINT))
