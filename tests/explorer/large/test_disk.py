@@ -1,6 +1,7 @@
 """Searches that keep their states on disk. tests/oracle compares their results with the reference explorer."""
 
 import errno
+import gc
 import itertools
 import weakref
 from types import SimpleNamespace
@@ -87,3 +88,15 @@ def test_an_array_on_disk_maps_one_window_at_a_time_and_keeps_none(tmp_path, mon
     assert max(sizes) <= disk.WINDOW_BYTES + disk.mmap.ALLOCATIONGRANULARITY
     assert np.array_equal(array.read(slice(7, None)), expected[7:])
     assert not windows
+
+
+def test_the_files_are_closed_with_the_report_and_need_no_garbage_collection(tmp_path):
+    gc.disable()
+    try:
+        report = check(TwoPhaseCommit(), crashes=1, spill=tmp_path)
+        assert all(state in report["non-blocking"].trapped for state in report["non-blocking"].trapped)
+        store = weakref.ref(report.search.store)
+        del report
+        assert store() is None
+    finally:
+        gc.enable()
