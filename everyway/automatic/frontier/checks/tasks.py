@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gc
 import math
+import threading
 import time
 from collections import OrderedDict
 from typing import Any, NamedTuple
@@ -144,8 +145,9 @@ class _Cached(NamedTuple):
     is_default_model: bool
 
 
-_checkers: OrderedDict[tuple[CheckTemplate, Any, Faults | None], _Cached] = OrderedDict()
-"""The key is the whole system but the numbers of faults, because a worker may outlive a search."""
+_checkers: OrderedDict[tuple[int, CheckTemplate, Any, Faults | None], _Cached] = OrderedDict()
+"""The key is the whole system but the numbers of faults, because a worker may outlive a search. It starts with the
+thread, because a check changes its tables."""
 
 
 def run(task: Task, on_progress: ProgressCallback | None = None) -> CheckResult | TaskFailure:
@@ -259,7 +261,7 @@ def _checker(task: Task) -> CachedChecker:
     template = task.template
     if template.has_fair_repairs:  # the steps are the same, so it uses the tables of the first search
         template = evolve(template, has_fair_repairs=False, excluded=frozenset())
-    key = template, task.model, _without_counts(task.faults)
+    key = threading.get_ident(), template, task.model, _without_counts(task.faults)
     cached = _checkers.pop(key, None)
     is_new = cached is None
     if LONG_CHECK_WORK <= task.max_work < math.inf and not task.is_default_model:
@@ -279,8 +281,8 @@ def _checker(task: Task) -> CachedChecker:
 
 
 def _free_larger_instances() -> None:
-    for key in [key for key, cached in _checkers.items() if not cached.is_default_model]:
-        del _checkers[key]
+    for key in [key for key, cached in list(_checkers.items()) if not cached.is_default_model]:
+        _checkers.pop(key, None)  # another thread may have cleared the cache
     gc.collect()  # tables have cycles
     release_freed_memory()
 
