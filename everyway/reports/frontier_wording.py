@@ -24,7 +24,7 @@ from everyway.automatic.frontier.space.budgets import Counts, only
 from everyway.automatic.frontier.space.inference import is_about_dead_nodes
 from everyway.explorer import Check, Outcome
 from everyway.explorer.audit import AUDIT_FAILED
-from everyway.explorer.control.memory import memory_settings
+from everyway.explorer.control.memory import limiting_setting
 from everyway.explorer.copies import MAX_COPIES
 from everyway.explorer.mistakes.vacuity import cannot_occur, depends_on_runs
 from everyway.explorer.timed.search import DECIDED
@@ -511,7 +511,7 @@ def obstacle_lines(frontier: Frontier) -> Iterator[str]:
     if frontier.stuck_call:
         yield f"{frontier.stuck_call} in time: look for an endless loop"
     if frontier.is_out_of_memory:
-        yield f"the memory limit ended some checks: {memory_settings()} sets another limit"
+        yield f"the memory limit ended some checks: {limiting_setting(frontier.max_memory)} sets another limit"
 
 
 def _larger_budget(frontier: Frontier) -> str:

@@ -82,12 +82,6 @@ def limiting_setting(wanted: int | None) -> str:
     return limit.name if limit.left < left else "--memory"
 
 
-def memory_settings() -> str:
-    """Return all the settings that limit memory, for advice that cannot tell which of them was reached."""
-    limit = address_limit()
-    return "--memory" if limit is None else f"--memory or {limit.name}"
-
-
 def _left_in_cgroups(root: Path) -> Iterator[int]:
     """Yield the bytes left in each cgroup that contains this process. The page cache counts as free."""
     try:
@@ -234,15 +228,18 @@ def reduced_gc() -> Iterator[None]:
     model. Objects outside of cycles are still freed at once.
     """
     before = gc.get_threshold()
-    if before[0]:  # 0 means that it is disabled
-        young, middle, old = gc.get_count()
-        if young > GC_THRESHOLD_BETWEEN_SEARCHES and gc.isenabled():
-            gc.collect(2 if old > before[2] > 0 else 1 if middle > before[1] else 0)
-        gc.set_threshold(max(before[0], GC_THRESHOLD), *before[1:])
+    young, middle, old = gc.get_count()
+    if before[0] and young > GC_THRESHOLD_BETWEEN_SEARCHES and gc.isenabled():  # 0 means that it is disabled
+        gc.collect(2 if old > before[2] > 0 else 1 if middle > before[1] else 0)
+    # A search that finds the threshold raised must not restore that value: a search in another thread may end first.
+    is_raised_here = 0 < before[0] < GC_THRESHOLD
+    if is_raised_here:
+        gc.set_threshold(GC_THRESHOLD, *before[1:])
     try:
         yield
     finally:
-        gc.set_threshold(*before)
+        if is_raised_here:
+            gc.set_threshold(*before)
 
 
 def format_size(amount: float) -> str:

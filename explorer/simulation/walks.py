@@ -135,10 +135,12 @@ class Walks(BoundedSearch):
         """The extent of the simulation, its seed, and the reason if it stopped early, as text."""
         early: dict[str, str] = {
             StopReason.MAX_SECONDS: f"stopped after {self.limits.max_seconds or 0:g} s, at ",
+            StopReason.MAX_MEMORY: "stopped at the memory limit, at ",
             StopReason.INTERRUPT: f"interrupted after {self.statistics.seconds:.1f} s, at ",
         }
         rate = f", fault rate {self.fault_rate:g}" if self._has_faults else ""
-        return f"{early.get(self.stopped_by, '')}{self.extent}, seed {self.seed}{rate}"
+        place = f": an allocation failed in {self._failed_allocation}" if self._failed_allocation else ""
+        return f"{early.get(self.stopped_by, '')}{self.extent}, seed {self.seed}{rate}{place}"
 
     @property
     def _has_faults(self) -> bool:

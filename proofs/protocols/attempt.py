@@ -5,7 +5,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import Any, Literal
 
-from attrs import frozen
+from attrs import field, frozen
 
 from .trusted.paths import TOO_MANY_PATHS, Line
 from .trusted.translation.declarations import Range
@@ -61,6 +61,8 @@ class Attempt:
     """The lemmas as they are saved."""
     is_repeated: bool = False
     """Whether saved lemmas sufficed."""
+    memory_setting: str = field(default="--memory", kw_only=True)
+    """The limit to raise if the obstacle is "memory"."""
     has_timed_out: bool = False
     """Whether the time limit has ended a query, which may be the only cause of the obstacle."""
     compared_lines: int = 0

@@ -8,7 +8,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from everyway.explorer.control.memory import MemoryBudget, format_size
+from everyway.explorer.control.memory import MemoryBudget, format_size, limiting_setting
 from everyway.invariants import Property
 from everyway.language import Protocol
 
@@ -165,7 +165,8 @@ class _Prover:
                 found = search.run(suggested)
             except MemoryError:
                 reason = f"The search for lemmas reached the memory limit of {format_size(memory.limit)}."
-                return evolve(self._scope, obstacle="memory", reason=reason)
+                setting = limiting_setting(self._settings.max_memory)
+                return evolve(self._scope, obstacle="memory", reason=reason, memory_setting=setting)
             if not isinstance(found, Stuck):
                 invariant, gap = self._with_bounds(
                     {goal: [] for goal in self._system.goals} | found, search.granted()

@@ -9,7 +9,6 @@ from typing import Any
 import attrs
 
 from everyway.explorer.conclusion.rules import fails_strict
-from everyway.explorer.control.memory import memory_settings
 from everyway.invariants.machinery.property import claim_of
 from everyway.language import Protocol, Timeouts
 from everyway.language.faults import FAULTS
@@ -157,9 +156,8 @@ def advice(protocol: Protocol, result: PromiseProof) -> list[str]:
         case "unreadable":
             return ["`everyway learn proofs` lists the Python that it reads. `everyway check` reads all."]
         case "memory":
-            return [
-                f"Raise {memory_settings()}, or shorten the search: write why the promise holds as a --hint."
-            ]
+            setting = result.attempt.memory_setting
+            return [f"Raise {setting}, or shorten the search: write why the promise holds as a --hint."]
         case "uncompared":
             return ["Raise --effort, which tries more states. If the line can never run, remove it."]
         case "unchecked":

@@ -7,15 +7,30 @@ import sys
 import threading
 import time
 
+import numpy as np
 import pytest
 from attrs import frozen
 from typer.testing import CliRunner
 
-from everyway import ModelError, Node, Outcome, Protocol, always, check, choice, climb
+from everyway import (
+    Limits,
+    ModelError,
+    Node,
+    Outcome,
+    Protocol,
+    UsageError,
+    always,
+    check,
+    choice,
+    climb,
+    simulate,
+)
 from everyway.cli.program import app
 from everyway.executors.pool import plan_workers
 from everyway.explorer.control import memory
 from everyway.explorer.control.deadline import run_until, try_until
+from everyway.reports.frontier_wording import obstacle_lines
+from everyway.reports.wording import describe_limits
 from everyway.support import address_space
 from everyway.support.address_space import MIB, is_lack_of_memory, require_library, start_thread
 
@@ -96,7 +111,28 @@ def test_a_failed_allocation_under_a_limit_stops_the_search(options):
 
 @pytest.mark.usefixtures("limit")
 def test_the_report_names_the_handler_whose_allocation_failed():
-    assert check(Greed()).stopped.endswith("in Greedy.grow")
+    report = check(Greed())
+    assert report.stopped.endswith("in Greedy.grow")
+    assert "--spill" not in " ".join(describe_limits(report))
+
+
+@pytest.mark.usefixtures("limit")
+def test_a_simulation_names_the_lack_of_memory():
+    stopped = simulate(Greed(), walks=1).stopped
+    assert stopped.startswith("stopped at the memory limit")
+    assert stopped.endswith("in Greedy.grow")
+
+
+def test_a_checkpoint_that_cannot_be_mapped_is_not_damaged(limit, monkeypatch, tmp_path):
+    check("2pc", crashes=1, limits=Limits(max_states=50), checkpoints=tmp_path)
+
+    def load(*_, **__):
+        raise OSError(errno.ENOMEM, "Cannot allocate memory")
+
+    monkeypatch.setattr(np, "load", load)
+    monkeypatch.setattr(memory, "available_memory", lambda: 64 * CAP)
+    with pytest.raises(UsageError, match=r"^not enough memory for the .* Raise ulimit -v\.$"):
+        check("2pc", crashes=1, checkpoints=tmp_path, resumes=True)
 
 
 @pytest.mark.usefixtures("limit")
@@ -107,8 +143,10 @@ def test_a_failed_allocation_in_a_promise_is_no_violation():
 
 
 @pytest.mark.usefixtures("limit")
-def test_the_automatic_search_survives_a_failed_allocation():
-    assert climb(Greed(), workers=1).is_out_of_memory
+def test_the_automatic_search_survives_a_failed_allocation(monkeypatch):
+    monkeypatch.setattr(memory, "available_memory", lambda: 64 * CAP)
+    found = climb(Greed(), workers=1)
+    assert list(obstacle_lines(found)) == ["the memory limit ended some checks: ulimit -v sets another limit"]
 
 
 def test_work_without_stopping_points_ends_before_the_limit(limit):

@@ -309,19 +309,23 @@ def _is_broken_anyway(task: _Task, found: Break) -> bool:
     """Return whether the model without the mutation breaks the same promise under the same faults."""
     faults = found.check.system.faults if isinstance(found.check.system, System) else None
     template = task.template.with_options(copies=found.combination.copies)
-    return found.verdict.property.name in _broken_under(template, task.model, faults)
+    return found.verdict.property.name in _broken_under(template, task.model, faults, task.max_memory)
 
 
 @lru_cache(maxsize=64)
-def _broken_under(template: CheckTemplate, model: Model, faults: Faults | None) -> frozenset[str]:
+def _broken_under(
+    template: CheckTemplate, model: Model, faults: Faults | None, max_memory: int | None
+) -> frozenset[str]:
     """Return the promises that the unchanged model breaks under some faults, within ``MAX_STATES`` states."""
-    check, limits = template.check(model, faults), Limits(max_states=MAX_STATES)
+    check, limits = template.check(model, faults), Limits(max_states=MAX_STATES, max_memory=max_memory)
     if check.timing is None:
         result = CachedChecker(check, tests_purity=False).run(faults or Faults(), limits=limits)
     else:
         result = check_by_method(evolve(check, limits=limits), Method.EXPLICIT, Allowance(), AuditLevel.NONE)
     if result.stopped_by == StopReason.INTERRUPT:
         raise KeyboardInterrupt
+    if result.stopped_by == StopReason.MAX_MEMORY:
+        raise MemoryError
     return frozenset(result.broken)
 
 

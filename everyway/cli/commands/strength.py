@@ -28,7 +28,7 @@ from everyway.cli.progress import spinner
 from everyway.cli.summary import Summary, print_body, print_section
 from everyway.cli.terminal import console, print_json, say
 from everyway.explorer.control.limits import DEFAULT_WITHIN_SECONDS, Limits
-from everyway.explorer.control.memory import memory_settings
+from everyway.explorer.control.memory import limiting_setting
 from everyway.invariants.machinery.property import claim_of
 from everyway.reports.exit_codes import INTERRUPTED
 from everyway.reports.frontier_brief_json import strength_in_brief
@@ -90,17 +90,17 @@ def strength(
         values = strength_in_brief(found) if report.brief else strength_as_json(found)
         print_json(values, ascii_only=report.ascii)
     else:
-        _print(found, report)
+        _print(found, report, memory_of(memory))
     return INTERRUPTED if found.is_interrupted else 0
 
 
-def _print(found: Strength, options: ReportOptions) -> None:
+def _print(found: Strength, options: ReportOptions, max_memory: int | None) -> None:
     out = console(ascii_only=options.ascii)
     print_body(Summary(describe_scope(found.check, ())), out)
     for one in found.unnoticed if not options.quiet else ():
         _print_unnoticed(one, out)
     print_section(out, "detected", _by_promise(found))
-    print_section(out, "tried", _tried(found))
+    print_section(out, "tried", _tried(found, max_memory))
     print_section(out, "assumes", found.assumptions, "yellow")
     say(out, _headline(found), "bold")
 
@@ -136,7 +136,7 @@ def _by_promise(found: Strength) -> Iterator[str]:
         yield f"{count} by {_claim(found, name)}"
 
 
-def _tried(found: Strength) -> Iterator[str]:
+def _tried(found: Strength, max_memory: int | None) -> Iterator[str]:
     yield f"{counted(len(found.attempts), 'change')} to the code, in {found.seconds:.0f} s"
     without = len(found.attempts) - len(found.noticed) - len(found.unnoticed)
     if without:
@@ -147,7 +147,8 @@ def _tried(found: Strength) -> Iterator[str]:
     if found.left and found.is_interrupted:
         yield f"interrupted before {found.left} more"
     elif found.left:
-        yield f"no time or memory for {found.left} more: allow more with --within 5m, or raise {memory_settings()}"
+        setting = limiting_setting(max_memory)
+        yield f"no time or memory for {found.left} more: allow more with --within 5m, or raise {setting}"
 
 
 @contextmanager

@@ -114,6 +114,7 @@ class Journal:
         check: the first check of the search.
         resumes: continue the search in the folder instead of starting a new one.
         request: any JSON data that describe how the search was started; ``requested`` returns them.
+        max_memory: the memory limit, in bytes, for the stored checks that are run again.
 
     Raises ``UsageError`` if the folder is not writable, or not empty for a new search. When resuming, raises it if the
     folder has no journal, the journal is of another search, or the model has changed.
@@ -123,6 +124,7 @@ class Journal:
     check: Check
     resumes: bool = False
     request: Mapping[str, Any] = field(factory=dict)
+    max_memory: int | None = None
     problem: str = field(init=False, default="")
     """Why results were not used or not stored; empty if all were."""
     has_other_plan: bool = field(init=False, default=False)
@@ -310,7 +312,7 @@ class Journal:
                 (_, width, skipped), stored = _parse(key), self._results[key]
                 # A beam may draw other states in another version, so only a complete check must match exactly.
                 states = stored.states + 1 if stored.is_complete else RERUN_STATES
-                limits = Limits(max_states=states, max_seconds=RERUN_SECONDS)
+                limits = Limits(max_states=states, max_seconds=RERUN_SECONDS, max_memory=self.max_memory)
                 try:
                     result = checker.run(
                         self._faults_at(self._levels_in(key)),
