@@ -113,7 +113,11 @@ AREAS = {
             "explorer/conclusion/early_timeouts.py",
             "everyway/automatic/frontier/knowledge/bounding.py",
         ],
-        ["tests/explorer/liveness/test_stalls.py", "tests/automatic/frontier/test_bounding.py"],
+        [
+            "tests/explorer/liveness/test_pending.py",
+            "tests/explorer/liveness/test_stalls.py",
+            "tests/automatic/frontier/test_bounding.py",
+        ],
     ),
 }
 

@@ -1,5 +1,7 @@
 """A progress promise passes within a bound only if the runs that leave the bound reach its goal."""
 
+from importlib import import_module
+
 import pytest
 from attrs import frozen
 
@@ -101,6 +103,11 @@ def test_a_search_beyond_the_bound_that_reaches_a_limit_decides_nothing(monkeypa
     assert decide(Counter(), recoverable(is_done)) == (Outcome.UNKNOWN, why)
 
 
+def test_a_promise_is_undecided_if_the_work_runs_out_beyond_the_bound(monkeypatch):
+    monkeypatch.setattr(import_module("everyway.explorer.decide"), "MAX_WORK_BEYOND", 0)
+    assert decide(Counter(), recoverable(is_done)) == (Outcome.UNKNOWN, NOT_FOLLOWED)
+
+
 @frozen
 class Ticker(Node):
     can_crash = False
@@ -128,6 +135,10 @@ def test_the_way_to_the_goal_has_a_restart_only_if_the_promise_allows_it(repairs
 
 
 # Whether a fair run can avoid it.
+
+
+def test_a_goal_that_every_run_meets_within_the_bound_needs_no_sample():
+    assert decide(Counter(), eventually(lambda now: now.n == 1)) == (Outcome.HOLDS, "")
 
 
 def test_a_fair_run_that_avoids_the_goal_leaves_the_promise_undecided():
