@@ -57,13 +57,18 @@ def changed_members(now: Mapping[str, object], then: Mapping[str, object]) -> li
     return sorted(path for path in now.keys() | then.keys() if now.get(path) != then.get(path))
 
 
+def _is_library_descriptor(value: object) -> bool:
+    """Return whether a value is like the attributes that an ORM adds to a class at its first use."""
+    return hasattr(type(value), "__get__") and owner_of_class(type(value)) is Owner.LIBRARY
+
+
 def _direct_members(value: Any) -> Iterable[tuple[object, object]]:
     kind = type(value)
     if issubclass(kind, type):
         bases = [base for base in reversed(value.__mro__) if owner_of_class(base) is Owner.USER]
         declared = {name: member for base in bases for name, member in vars(base).items()}
         declared.pop("_value2member_map_", None)  # an enum's cache
-        return declared.items()
+        return [(name, member) for name, member in declared.items() if not _is_library_descriptor(member)]
     if issubclass(kind, dict):
         return dict.items(value)
     if kind in (list, tuple, deque):

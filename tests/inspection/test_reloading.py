@@ -371,3 +371,19 @@ def test_only_the_model_can_import_from_its_folder():
         importlib.import_module("kiosk_neighbour")
     assert module.neighbour("kiosk_neighbour").LIMIT == 2
     assert importlib.reload(sys.modules["kiosk_neighbour"]).LIMIT == 2
+
+
+def test_an_attribute_that_an_orm_adds_to_a_class_is_no_change():
+    orm = pytest.importorskip("sqlalchemy.orm")
+    save(
+        "kiosk_users.py",
+        "from sqlalchemy import Column, ForeignKey, Integer, orm\nBase = orm.declarative_base()\n"
+        "class User(Base):\n    __tablename__ = 'users'\n    id = Column(Integer, primary_key=True)",
+    )
+    module = load(
+        "from kiosk_users import *\nclass Order(Base):\n    __tablename__ = 'orders'\n"
+        "    id = Column(ForeignKey('users.id'), primary_key=True)\n"
+        "    user = orm.relationship(User, backref='orders')"
+    )
+    orm.class_mapper(module.Order)  # adds User.orders
+    assert load() is module
