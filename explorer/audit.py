@@ -156,7 +156,7 @@ def compare(sample: Sample, verdicts: Sequence[Verdict], search: Explored | None
     with short_lookahead(sample.system):
         findings = tuple(dict.fromkeys(_unheeded_messages(sample, verdicts)))
         if claims:
-            findings += tuple(awaited_choices(sample))
+            findings += tuple(awaited_choices(sample, [verdict.property for verdict in verdicts]))
         if search is not None:
             findings += tuple(reset_timers(sample, _unsuspected_handlers(verdicts, search)))
     refuted = {prop: found for prop in claims if (found := sample.refutation(prop)) is not None}
@@ -227,14 +227,15 @@ def _unheeded_messages(sample: Sample, verdicts: Iterable[Verdict]) -> Iterator[
     for before, action, after in steps:
         if action.is_late and after != before and (envelope := system.unheeded(before, action)):
             why = (
-                "on a set network, a delivery that changes nothing is no sign of life; use a bag network"
+                "on a set network, a delivery that changes nothing is no sign of life"
                 if system.is_kept(envelope)
-                else "a mere reply is no sign of life; begin the step with self.stay(), as in self.stay().send(...),"
+                else "a mere reply is no sign of life; begin the step with self.stay(), as in self.stay().send(...), "
+                "if it should reset the timeout"
             )
             yield Finding(
                 "timeout-despite-messages",
                 f"{system.roles[envelope.to]}: timeout {action.handler} fires although "
                 f"{hyphenated(type(envelope.message).__name__)} from {system.roles[envelope.sender]} keeps arriving: "
-                f"{why} if it should reset the timeout",
+                f"{why}",
                 is_assumption=True,
             )

@@ -25,15 +25,24 @@ MAX_STATES_PER_EVALUATION, MIN_EVALUATIONS_PER_ENTRY = 20, 2
 MAX_FIELDS = 3
 """Maximum number of fields that are named."""
 
-BOUND_NUMBER = "limit its range with --bound, or store only what the model compares"
-BOUND_SEQUENCE = "limit its length, or keep only what the model reads of it, such as the last item"
+BOUND_NUMBER = (
+    "store only what the model compares, or limit its range with --bound. Nothing beyond that is checked"
+)
+BOUND_SEQUENCE = (
+    "keep only what the model reads of it, such as the last item, or limit its length with --bound. Nothing "
+    "beyond that is checked"
+)
 SUMMARIZE_SET = "keep only what the model reads of it, such as a count or a maximum, or use fewer elements"
 SPLIT_VARIABLE = "declare one variable for each element or key, as in each(keys, False)"
 RESET_FIELDS = "reset fields that are no longer needed, or use smaller parameters"
-BOUND_MESSAGES = "limit the messages in flight with --bound messages=3, or send fewer kinds of them"
-READ_LESS = "test fields with few values first, use @every for one node at a time, or select others with -p"
+BOUND_MESSAGES = (
+    "send fewer kinds of messages, or use --bound messages=3. Runs with more in flight are then not checked"
+)
+READ_LESS = "test fields with few values first, or use @every for one node at a time"
 PICK_FIRST = "read fewer variables in one step; pick from all options first, and then test the one picked"
-RESTRICT_PARTITIONS = "name the nodes that may be cut off, as in --partitions 1:NAME"
+RESTRICT_PARTITIONS = (
+    "name the nodes that may be cut off, as in --partitions 1:NAME. Other partitions are then not checked"
+)
 
 
 @frozen

@@ -133,5 +133,7 @@ def _result(found: Break, *, has_passed: bool) -> ResultLine:
     doubt = " in an unconfirmed run" if found.verdict.outcome is Outcome.UNKNOWN else ""
     contrast = "holds without faults, but " if has_passed else "undecided without faults, but "
     effect = describe_stall(found, "it") if found.verdict.stall else what_breaks([found], "it") + doubt
-    text = f"{contrast}{effect}: add {' '.join(options)}"
+    # A check with faults beyond the model's assumptions would fail for a right design.
+    ending = f": add {' '.join(options)}" if found.is_mistake or doubt else ", as declared"
+    text = f"{contrast}{effect}{ending}"
     return ResultLine(KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE, claim_of(found.verdict.property), text)

@@ -80,7 +80,7 @@ def advise_on_repairs(frontier: Frontier) -> Iterator[str]:
             (bug.combination.faults.get("crashes", 0) for bug in bugs if _dead_nodes(bug.verdict)), default=0
         )
         if crashes > 1 and standing.despite_repairs is None and not standing.relies_on_restarts:
-            yield _advise_on_majority(prop, crashes)
+            yield _advise_on_majority(system, prop, crashes)
         elif crashes == 1 and any(lasting_in(bug).down for bug in bugs):
             restarting[claim_of(prop)] = None
         elif crashes == 1 and prop.name in _BLOCKING and system.fairness.restarts is Strength.NONE:
@@ -92,11 +92,13 @@ def advise_on_repairs(frontier: Frontier) -> Iterator[str]:
         yield _advise_on_fairness(system.fairness, list(restarting), list(healing))
 
 
-def _advise_on_majority(prop: Property, crashes: int) -> str:
+def _advise_on_majority(system: System, prop: Property, crashes: int) -> str:
     assumption = f"assume({json.dumps(prop.name, ensure_ascii=False)}, crashes={crashes - 1})"
+    # A second line that assigns to ``assumes`` would discard the declared assumptions.
+    line = f"add {assumption} to assumes" if system.protocol.assumes else f"assumes = ({assumption},)"
     return (
-        f'if "{claim_of(prop)}" need not hold with {counted(crashes, "node")} down, declare that: assumes = '
-        f"({assumption},). Then {crashes} crashes no longer fail the check, even with restarts"
+        f'if "{claim_of(prop)}" need not hold with {counted(crashes, "node")} down, declare that: {line}. '
+        f"Then {crashes} crashes no longer fail the check, even with restarts"
     )
 
 

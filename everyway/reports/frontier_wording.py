@@ -537,6 +537,9 @@ def deciding_commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]
     undecided = [
         one.property for one in frontier.standings if one.outcome is Outcome.UNKNOWN and not one.boundary_note
     ]
+    if frontier.check.timing is not None:
+        # No command decides the other kinds: a verdict without the time bounds is about another model.
+        undecided = [prop for prop in undecided if prop.kind in DECIDED]
     exceeded = _exceeded_assumptions(frontier)
     may_be_endless = frontier.stuck_call or frontier.growth
     if may_be_endless or frontier.unconfirmed or not (exceeded or (undecided and not frontier.mistakes)):
@@ -560,9 +563,6 @@ def deciding_commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]
         copies = ["--copies", str(2 * max(MAX_COPIES, system.copy_bound))]
     elif is_goal:
         options += ["--max-work", _larger_budget(frontier)]  # it may need a fault
-    elif frontier.check.timing is not None and any(prop.kind not in DECIDED for prop in undecided):
-        options += ["--timeouts", "late"]
-        undecided = [prop for prop in undecided if prop.kind not in DECIDED]
     elif frontier.ended_by is Ending.AUDIT:
         options += ["--engine", "reference"]
     else:
@@ -585,7 +585,7 @@ def advise_on_switches(frontier: Frontier) -> Iterator[str]:
     for name, value in flipped.items():
         if isinstance(value, bool):
             option = f"--{'no-' if value else ''}{name.lstrip('_').replace('_', '-')}"
-            yield f"the search has flipped a switch; to keep it, add {option} --climb"
+            yield f"the search has flipped a switch; to check only its default, add {option} --climb"
 
 
 def whole_search_command(check: Check, words: Sequence[str], promises: Sequence[str]) -> str:

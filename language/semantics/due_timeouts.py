@@ -19,9 +19,7 @@ from everyway.language.world import Timer, World
 from .configuration import Configuration
 
 TIMEOUTS_BOUNDED = Finding(
-    "timeouts-bounded",
-    "up to 2 timeouts fire together, although more were due; for one more, use --premature 1 (premature=1)",
-    is_assumption=True,
+    "timeouts-bounded", "up to 2 timeouts fire together, although more were due", is_assumption=True
 )
 
 

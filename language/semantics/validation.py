@@ -32,7 +32,7 @@ def check_budgets(system: Configuration) -> None:
     if system.faults.premature and system.declared_timing is not None:
         raise UsageError(
             f"no timeout is premature under the time bounds that {type(system.protocol).__name__}.timing declares. "
-            f"Change the bounds, or check without them: timeouts='late'.",
+            f"Change the bounds instead.",
             place=member_place(system.protocol, "timing"),
         )
     if system.faults.premature and not system.timeouts.is_late:

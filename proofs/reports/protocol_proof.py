@@ -142,12 +142,7 @@ def advice(protocol: Protocol, result: PromiseProof) -> list[str]:
     if result.violation is not None:
         if result.outcome is not ProofOutcome.VIOLATED:
             return ["The hint is false. Correct it, or leave it out."]
-        return [
-            f"If it need not survive {FAULTS[kind].plural}, declare `assumes = (assume({kind}=0),)`, or pass "
-            f"--without {kind}."
-            for kind in faults_in(result.violation)
-            if kind != "restarts"
-        ]
+        return []  # assuming the faults of the run away would prove any design
     if result.attempt.has_timed_out:
         return ["Raise --timeout. If that does not help, write why the promise holds as a --hint."]
     match result.attempt.obstacle:

@@ -61,7 +61,7 @@ def test_an_option_does_not_hide_that_2pc_blocks(everyway, options, kept):
     result = everyway("check", "2pc", *options.split())
     lines = result.stdout.replace("\\\n", "").splitlines()
     assert result.exit_code == 0
-    assert "! non-blocking: holds without faults, but 1 crash breaks it: add --crashes 1" in lines
+    assert "! non-blocking: holds without faults, but 1 crash breaks it, as declared" in lines
     assert "! non-blocking: violated by 1 crash in " in result.stdout
     assert lines[-3] == '1 crash breaks "non-blocking", as the model declares. To check and draw it:'
     assert lines[-1] == f"To try all faults: everyway check 2pc{kept}"

@@ -90,7 +90,8 @@ class Boss(Node):
 
 @pytest.mark.parametrize("kind", [eventually, recoverable])
 @pytest.mark.parametrize(
-    ("workers", "line"), [("A", 'Fairness(restarts="weak")'), ("AB", 'assume("done", crashes=1)')]
+    ("workers", "line"),
+    [("A", 'Fairness(restarts="weak")'), ("AB", 'add assume("done", crashes=1) to assumes')],
 )
 def test_the_promise_need_not_read_the_dead_nodes(kind, workers, line):
     class Office(Protocol):

@@ -114,12 +114,11 @@ def test_saved_lemmas_that_do_not_suffice_are_reported(everyway, model, tmp_path
 
 
 @pytest.mark.slow
-def test_a_violation_names_its_faults_and_how_to_assume_them_away(everyway, model):
+def test_a_violation_names_its_faults_which_can_be_assumed_away(everyway, model):
     path = model("durable(False)", "volatile(False)")
     result = everyway("prove", path)
     assert result.exit_code == 1
     assert "violated with 1 crash" in result.stdout
-    assert "assume(crashes=0)" in result.stdout
     result = everyway("prove", path, "--without", "crashes", "--clients", "2")
     assert result.exit_code == 0
     assert "for clients = 2" in squeezed(result.stdout)

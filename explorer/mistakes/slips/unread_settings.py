@@ -38,8 +38,11 @@ _ADVICE: dict[type, str] = {
 _ADVICE_BY_NAME = {
     **dict.fromkeys(("faults", *FAULTS), _PASS_FAULTS),
     "limits": _ADVICE[Limits],
-    "can_fail": "Set can_fail = False in the class of each node that no fault may strike",
-    "can_crash": "Set can_crash = False in the class of each node that never crashes",
+    "can_fail": (
+        "Set can_fail = False in the class of each node that no fault may strike. Faults of that node and of its "
+        "messages are then not checked"
+    ),
+    "can_crash": "Set can_crash = False in the class of each node that never crashes. Its crashes are then not checked",
 }
 """The same for attributes of a protocol whose value does not show that they are settings, such as properties."""
 _READ_OF_PROTOCOLS = ("fairness", "network", "links", "timeouts", "assumes")
