@@ -1,0 +1,653 @@
+"""Advice that can change a verdict must not hide a bug, and must not make a right design fail.
+
+``ADVICE`` lists each message that tells the user to add a line or an option of that kind. A row runs a right and a
+wrong design, takes the advice from the output, and follows it in both. Then only the wrong one may fail, and it must.
+``WITHHELD`` lists advice that would not pass this test, and so must not be printed.
+
+Not listed are budgets of time, states and memory, exact reductions, and errors and slips in the code of a model.
+"""
+
+import re
+
+import pytest
+from attrs import field, frozen
+from designs.advice import HOLDS, QUICK_SEARCH, VIOLATED, Use, run
+from testkit.random_cases import CAMPAIGN
+
+pytestmark = pytest.mark.slow
+
+
+@frozen
+class Advice:
+    name: str
+    design: str
+    first: Use
+    printed: str
+    """A regular expression for the advice. It is found in the output of at least one member of the pair."""
+    followed: Use
+    """What the user adds to ``first``. It refers to the groups of ``printed``."""
+    waived: str = ""
+    """If the advice narrows the check, the words in which it says what is no longer checked."""
+    pair: tuple[str, str] = ("Right", "Wrong")
+    patches: dict = field(factory=dict)
+    """Thresholds that are lowered, so that a small design gets the advice."""
+    is_long: bool = False
+    """Whether only the campaign runs it."""
+
+
+PLAIN = f"check {QUICK_SEARCH}"
+NO_FAULTS = "check --crashes 0"
+ONE_RESTART = "check --crashes 1 --restarts 1"
+FAIR_RESTARTS = 'fairness = Fairness(restarts="weak")'
+NO_PARTITIONS = "assumes = (assume(partitions=0),)"
+SPARES = ("RightWithSpare", "WrongWithSpare")
+STAYS_DOWN = "A node that stays down is then no longer checked"
+ADD_OPTIONS, ADD_LINE = Use(options=r"\1"), Use(body=r"\1")
+
+REPAIRS = [
+    Advice(
+        "fair restarts in plain check",
+        "advised/job",
+        Use(PLAIN),
+        r"declare that: (fairness = Fairness\(.*?\))\.",
+        ADD_LINE,
+        waived=STAYS_DOWN,
+    ),
+    Advice(
+        "fair heals in plain check",
+        "pairs/shard_handover",
+        Use(PLAIN, body="fairness = Fairness()\nassumes = (assume(crashes=0, losses=0),)"),
+        r"declare that: (fairness = Fairness\(.*?\))\.",
+        ADD_LINE,
+        waived="A partition that lasts is then no longer checked",
+        is_long=True,
+    ),
+    Advice(
+        "holds with fair restarts",
+        "advised/job",
+        Use(ONE_RESTART),
+        r"To assume that, use (--fairness \S+)\.",
+        ADD_OPTIONS,
+        waived=STAYS_DOWN,
+    ),
+    Advice(
+        "also fails with fair restarts",
+        "advised/job",
+        Use("check --crashes 2 --restarts 1"),
+        r"To see that run, use (--restarts 2 --fairness \S+)",
+        ADD_OPTIONS,
+    ),
+    Advice(
+        "fair restarts were not searched",
+        "advised/job",
+        Use("check --crashes 2 --restarts 1"),
+        r"for the runs in which crashed nodes restart, use (--restarts 2 --fairness \S+)",
+        ADD_OPTIONS,
+        waived="for the runs in which crashed nodes restart",
+        patches={"everyway.api.repairs.MAX_STATES": 2},
+    ),
+    Advice(
+        "fair restarts in assert_holds",
+        "advised/job",
+        Use("assert_holds(crashes=1, restarts=1)"),
+        r'To assume that, use (fairness=".*?")',
+        ADD_OPTIONS,
+        waived=STAYS_DOWN,
+    ),
+    Advice(
+        "fair restarts in assert_survives",
+        "advised/job",
+        Use("assert_survives(crashes=1, restarts=1)"),
+        r'pass (fairness=".*?"), and as many restarts as crashes',
+        ADD_OPTIONS,
+        waived=STAYS_DOWN,
+        is_long=True,
+    ),
+    Advice(
+        "too few restarts",
+        "advised/job",
+        Use("check --crashes 1", body=FAIR_RESTARTS),
+        r"a node cannot restart: use (--restarts \d)",
+        ADD_OPTIONS,
+        waived="restarts are fair",
+    ),
+    Advice(
+        "a majority is down",
+        "advised/job",
+        Use(PLAIN),
+        r"declare that: (assumes = \(.*?,\))\.",
+        ADD_LINE,
+        waived="Then 2 crashes no longer fail the check, even with restarts",
+        pair=SPARES,
+        is_long=True,
+    ),
+    Advice(
+        "a majority is down, beside another assumption",
+        "advised/job",
+        Use(PLAIN, body=NO_PARTITIONS),
+        r"declare that: add (assume\(.*?\)) to assumes\.",
+        Use(body=r"assumes += (\1,)"),
+        waived="Then 2 crashes no longer fail the check, even with restarts",
+        pair=SPARES,
+        is_long=True,
+    ),
+    Advice(
+        "participants wait for a restart",
+        "advised/commit",
+        Use(PLAIN, body=NO_PARTITIONS),
+        r"check (atomic_commit\.\w+) instead",
+        Use(edits=(("atomic_commit.promises", r"\1"),)),
+        waived="That does not check whether they block while a node is down",
+        is_long=True,
+    ),
+    Advice(
+        "non-blocking ignores restarts",
+        "advised/commit",
+        Use(ONE_RESTART, body=FAIR_RESTARTS),
+        r"as the list (atomic_commit\.\w+) does",
+        Use(edits=(("atomic_commit.promises", r"\1"),)),
+        waived="Blocking until then is no longer checked",
+    ),
+    Advice(
+        "a recoverable promise ignores restarts",
+        "advised/job",
+        Use(
+            ONE_RESTART, body=FAIR_RESTARTS, edits=(("eventually(done)", "recoverable(done, repairs=False)"),)
+        ),
+        r"use a @recoverable promise without (repairs=\w+)",
+        Use(edits=((r", \1", ""),)),
+        waived="Blocking until then is no longer checked",
+    ),
+    Advice(
+        "a crash satisfies the promise",
+        "advised/job",
+        Use(ONE_RESTART, edits=(("(done)", '(lambda w: done(w) or not w.is_up("A"), name="ends")'),)),
+        r"Use (\w+) for its goal",
+        Use(edits=(("[eventually(", r"[\1("),)),
+    ),
+]
+
+EARLY_BOTTLENECK = {f"everyway.explorer.{name}.MIN_VALUES": 40 for name in ("bottleneck", "tables.diagnosis")}
+WITH_BYSTANDERS = """\
+class Bystander(Node): ...
+def nodes(self): return super().nodes() | {f"N{n}": self.Bystander() for n in range(5)}
+"""
+WITH_SWITCH = (
+    ("class Design", "from attrs import frozen\n@frozen\nclass Design"),
+    ("or not self.compares", "or not (self.compares and self.is_locked)"),
+)
+WITH_SWITCH_OF_BUG = (WITH_SWITCH[0], ("or not self.compares", "or (self.is_busy and not self.compares)"))
+SIX_WORKERS = """\
+def nodes(self): return dict.fromkeys("ABCDEF", self.worker())
+def interchangeable(self): return [list("ABCDEF")]
+def promises(self): return [never(lambda w: any(n.has_claimed > (n.has_job or n.is_done) for n in w), name="lost")]
+"""
+
+BOUNDS = [
+    Advice(
+        "a part keeps growing",
+        "advised/stream",
+        Use(NO_FAULTS, "--max-states 300"),
+        r"To check it up to a bound, add (--bound \S+)",
+        ADD_OPTIONS,
+        waived="up to a bound",
+    ),
+    Advice(
+        "a part keeps growing in an assertion",
+        "advised/stream",
+        Use("assert_holds(crashes=0, max_states=300)"),
+        r"To check it up to a bound, add (bound=\{.*?\})",
+        ADD_OPTIONS,
+        waived="up to a bound",
+        patches={
+            "everyway.explorer.growth_probe.PROBE_AFTER_WORK": (0, 0),
+            "everyway.explorer.time_limit.TICK_SECONDS": 1e-4,
+        },
+        is_long=True,
+    ),
+    Advice(
+        "a number has many values",
+        "advised/invoices",
+        Use("check --max-states 600"),
+        r"distinct values of (\w+): .*? limit its range with (--bound)",
+        Use(options=r"\2 \1=3"),
+        waived="Nothing beyond that is checked",
+        patches=EARLY_BOTTLENECK,
+        is_long=True,
+    ),
+    Advice(
+        "a sequence has many values",
+        "advised/invoices",
+        Use("check --max-states 400", edits=(('"issued": 0', '"issued": ()'), ("+= 1", "+= (clerk,)"))),
+        r"distinct values of (\w+): .*? limit its length with (--bound)",
+        Use(options=r"\2 len(\1)=3"),
+        waived="Nothing beyond that is checked",
+        patches=EARLY_BOTTLENECK,
+        is_long=True,
+    ),
+    Advice(
+        "a link has many values",
+        "advised/stream",
+        Use(NO_FAULTS, "--max-states 600", edits=(("self.count + 1", "(self.count + 1) % 3"),)),
+        r"or use (--bound messages=\d)",
+        ADD_OPTIONS,
+        waived="Runs with more in flight are then not checked",
+        patches=EARLY_BOTTLENECK,
+        is_long=True,
+    ),
+    Advice(
+        "there are many partitions",
+        "pairs/versioned_replica",
+        Use("check --partitions 1", "--max-states 100", WITH_BYSTANDERS),
+        r"as in (--partitions 1:)NAME",
+        Use(options=r"\g<1>N0 --max-states 1M"),
+        waived="Other partitions are then not checked",
+        patches=EARLY_BOTTLENECK,
+        is_long=True,
+    ),
+    Advice(
+        "a switch was flipped",
+        "pairs/lost_update",
+        Use("check --on=1 --max-work=0.5", body="is_locked: bool = True", edits=WITH_SWITCH),
+        r"its default, add (--\S+ --climb)",
+        ADD_OPTIONS,
+        waived="to check only its default",
+    ),
+    Advice(
+        "larger parameters were not tried",
+        "pairs/lost_update",
+        Use("check", body="is_busy: bool = False", edits=WITH_SWITCH_OF_BUG),
+        r"larger parameters were not tried: (--climb) raises them",
+        Use("check --on=1 --max-work=0.5", r"\1"),
+    ),
+    Advice(
+        "a single check decides what the automatic search left open",
+        "advised/job",
+        Use(
+            "check --on=1 --max-work=0.0001",
+            body='def nodes(self): return dict.fromkeys("ABCDEFG", self.worker())',
+            edits=(("worker = ForgetfulWorker", "worker = IdleWorker"),),
+        ),
+        r"(--crashes 0 --reduce)",
+        Use("check", r"\1"),
+        waived="--crashes 0",
+        is_long=True,
+    ),
+    Advice(
+        "symmetry was assumed",
+        "advised/job",
+        Use(ONE_RESTART, body=SIX_WORKERS),
+        r"Use (--no-symmetry)",
+        ADD_OPTIONS,
+        patches={"everyway.explorer.tables.symmetry.symmetry.MAX_RENAMED_CALLS": 1},
+        is_long=True,
+    ),
+    Advice(
+        "state_constraint does not prune",
+        "advised/stream",
+        Use(
+            NO_FAULTS,
+            "--max-states 300",
+            'def state_constraint(self, world): return world["source"].count < 3',
+        ),
+        r"(state_constraint) does not prune the search; (\w+) does",
+        Use(edits=((r"def \1", r"def \2"),)),
+        waived="nothing beyond it is checked",
+        is_long=True,
+    ),
+]
+
+UNCAPPED_PINGS = ("is_capped = True", "is_capped = False")
+CYCLING_RETRIES = (
+    ("min(self.attempt + 1, 2) if self.is_capped else self.attempt + 1", "(self.attempt + 1) % 40"),
+    ("def within_boundary", "def is_early"),
+)
+
+TIMED_PINGS = 'timing = Timing("2ms", timeouts={"sender": "14ms"})'
+ENDLESS_PINGS = (
+    ("self.become(waiting=False)", 'self.become(number=self.number + 1).send("target", Ping(self.number))'),
+    ("waiting: bool = durable(False)", "waiting: bool = durable(True)"),
+    (
+        "    def within_b",
+        '    def in_flight(self): return [Envelope("prober", "target", Ping(0))]\n    def within_b',
+    ),
+)
+
+TIMEOUTS = [
+    Advice(
+        "a timer waits until the boundary",
+        "pairs/retry_beside_pings",
+        Use("check --losses 1", edits=(UNCAPPED_PINGS, ("number <= 2", "number <= 3"))),
+        r"let these steps stop there, as in: if self\.n (< \d)",
+        Use(edits=(("if not self.waiting:", r"if not self.waiting and self.number \1:"),)),
+        waived="for a verdict up to some cap",
+    ),
+    Advice(
+        "a timer waits for counted retries",
+        "pairs/numbered_retries",
+        Use(NO_FAULTS, edits=CYCLING_RETRIES),
+        r"cap it, as in min\(n (\+ 1, \d)\)",
+        Use(edits=(("(self.attempt + 1) % 40", r"min(self.attempt \1)"),)),
+        waived="Higher counts are then not checked",
+        patches={
+            f"everyway.{name}.MAX_RETRY_CYCLE_WORLDS": 30
+            for name in ("language.semantics.retry_cycles", "explorer.tables.retry_cycles")
+        },
+    ),
+    Advice(
+        "timeouts wait for a choice",
+        "advised/booking",
+        Use(NO_FAULTS),
+        r"to let them fire first, use (--fairness \S+)",
+        ADD_OPTIONS,
+    ),
+    Advice(
+        "a reply is no sign of life",
+        "advised/heartbeat",
+        Use(NO_FAULTS),
+        r"as in (self\.stay\(\)\.send\()\.\.\.\)",
+        Use(edits=(('self.send("monitor"', r'\1"monitor"'),)),
+        waived="if it should reset the timeout",
+    ),
+    Advice(
+        "a command cannot keep to time bounds",
+        "pairs/raft_votes",
+        Use("symbolic", body='timing = Timing("1..5ms", timeouts={"Server": "20ms"})'),
+        r"If the design does not rely on them, let timeouts fire at any time: (--timeouts \w+)",
+        ADD_OPTIONS,
+        pair=("Right", "VotesTwice"),
+        is_long=True,
+    ),
+    Advice(
+        "symbolic has no late timeouts",
+        "pairs/raft_votes",
+        Use("symbolic"),
+        r"If the design does not rely on that, use (--timeouts \w+)",
+        ADD_OPTIONS,
+        pair=("Right", "VotesTwice"),
+        is_long=True,
+    ),
+    Advice(
+        "a timer with time bounds waits until the boundary",
+        "pairs/retry_beside_pings",
+        Use("check --losses 1", body=TIMED_PINGS, edits=ENDLESS_PINGS),
+        r"leave (within_boundary); for a verdict, widen that until the timer can expire",
+        Use(body=r'def \1(self, world): return world["prober"].number <= 10'),
+    ),
+]
+
+TWO_IN_FLIGHT = 'possible(lambda world: len(world.in_flight(Charge)) == 2, name="two in flight")'
+
+COPIES = [
+    Advice(
+        "a copy was withheld",
+        "pairs/sweeper",
+        Use(NO_FAULTS, "--copies 1 --json"),
+        r"for more, use (--copies \d)",
+        ADD_OPTIONS,
+    ),
+    Advice(
+        "a verdict may need a withheld copy",
+        "pairs/sweeper",
+        Use(NO_FAULTS, "--copies 1", edits=(("[charged_once]", f"[charged_once, {TWO_IN_FLIGHT}]"),)),
+        r"a further one is withheld; raise (--copies)",
+        Use(options=r"\1 2"),
+    ),
+]
+
+CALLS = [
+    Advice(
+        "calls are never repeated",
+        "advised/webhook",
+        Use("check --duplicates 1"),
+        r"declare that on the protocol: (links = \{.*?\})",
+        Use(body=r"\1", edits=(("'caller'", "'service'"), ("'callee'", "'ledger'"))),
+    ),
+    Advice(
+        "a request had to wait",
+        "advised/webhook",
+        Use(NO_FAULTS),
+        r"to serve two at once, add a second (\w+) node",
+        Use(body=r'workers = ("\1", "second")'),
+    ),
+]
+
+RETRY = "pairs/repeated_receipt"
+ONLY_LOSSES = "assumes = (assume(crashes=0, partitions=0),)"
+WITHOUT_CRASHES = (
+    ("    phase: str", "    can_crash = False\n    phase: str"),
+    ("    answers_again: bool", "    can_crash = False\n    answers_again: bool"),
+)
+FAIR_HEALS = 'fairness = Fairness(heals="weak")'
+
+FAULTS = [
+    Advice(
+        "one fault breaks it",
+        RETRY,
+        Use("check --network bag", body=ONLY_LOSSES),
+        r"breaks it: add (--\w+ 1)",
+        ADD_OPTIONS,
+    ),
+    Advice(
+        "try all faults",
+        RETRY,
+        Use("check --network bag", body=ONLY_LOSSES),
+        r"To try all faults: everyway check \S+(.*)",
+        Use(PLAIN, r"\1"),
+        is_long=True,
+    ),
+    Advice(
+        "name the faults",
+        RETRY,
+        Use("check --engine reference --brief", body=FAIR_HEALS, edits=WITHOUT_CRASHES),
+        r"Name the faults too, such as ((?:--\w+ 1 ?)+)",
+        ADD_OPTIONS,
+    ),
+    Advice(
+        "search for faults",
+        RETRY,
+        Use("check --network bag --brief", body=ONLY_LOSSES),
+        r"To search for faults, add (--climb)",
+        Use(options=rf"\1 {QUICK_SEARCH}"),
+        is_long=True,
+    ),
+    Advice(
+        "search for faults within a time",
+        RETRY,
+        Use("check --max-seconds 600 --brief", body=ONLY_LOSSES),
+        r"use (--within) in place of --max-seconds",
+        Use(PLAIN, r"\1 600s"),
+        is_long=True,
+    ),
+    Advice(
+        "name the faults under time bounds",
+        "pairs/timed_lease",
+        Use("check --delay 1..4ms"),
+        r"under these time bounds, name them: ((?:--\w+ 1 ?)+)",
+        ADD_OPTIONS,
+    ),
+    Advice(
+        "further kinds of faults",
+        "advised/job",
+        Use(PLAIN, body=FAIR_RESTARTS),
+        r"add (--climb(?: --\w+ 1)+)",
+        ADD_OPTIONS,
+        is_long=True,
+    ),
+    Advice(
+        "can_fail exempts from all faults",
+        RETRY,
+        Use(
+            PLAIN,
+            body=ONLY_LOSSES,
+            edits=(("    answers_again: bool", "    can_fail = False\n    answers_again: bool"),),
+        ),
+        r"(can_fail = False) exempts server from all faults; (\w+ = False) would rule out only crashes",
+        Use(edits=((r"\1", r"\2"),)),
+        is_long=True,
+    ),
+]
+
+COORDINATOR = "class Coordinator(Node):"
+IN_COORDINATOR = Use(edits=((COORDINATOR, rf"{COORDINATOR}\n    \1"),))
+ENDS_UNLESS_DOWN = (
+    "atomic_commit.promises",
+    '[eventually_always(lambda w: bool(w["P"].decision) or not w.is_up("P"), name="ends")]',
+)
+WITH_SIZE = (
+    ("class Design", "@frozen\nclass Design"),
+    ("    count: int", "    most: int\n    count: int"),
+    ("Source()", "Source(2 * self.items)"),
+    ("def emit(self):", "def emit(self):\n        if self.count == self.most: return None"),
+)
+
+SETTINGS = [
+    Advice(
+        "fault budgets in the model",
+        RETRY,
+        Use(NO_FAULTS, body="budget = Faults(losses=1)"),
+        r"Give fault budgets to the check, as in (--losses 1)",
+        ADD_OPTIONS,
+    ),
+    Advice(
+        "can_fail on the protocol",
+        "advised/commit",
+        Use(ONE_RESTART, body="can_fail = False", edits=(ENDS_UNLESS_DOWN,)),
+        r"Set (can_fail = False) in the class of each node",
+        IN_COORDINATOR,
+        waived="Faults of that node and of its messages are then not checked",
+    ),
+    Advice(
+        "can_crash on the protocol",
+        "advised/commit",
+        Use(ONE_RESTART, body="can_crash = False", edits=(ENDS_UNLESS_DOWN,)),
+        r"Set (can_crash = False) in the class of each node",
+        IN_COORDINATOR,
+        waived="Its crashes are then not checked",
+    ),
+    Advice(
+        "can_crash as a field",
+        "advised/commit",
+        Use(
+            ONE_RESTART,
+            edits=(ENDS_UNLESS_DOWN, (COORDINATOR, f"{COORDINATOR}\n    can_crash: bool = False")),
+        ),
+        r"write (can_crash = False) without an annotation",
+        Use(edits=(("can_crash: bool = False", r"\1"),)),
+        waived="faults still strike the node",
+    ),
+    Advice(
+        "a setting under another name",
+        "advised/job",
+        Use(ONE_RESTART, body='repairs = Fairness(restarts="weak")'),
+        r"Design\.(\w+) has no effect, because nothing reads it\. A model declares its fairness as (\w+)",
+        Use(edits=((r"\1 = ", r"\2 = "),)),
+    ),
+    Advice(
+        "a promise is not listed",
+        "pairs/lost_update",
+        Use(
+            "check --engine auto --max-states 1M",
+            edits=(("promises = [every_increment_counts]", "promises = []"),),
+        ),
+        r"add (\w+) to promises\(\)",
+        Use(edits=(("promises = []", r"promises = [\1]"),)),
+    ),
+    Advice(
+        "a size of 0 leaves a promise empty",
+        "advised/stream",
+        Use(NO_FAULTS, body="items: int = parameter(0, at_least=0)", edits=WITH_SIZE),
+        r"to test it, use (--items 1)",
+        ADD_OPTIONS,
+    ),
+]
+
+ADVICE = [*REPAIRS, *BOUNDS, *TIMEOUTS, *COPIES, *CALLS, *FAULTS, *SETTINGS]
+
+
+@pytest.mark.parametrize(
+    "advice", [pytest.param(one, id=one.name, marks=CAMPAIGN if one.is_long else ()) for one in ADVICE]
+)
+def test_after_the_advice_only_the_wrong_design_fails(advice, tmp_path, monkeypatch):
+    monkeypatch.setattr("everyway.explorer.growth_probe.MAX_SECONDS", 600)  # the machine may be slow
+    for name, value in advice.patches.items():
+        monkeypatch.setattr(name, value)
+    outputs = [run(advice.design, member, advice.first, tmp_path)[1] for member in advice.pair]
+    matches = [re.search(advice.printed, output) for output in outputs]
+    assert any(matches), "\n\n".join(outputs)
+    for member, own, expected in zip(advice.pair, matches, (HOLDS, VIOLATED), strict=True):
+        # A user keeps the line when she edits her design, so it applies also to the member that did not print it.
+        match = own or next(filter(None, matches))
+        assert advice.waived in match.string
+        use = advice.first.then(advice.followed.filled(match))
+        code, output = run(advice.design, member, use, tmp_path)
+        assert code == expected, f"{member}, {use}:\n{output}"
+        # The automatic search also exits with 0 if its budget ends before it has decided.
+        assert expected == VIOLATED or "Undecided" not in output, output
+
+
+WITHHELD = {
+    "assume the faults away in a proof": (
+        "pairs/token_ring",
+        "Wrong",
+        Use("prove"),
+        "violated with",
+        "assume(",
+    ),
+    "stagger the timeouts": ("pairs/raft_votes", "VotesTwice", Use(NO_FAULTS), "two together", "staggered"),
+    "allow an early timeout": (
+        "pairs/raft_votes",
+        "Right",
+        Use(NO_FAULTS, "--json"),
+        "although more were due",
+        "--premature",
+    ),
+    "use fewer copies after an error": (
+        "pairs/sweeper",
+        "Wrong",
+        Use(NO_FAULTS, edits=(("min(2, self.charges + 1)", "[1][self.charges]"),)),
+        "This happens with --copies 2",
+        "--copies 1",
+    ),
+    "leave the set network": (
+        "advised/heartbeat",
+        "Right",
+        Use(NO_FAULTS, "--network set"),
+        "is no sign of life",
+        "bag",
+    ),
+    "exempt a choice on which progress depends": (
+        "advised/booking",
+        "Right",
+        Use(
+            NO_FAULTS,
+            edits=(
+                ("can_expire]", 'can_expire, eventually(lambda w: w["guest"].has_confirmed, name="asks")]'),
+            ),
+        ),
+        "timeouts wait for the choice confirm",
+        "exempt",
+    ),
+    "check progress without the time bounds": (
+        "pairs/timed_lease",
+        "Right",
+        Use(PLAIN, edits=(("[held_after_expiry]", '[eventually(lambda w: w["H"].holds, name="holds")]'),)),
+        "time bounds apply only",
+        "--timeouts",
+    ),
+    "add a fault that the model assumes away": (
+        RETRY,
+        "Right",
+        Use("check --network bag", body=ONLY_LOSSES),
+        "breaks it, as declared",
+        ": add",
+    ),
+}
+"""For each: the design, its member, the use, a fact in the output, and the advice that must not follow it."""
+
+
+@pytest.mark.parametrize(("design", "member", "use", "fact", "advice"), WITHHELD.values(), ids=WITHHELD)
+def test_advice_that_could_give_a_wrong_verdict_is_not_printed(design, member, use, fact, advice, tmp_path):
+    _, output = run(design, member, use, tmp_path)
+    assert fact in output
+    assert advice not in output
