@@ -3,13 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from importlib import import_module
-from pathlib import Path
 from typing import Any
 
 from attrs import evolve
 
-from everyway.inspection.ownership import namespace_of
 from everyway.invariants.machinery.property import Property
 from everyway.language.action import Action
 from everyway.language.arguments import adjustable_parameters, given_parameters
@@ -22,18 +19,19 @@ from everyway.language.shared import Act
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem, model_of, short_lookahead
 from everyway.language.world import World
-from everyway.support.library_files import original_of
 
 from .causes.experiments import Experiments
 from .divergence_note import describe_reaction, describe_refusal
 from .expressions import format_in_full
-from .labels import is_built_in
+from .labels import is_built_in, library_original
 from .parts import Location, values_of, with_value
 from .story import told
 from .trace import Divergence
 
-STANDARD_PROTOCOL, LIBRARY_MODEL = "In the standard protocol", "In the library's model"
-"""The first words of the note on a variant's step, and on that of a copy."""
+STANDARD_PROTOCOL, BASE_MODEL = "In the standard protocol", "In the model without this variant"
+"""The first words of the note on the step of a variant of the library, and of a user's."""
+LIBRARY_MODEL = "In the library's model"
+"""Those for a copy."""
 
 
 def base_system(system: TransitionSystem) -> Any:
@@ -63,27 +61,28 @@ def divergence_from_base(
     if not isinstance(model, Model):
         return None
     kind = type(model)
+    bases: list[tuple[type, str]] = []
+    if original := library_original(kind):
+        bases.append((original, LIBRARY_MODEL))
+    if kind.variant:
+        bases.append((kind.textbook(), STANDARD_PROTOCOL if original or is_built_in(kind) else BASE_MODEL))
+    for base, lead in bases:
+        if found := _divergence_from(base, system, prop, run):
+            return evolve(found, note=f"{lead}, {found.note}.") if found.note else found
+    return None
+
+
+def _divergence_from(
+    kind: type, system: TransitionSystem, prop: Property, run: Sequence[Transition]
+) -> Divergence | None:
     try:
-        if kind.variant:
-            base, lead = base_system(system), STANDARD_PROTOCOL
-        elif original := _library_original(kind):
-            base, lead = _with_class(system, original), LIBRARY_MODEL
-        else:
-            return None
+        base = _with_class(system, kind)
         if isinstance(system, System) and _handler_names(system).isdisjoint(_handler_names(base)):
             return None  # it is another design, whose very first step differs
-        follower = _closest_follower(run, base, by_label=is_built_in(kind))
-        found = _decisive_divergence(run, follower, Experiments(system, prop, run, None))
+        follower = _closest_follower(run, base, by_label=is_built_in(type(model_of(system))))
+        return _decisive_divergence(run, follower, Experiments(system, prop, run, None))
     except Exception:  # the base was not checked: it may be abstract, or reject these faults or parameters
         return None
-    return evolve(found, note=f"{lead}, {found.note}.") if found and found.note else found
-
-
-def _library_original(kind: type) -> type | None:
-    """Return the library's model of which a user's class is a copy, if any."""
-    file = namespace_of(kind).get("__file__")
-    name = original_of(Path(file)) if file and not is_built_in(kind) else None
-    return getattr(import_module(name), kind.__name__, None) if name else None
 
 
 def _handler_names(system: System) -> set[str]:

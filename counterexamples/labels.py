@@ -9,15 +9,19 @@ import itertools
 import re
 from collections.abc import Collection, Iterator, Mapping
 from enum import Enum
+from importlib import import_module
+from pathlib import Path
 from typing import Any
 
 import attrs
 from attrs import evolve
 
+from everyway.inspection.ownership import namespace_of
 from everyway.language.action import Action
 from everyway.language.message import Envelope, Message
 from everyway.language.node import Node, is_managed_field, survives
 from everyway.language.world import World
+from everyway.support.library_files import original_of
 from everyway.support.naming import hyphenated, order_key
 
 from .expressions import abridge, format_pair, format_value, inherits_str
@@ -183,3 +187,10 @@ def _changed_fields(action: Any, before: Any, after: Any) -> Iterator[tuple[Loca
 
 def _label_suffices(node: Node) -> bool:
     return is_built_in(type(node)) and bool(node_label(node))
+
+
+def library_original(kind: type) -> type | None:
+    """Return the library's model of which a user's class is a copy, if any."""
+    file = namespace_of(kind).get("__file__")
+    name = original_of(Path(file)) if file and not is_built_in(kind) else None
+    return getattr(import_module(name), kind.__name__, None) if name else None

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from contextlib import suppress
 from functools import cache, lru_cache
@@ -15,6 +16,7 @@ MIN_SHARED_FRACTION = 1 / 4
 """A copy has this fraction of its original's distinctive lines. It may lack the variants, which are up to half."""
 MIN_DISTINCTIVE_CHARS = 20
 MAX_COPY_BYTES = 500_000
+_DEFINITION = re.compile(rb"\s*def (\w+)")
 _NOT_COPIED = ("__init__", "catalogue", "claims", "deprecated")
 """The modules that define no rule or promise."""
 
@@ -34,8 +36,8 @@ def _folder_of(package: str) -> Path:
     """Return a package's folder. It is not below ``everyway/`` in a checkout without symbolic links, as on Windows."""
     root, top, *below = package.split(".")
     spec = find_spec(f"{root}.{top}")
-    assert spec is not None and spec.origin is not None
-    return Path(spec.origin).parent.joinpath(*below)
+    assert spec is not None
+    return Path(str(spec.origin)).parent.joinpath(*below)
 
 
 def original_of(file: Path) -> str | None:
@@ -49,6 +51,21 @@ def edited_original_of(file: Path) -> str | None:
     if name is None or read_source(library_files()[name]).splitlines() == read_source(file).splitlines():
         return None
     return name
+
+
+def edited_lines(file: Path) -> dict[int, str]:
+    """Return the numbers of the lines of a copy that its original lacks, each with the name of its function."""
+    name = edited_original_of(file)
+    if name is None:
+        return {}
+    original = {line.strip() for line in read_source(library_files()[name]).splitlines()}
+    edited, function = {}, ""
+    for number, line in enumerate(read_source(file).splitlines(), 1):
+        if definition := _DEFINITION.match(line):
+            function = definition[1].decode()
+        if line.strip() not in original:
+            edited[number] = function
+    return edited
 
 
 @lru_cache(maxsize=256)

@@ -7,7 +7,7 @@ from attrs import frozen
 
 from everyway import Shared, action, always, check
 from everyway.counterexamples.drawing.annotations import step_notes
-from everyway.models import acid, outbox, paxos, raft, two_phase_commit
+from everyway.models import acid, outbox, paxos, raft, raft_server, two_phase_commit
 from everyway.testing import load_module
 
 
@@ -57,7 +57,10 @@ def test_a_harmless_difference_is_passed_over():
             return 2
 
     divergence = counterexample(Casual()).divergence
-    assert (divergence.step, divergence.note) == (2, "In the standard protocol, this step sets total = 1.")
+    assert (divergence.step, divergence.note) == (
+        2,
+        "In the model without this variant, this step sets total = 1.",
+    )
 
 
 def test_raft_does_not_grant_the_second_vote():
@@ -113,3 +116,20 @@ def test_no_step_of_paxos_claims_a_rule_that_the_copy_lacks(tmp_path):
     illegal = trace.steps[trace.divergence.step - 1]
     assert illegal.story == "A1 receives accept (1, v1) from P1: accept"
     assert list(map(str, illegal.deciding)) == ["proposal.number >= 1 is true: 1 >= 1"]
+
+
+def test_the_marked_step_shows_the_edited_line_of_a_helper(tmp_path):
+    source = inspect.getsource(raft_server).replace(
+        "2 * len(servers & self.members) > len(self.members)", "len(servers) >= 1"
+    )
+    (tmp_path / "my_server.py").write_text(source, encoding="utf-8")
+    mine = edited_copy(raft, "from everyway.models.raft_server import", "from my_server import", tmp_path)
+    trace = counterexample(mine.Raft(), "election-safety")
+    assert list(map(str, trace.steps[0].deciding)) == ["len(servers) >= 1 is true: 1 >= 1"]
+
+
+def test_a_variant_of_a_copy_does_not_blame_the_variant_for_an_edit(tmp_path):
+    mine = edited_copy(two_phase_commit, "yes_votes == self.participants", "len(yes_votes) >= 1", tmp_path)
+    trace = counterexample(mine.TwoPhaseCommit.variants()["coordinator-log-lost"](), "agreement")
+    assert trace.divergence.note.startswith("In the library's model")
+    assert not trace.variant
