@@ -170,6 +170,7 @@ def printing_frontier(
         "timing": timing_lines(timing),
         "faults": [*exempt_nodes(frontier), *impossible_faults(frontier)],
         "assumes": [
+            *describe_design(frontier),
             *restrictions,
             *other_assumptions(unstated),
             *unstated_exemptions(frontier),
@@ -266,7 +267,7 @@ def _hints(frontier: Frontier, *, has_pictures: bool) -> list[str]:
 
 
 def _heading(frontier: Frontier) -> list[str]:
-    return [describe_heading(frontier.check), *describe_design(frontier)]
+    return [describe_heading(frontier.check)]
 
 
 def _restrictions(frontier: Frontier, *, is_verbose: bool) -> list[str]:

@@ -110,7 +110,8 @@ def footnotes(standing: Standing, kinds: list[str]) -> Iterator[tuple[str, LineK
             healing = cell(standing.with_repairs, fault)
             yield f"if {plural(fault)} heal: {healing.text}", healing.kind
     if "crashes" in kinds and standing.relies_on_restarts:
-        yield "assuming that every crashed node restarts", LineKind.PLAIN
+        excluded = '"crash" is excluded by ' if cell(standing, "crashes").is_excluded else ""
+        yield f"{excluded}assuming that every crashed node restarts", LineKind.PLAIN
     # Nothing makes progress with all nodes down, so the promise itself must excuse that.
     prop = standing.property
     if (

@@ -91,7 +91,7 @@ def _describe_absent(kinds: Sequence[str], reason: str) -> str:
     if not depends_on_runs(reason):
         return cannot_occur(kinds, reason)
     # A mix of faults that was searched only with reductions, or not at all, may still allow them.
-    return f"{enumerated([plural(kind) for kind in kinds])} do not occur on their own: {reason}"
+    return f"{enumerated([plural(kind) for kind in kinds])} alone change nothing, because {reason}"
 
 
 def undecided_faults(frontier: Frontier) -> list[str]:
@@ -251,7 +251,6 @@ def title_of(frontier: Frontier) -> str:
 
 def describe_design(frontier: Frontier) -> Iterator[str]:
     """Yield the limits on faults that the protocol declares, for the promises that are checked."""
-    parts = []
     for assumption in fault_assumptions(frontier.check.system):
         relevant = [(kind, most) for kind, most in assumption.at_most if kind in occurring_faults(frontier)]
         limits = [f"at most {counted_faults(most, kind)}" for kind, most in relevant if most]
@@ -264,11 +263,9 @@ def describe_design(frontier: Frontier) -> Iterator[str]:
             if not is_about_dead_nodes(assumption, prop)
         ]
         if limits and names:
-            subjects = names if assumption.promises else ["the model"]
-            verb = "assumes" if len(subjects) == 1 else "assume"
-            parts.append(f"{enumerated(subjects)} {verb} {', and '.join(limits)}")
-    if parts:
-        yield "; ".join(parts)
+            subjects = names if assumption.promises else ["everything"]
+            verb = "is" if len(subjects) == 1 else "are"
+            yield f"{enumerated(subjects)} {verb} promised only with {', and '.join(limits)}"
 
 
 def describe_setting(frontier: Frontier) -> str:

@@ -51,10 +51,10 @@ def describe_restrictions(
     rules = (
         _rules_of_protocol(check, system, findings, is_single=is_single) if isinstance(system, System) else []
     )
-    lines = ["; ".join(rules), *check.promise_scope]
+    lines = [*rules, *check.promise_scope]
     has_optional_steps = isinstance(system, System) and system.has_optional_steps_and_late_timeouts
     if has_optional_steps or any(prop.kind is PropertyKind.TEMPORAL for prop in passed):
-        lines.append(summarize_fairness(system))
+        lines += map(_explain_fairness, summarize_fairness(system).split("; "))
     return list(filter(None, lines))
 
 
@@ -63,17 +63,32 @@ def _rules_of_protocol(
 ) -> list[str]:
     rules, codes = [], {finding.code for finding in findings}
     if system.has_handlers(Occasion.TIMEOUT) and not check.timing and system.timeouts is not Timeouts.EARLY:
-        if is_single or system.timeouts is Timeouts.NEVER:
+        if system.timeouts is Timeouts.NEVER:
             rules.append(system.timeout_conditions)
-        elif system.timeouts is Timeouts.STAGGERED:
+        elif is_single:
+            which = "other timeouts" if system.faults.premature else "timeouts"
+            rules.append(f"{which} fire only when nothing else can happen")
+        if system.timeouts is Timeouts.STAGGERED:
             rules.append("staggered timeouts")
     if TIMEOUTS_BOUNDED.code in codes:
-        rules.append("at most 2 timeouts fire together")
+        rules.append("at most 2 timeouts fire at the same moment")
     if system.networks != {Network.BAG} and system.networks.isdisjoint(_FAULTY_NETWORKS):
         rules.append(system.network_conditions)
     if system.copies is not None or COPY_WITHHELD.code in codes:
-        rules.append(system.copy_conditions + (", searched only in part" if FEWER_COPIES in codes else ""))
+        rules.append(_describe_copies(system) + (", searched only in part" if FEWER_COPIES in codes else ""))
     return rules
+
+
+def _describe_copies(system: System) -> str:
+    if system.merges_copies or system.copy_bound == 1:
+        return "a message is not resent while it is still in flight"
+    return f"at most {system.copy_bound} copies of a resent message are in flight"
+
+
+def _explain_fairness(clause: str) -> str:
+    """Return a clause such as "weak fairness of deliveries" for a reader who does not know the term."""
+    strength, _, steps = clause.partition(" fairness of ")
+    return f"{steps} are not put off for ever ({strength} fairness)" if steps else clause
 
 
 def describe_scope(check: Check, findings: Sequence[Finding], faults: str = "") -> list[str]:

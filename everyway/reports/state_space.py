@@ -66,7 +66,7 @@ def whole_space(check: Check, trace: Trace | None) -> StateGraph:
     except NotDrawable:
         raise
     except LookaheadLimitError:
-        raise NotDrawable(f"the unreduced space exceeds {MAX_STATES} states") from None
+        raise NotDrawable(f"the whole graph has more than {MAX_STATES} states") from None
     except Exception as error:  # the model's code runs here, also in states that the search has not visited
         raise NotDrawable(f"the model raises {type(error).__name__} elsewhere in the space") from error
     edges = tuple(_edges(check, space, trace))
@@ -93,7 +93,7 @@ def _enumerate(system: SearchedSystem) -> _Space:
         if state in space:
             continue
         if len(space) == MAX_STATES:
-            raise NotDrawable(f"the unreduced space exceeds {MAX_STATES} states")
+            raise NotDrawable(f"the whole graph has more than {MAX_STATES} states")
         space[state] = system.steps(state)
         queue += [after for _, after in space[state]]
     return _in_reverse_postorder(space)

@@ -14,10 +14,9 @@ from everyway.language.observer import Observer
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem, initial_nodes
 from everyway.support.errors import ModelError
-from everyway.support.naming import enumerated
 
 from .attribute_fields import may_be_volatile
-from .needs import Attribute, Observed, ScopeNote, has_attribute, needs_of
+from .needs import Attribute, Observed, ScopeNote, describe_others, has_attribute, needs_of
 from .property import Property
 
 S = TypeVar("S", bound=TransitionSystem)
@@ -53,7 +52,7 @@ def describe_connection(system: TransitionSystem, promises: Iterable[Property]) 
                 lines.append(need.describe(nodes))
             elif isinstance(need, Attribute) and need.others_are:
                 others = [node.id for node in nodes if not has_attribute(node, need.name)]
-                lines.append(f"{need.others_are} (no `{need.name}`): {enumerated(others)}" if others else "")
+                lines.append(describe_others(others, need.others_are, need.name))
     return [line for line in dict.fromkeys(lines) if line]
 
 

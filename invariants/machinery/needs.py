@@ -7,7 +7,7 @@ runs the probes. The prover interprets the methods of ``Attribute``, so they kee
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from types import MethodType
 from typing import Any, TypeVar
 
@@ -18,6 +18,7 @@ from everyway.language.node import Node
 from everyway.language.observer import Event, Observer
 from everyway.language.world import World
 from everyway.support.errors import ModelError
+from everyway.support.naming import enumerated
 
 from .property import Predicate, Property, PropertyKind, never
 from .state_constraint import stated_premise, without_boundary
@@ -139,6 +140,14 @@ def two_nodes_with(attribute: Attribute) -> Probe:
     """Return the probe for a promise that compares nodes, and so says nothing about a single one."""
     absence = f"only one node has `{attribute.name}`, so there is nothing to compare"
     return vacuous_if(never(lambda world: len(attribute.nodes(world)) > 1, name=absence))
+
+
+def describe_others(nodes: Sequence[str], treatment: str, attribute: str) -> str:
+    """Return how the promises treat the nodes that lack an attribute; empty if there are none."""
+    if not nodes:
+        return ""
+    verb, reason = ("is", "it has") if len(nodes) == 1 else ("are", "they have")
+    return f"in the promises, {enumerated(nodes)} {verb} {treatment}, because {reason} no `{attribute}`"
 
 
 @frozen

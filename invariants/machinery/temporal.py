@@ -282,7 +282,7 @@ def _unary(make: Callable[[Formula], Formula], when: str) -> Callable[..., Any]:
         if goal is None:
             return lambda later: promise(later, name=name)
         formula = make(_formula(goal, "the goal", name))
-        return _promise(formula, name, goal, lead=f"On every fair run '{_name_of(goal)}' is {when}.")
+        return _promise(formula, name, goal, lead=f"'{_name_of(goal)}' is {when}.")
 
     return promise
 
@@ -355,7 +355,7 @@ def leads_to(premise: Subject, goal: Any = None, *, name: str = "") -> Any:
         premise_formula = Atom(_atom(premise, name, Role.PREMISE))
     formula = globally(Either(_negation(premise_formula), finally_(goal_formula)))
     words = name or f"{_name_of(premise)} leads to {_name_of(goal)}"
-    lead = f"On every fair run, whenever '{_name_of(premise)}' is true, '{_name_of(goal)}' is true then or later."
+    lead = f"Whenever '{_name_of(premise)}' is true, '{_name_of(goal)}' is true then or later."
     when = premise if not isinstance(premise, Property) else None
     return evolve(_promise(formula, words, goal, when), promise=lead)
 
@@ -374,7 +374,7 @@ def until(before: Subject, goal: Any = None, *, name: str = "") -> Any:
         return lambda later: _from_promise(later, until(before, later, name=name or _name_of(later)))
     formula = Until(_formula(before, "the condition until then", name), _formula(goal, "the goal", name))
     words = name or f"{_name_of(before)} until {_name_of(goal)}"
-    lead = f"On every fair run '{_name_of(goal)}' is eventually true, and '{_name_of(before)}' is true until then."
+    lead = f"'{_name_of(goal)}' is eventually true, and '{_name_of(before)}' is true until then."
     return evolve(_promise(formula, words, goal), promise=lead)
 
 
@@ -446,14 +446,14 @@ def both(one: Property, other: Property, *, name: str = "") -> Property:
     """Claim that both temporal properties hold; also written ``one & other``."""
     formula = Both(_operand(one, "&"), _operand(other, "&"))
     words = name or f"{one.name} and {other.name}"
-    return _promise(formula, words, _nothing, lead=f"On every fair run: {one.name}, and {other.name}.")
+    return _promise(formula, words, _nothing, lead=f"In every run: {one.name}, and {other.name}.")
 
 
 def either(one: Property, other: Property, *, name: str = "") -> Property:
     """Claim that every fair run satisfies at least one of two temporal properties; also written ``one | other``."""
     formula = Either(_operand(one, "|"), _operand(other, "|"))
     words = name or f"{one.name} or {other.name}"
-    return _promise(formula, words, _nothing, lead=f"On every fair run: {one.name}, or {other.name}.")
+    return _promise(formula, words, _nothing, lead=f"In every run: {one.name}, or {other.name}.")
 
 
 def opposite(promise: Property, *, name: str = "") -> Property:

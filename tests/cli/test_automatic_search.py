@@ -51,7 +51,7 @@ def test_a_known_limit_has_its_own_mark_and_counterexample(everyway, transfer):
     assert result.exit_code == 0
     assert "! no money from nowhere: violated by 1 duplicate in 4 steps" in result.stdout
     assert "known limit: broken by 1 duplicate, 4 steps:" in result.stdout
-    assert "the model assumes no duplicates\n" in result.stdout
+    assert "everything is promised only with no duplicates\n" in result.stdout
     assert " ".join(result.stdout.split()).endswith(
         '1 duplicate breaks "no money from nowhere", as the model declares. No other violation found.'
     )

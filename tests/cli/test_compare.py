@@ -14,7 +14,7 @@ def test_a_third_phase_helps_against_crashes(everyway):
     assert result.exit_code == 1
     assert "2pc: broken by 1 crash, 2 steps: P1 waits for ever while C is down" in result.stdout
     assert "3pc: holds there, in all" in result.stdout
-    assert "up to 1 copy of a retry" in " ".join(result.stdout.partition("\nassumes")[2].split())
+    assert "a message is not resent" in " ".join(result.stdout.partition("\nassumes")[2].split())
 
 
 @pytest.mark.slow

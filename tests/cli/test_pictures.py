@@ -94,7 +94,7 @@ def test_nothing_to_draw_is_reported(everyway, tmp_path):
 
 def test_a_small_space_is_drawn_without_a_counterexample_and_the_limit_is_stated(everyway, tmp_path):
     arguments = ("check", "2pc", "-p", "agreement", "--graph", tmp_path / "g.gv", "--crashes")
-    assert "exceeds 100 states" in everyway(*arguments, 1).stderr
+    assert "more than 100 states" in everyway(*arguments, 1).stderr
     assert not (tmp_path / "g.gv").exists()
     assert "g.gv: all 72 states" in everyway(*arguments, 0).stdout
     assert "one run, because" in everyway(*BLOCKING, "--graph", tmp_path / "g.gv").stdout

@@ -19,7 +19,6 @@ def test_the_report_of_a_simulation(everyway):
     assert (result.exit_code, result.stderr) == (1, "")
     assert re.sub(r"\d+\.\d s", "0.1 s", result.stdout) == (
         "2pc, 2 participants; crashes ≤ 1\n"
-        "no early timeouts; messages may be reordered; up to 1 copy of a retry in flight\n"
         "\n"
         "? agreement, commit validity, decision stability: undecided: not violated in 500\n"
         "  random walks of at most 200 steps\n"
@@ -172,5 +171,4 @@ def test_a_terminated_walk_can_violate_a_liveness_property(everyway):
     assert result.exit_code == 1
     assert "all know at last: violated in 6 steps" in result.stdout
     assert "he run can stop after step 6" in " ".join(result.stdout.split())
-    assert "weak fairness of deliveries" in result.stdout
     assert "premise" not in result.stdout

@@ -28,7 +28,7 @@ def test_split_brain_has_two_sides_and_marks_the_split_and_both_leaders():
     assert list(layout.columns) == ["N1", "N2", "N3", "N4"]
     assert [side.nodes for side in layout.partition_sides] == [("N1", "N2"), ("N3", "N4")]
     assert [layout.trace.steps[number - 1].node for number in sorted(layout.notes)] == [None, "N1", "N3"]
-    assert "only the network's faults" in trace.summary
+    assert "no crashes" in trace.summary
 
 
 def test_a_modelled_network_is_drawn_with_crashes_and_restarts():
@@ -45,7 +45,7 @@ def test_a_modelled_network_is_drawn_with_crashes_and_restarts():
     ("model", "promise", "faults", "texts"),
     [
         (duel.Numbered(), "somebody prevails", {}, ["(it has promised 2)", "(it has promised 3)"]),
-        (paxos.AsNoted(proposers=1, learners=0), "can finish", {}, ["1 > 1", "only the network's faults"]),
+        (paxos.AsNoted(proposers=1, learners=0), "can finish", {}, ["1 > 1", "no crashes"]),
         (
             three_phase_commit.AsNoted(),
             "agreement",

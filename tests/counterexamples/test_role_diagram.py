@@ -210,9 +210,7 @@ def test_raft_shows_its_majority_and_its_terms():
 
 
 def test_the_default_faults_respect_the_assumptions():
-    assert role_diagram("gray-lamport").scope.startswith(
-        "complete search of 288 states · only the network's faults"
-    )
+    assert role_diagram("gray-lamport").scope.startswith("complete search of 288 states · no crashes")
 
 
 def test_bad_requests_are_refused():

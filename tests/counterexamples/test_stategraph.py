@@ -146,7 +146,7 @@ def test_steps_between_the_same_states_share_an_arrow():
 
 
 def test_a_graph_that_is_too_large_is_not_saved(tmp_path):
-    with pytest.raises(NotDrawable, match="exceeds 100 states"):
+    with pytest.raises(NotDrawable, match="more than 100 states"):
         whole_space(Check(Clock(1)), None)
     with pytest.raises(NotDrawable, match="exceeds 200 pixels"):
         save_graph(door_graph(), tmp_path / "door.svg", max_pixels=200)

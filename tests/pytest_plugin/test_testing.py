@@ -32,8 +32,7 @@ def test_a_violation_is_reported_in_one_line_above_its_scope():
         assert_holds(TwoPhaseCommit(), crashes=1)
     assert str(found.value) == for_runner(
         "non-blocking violated in 2 steps: P1 waits for ever while C is down\n"
-        "2pc, 2 participants; crashes ≤ 1\n"
-        "no early timeouts; messages may be reordered; up to 1 copy of a retry in flight"
+        "2pc, 2 participants; crashes ≤ 1"
     )
     assert found.value.trace is not None
     assert len(found.value.trace.steps) == 2

@@ -237,7 +237,7 @@ def test_promises_combine_and_nest():
 
 def test_a_promise_describes_itself():
     assert leads_to(heard, heard_or_gave_up).promise == (
-        "On every fair run, whenever 'heard' is true, 'heard or gave up' is true then or later."
+        "Whenever 'heard' is true, 'heard or gave up' is true then or later."
     )
 
     @leads_to(heard)
@@ -249,7 +249,7 @@ def test_a_promise_describes_itself():
         "settled",
         "A node that has received the message eventually settles.",
     )
-    assert eventually(heard).promise == "On every fair run 'heard' is eventually true."
+    assert eventually(heard).promise == "'heard' is eventually true."
 
 
 def test_stability_is_a_step_property():

@@ -279,14 +279,14 @@ def _fair_repairs(evidence: Evidence) -> Iterator[Finding]:
     repairs = []
     is_relied_on = any(map(evidence.relies_on_restarts, evidence.properties))
     if "crashes" in struck and is_relied_on and system.fairness.restarts is not Strength.NONE:
-        repairs.append("crashed nodes restart")
+        repairs.append("every crashed node eventually restarts")
     has_liveness = any(prop.kind is PropertyKind.TEMPORAL for prop in evidence.properties.values())
     has_broken_links = bool(struck & {"partitions", "cuts"})
     has_fair_heals = has_liveness and has_broken_links and system.fairness.heals is not Strength.NONE
     if has_fair_heals:
-        repairs.append("partitions heal")
+        repairs.append("every partition eventually heals")
     if repairs:
-        yield Finding(FAIR_REPAIRS, f"{enumerated(repairs)}, as the fairness declares", is_assumption=True)
+        yield Finding(FAIR_REPAIRS, ", and ".join(repairs), is_assumption=True)
     may_use_heals = any(
         prop.kind is PropertyKind.RECOVERABLE and prop.repairs for prop in evidence.properties.values()
     )
