@@ -9,7 +9,7 @@ from attrs import evolve, frozen
 from everyway.explorer import Check, Limits, Outcome, Verdict
 from everyway.explorer.decide import AuditLevel, decide
 from everyway.explorer.engine import Allowance, Explored, SearchEngine
-from everyway.language import EverywayError, System
+from everyway.language import Budget, EverywayError, System
 from everyway.language.semantics.lasting_faults import LastingFaults, with_fair_repairs
 
 from .explanation import decide_further
@@ -58,6 +58,14 @@ def results_with_repairs(report: Report) -> list[RepairedResult]:
     check = evolve(report.check, system=fair, properties=promises)
     decided = {verdict.property: verdict for verdict in _decide(report, check)}
     return [RepairedResult(prop.name, lasting[prop], fair, decided.get(prop)) for prop in promises]
+
+
+def with_restarts(report: Report, allowed: Budget) -> Report:
+    """Repeat a check with a restart for each crash, as far as a budget allows; without verdicts if it is not small."""
+    faults = report.system.faults
+    restarts = evolve(allowed, count=min(allowed.count, faults.crashes.count))
+    check = evolve(report.check, system=report.system.replace(faults=evolve(faults, restarts=restarts)))
+    return evolve(report, check=check, verdicts=tuple(_decide(report, check)), search=None)
 
 
 def _with_fair_repairs(system: System) -> System:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 import attrs
 
 from everyway.api.report import Report
-from everyway.explorer import Verdict
+from everyway.explorer import Outcome, Verdict
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.language import System
 from everyway.reports.unreached import unreached_lines
@@ -121,7 +121,18 @@ def _verdict(report: Report, verdict: Verdict) -> dict[str, Any]:
         "unconfirmed_run": trace_as_json(unconfirmed) if unconfirmed else None,
         "closest_run": trace_as_json(report.trace(verdict)) if verdict.has_run and not trace else None,
         "explanation": _explanation(report, verdict, trace) if trace and trace.is_violation else None,
+        "with_repairs": _with_repairs(report, verdict) if verdict.loop is not None else None,
     }
+
+
+def _with_repairs(report: Report, verdict: Verdict) -> dict[str, str] | None:
+    """Return the fault that lasts in a counterexample, and the outcome with fair restarts and heals."""
+    from everyway.api.repairs import results_with_repairs
+
+    for result in results_with_repairs(attrs.evolve(report, verdicts=(verdict,))):
+        outcome = Outcome.UNKNOWN if result.verdict is None else result.verdict.outcome
+        return {"lasting": str(result.lasting), "outcome": outcome.value}
+    return None
 
 
 def _without_flags(record: Any) -> dict[str, Any]:

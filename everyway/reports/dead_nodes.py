@@ -12,17 +12,18 @@ from typing import TYPE_CHECKING
 
 import attrs
 
+from everyway.counterexamples.labels import is_built_in
 from everyway.explorer import Verdict
 from everyway.invariants import atomic_commit
 from everyway.invariants.machinery.fair_runs import deciding_atoms
 from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
 from everyway.invariants.machinery.state_constraint import stated_formula, without_boundary
-from everyway.language import Fairness, Node, System
+from everyway.language import Fairness, Faults, Node, System
 from everyway.language.fairness import Strength
 from everyway.language.handler import handlers_of
 from everyway.language.recording import recorded
 from everyway.language.semantics.lasting_faults import LastingFaults, with_fair_repairs
-from everyway.language.transition_system import TransitionSystem
+from everyway.language.transition_system import TransitionSystem, fault_assumptions, model_of
 from everyway.language.world import World
 from everyway.support.naming import counted, enumerated
 
@@ -82,14 +83,26 @@ def advise_on_repairs(frontier: Frontier) -> Iterator[str]:
         if crashes > 1 and standing.despite_repairs is None and not standing.relies_on_restarts:
             yield _advise_on_majority(system, prop, crashes)
         elif crashes == 1 and any(lasting_in(bug).down for bug in bugs):
-            restarting[claim_of(prop)] = None
+            # If the model assumes that no node restarts, fair restarts would leave no crash that can fail the check.
+            if all(one.allows(prop.name, Faults(restarts=1)) for one in fault_assumptions(system)):
+                restarting[claim_of(prop)] = None
         elif crashes == 1 and prop.name in _BLOCKING and system.fairness.restarts is Strength.NONE:
             yield (
-                "if participants may wait for a restart, check atomic_commit.with_recovery instead. That does not "
-                "check whether they block while a node is down"
+                "if participants may wait for a restart, list atomic_commit.with_recovery in promises() instead. That "
+                "does not check whether they block while a node is down or the network is split"
             )
+        elif _hides_recovery(frontier, standing):
+            yield "whether participants decide after a restart is not checked: add atomic_commit.recovery to promises()"
     if restarting or healing:
         yield _advise_on_fairness(system.fairness, list(restarting), list(healing))
+
+
+def _hides_recovery(frontier: Frontier, standing: Standing) -> bool:
+    """Return whether a user's model may block after a crash, and no promise asks what happens after the restart."""
+    if standing.property.name not in _BLOCKING or is_built_in(type(model_of(frontier.check.system))):
+        return False
+    is_checked = any(other.property.name == atomic_commit.recovery.name for other in frontier.standings)
+    return not is_checked and any("crashes" in found.combination.faults for found in standing.known_limits)
 
 
 def _advise_on_majority(system: System, prop: Property, crashes: int) -> str:

@@ -334,7 +334,7 @@ def _describe_repairs(
     if despite is not None and despite not in drawn and not (is_beside_table and _is_in_table(despite)):
         kind = LineKind.BUG if despite.is_mistake else LineKind.KNOWN_LIMIT
         yield f"in spite of restarts and heals, broken {cause(despite)}", kind
-    if repaired is not None and repaired.survived and not is_beside_table:
+    if repaired is not None and any(one.size for one in repaired.survived) and not is_beside_table:
         text = survived(repaired, occurring_faults(frontier))
         yield f"if nodes restart and partitions heal, {text}", LineKind.PLAIN
 
@@ -669,6 +669,9 @@ def _parameter_arguments(system: TransitionSystem) -> Iterator[str]:
     for name, given in given_parameters(model).items():
         # Naming a switch keeps the automatic search from flipping it, even at its default.
         is_implied = is_default(type(model), name, given) and not isinstance(given, bool)
+        # The option of the same name sets the parameter, unless --param has done that.
+        is_implied &= not (name == "copies" and _copies_arguments(system))
+        is_implied &= not (name == "bound" and bound_arguments(system))
         if is_implied or not isinstance(given, int | float | str | Enum):
             continue
         value = given.name.lower().replace("_", "-") if isinstance(given, Enum) else given

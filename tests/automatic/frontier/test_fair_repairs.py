@@ -1,5 +1,6 @@
 """A promise that fails while a node stays down also gets an answer for the runs in which the node comes back."""
 
+import json
 import math
 from unittest import mock
 
@@ -180,7 +181,7 @@ def test_a_single_check_keeps_its_verdict_and_adds_the_second_answer(model, answ
 def test_a_second_search_that_is_not_small_is_left_to_the_user(monkeypatch):
     monkeypatch.setattr(repairs, "MAX_STATES", 3)
     assert list(describe_results_with_repairs(check(Right, crashes=2, restarts=1))) == [
-        'to check "ends" for the runs in which crashed nodes restart, use --restarts 2 --fairness weak,restarts=weak'
+        'to check "ends" for the runs in which crashed nodes restart, use --restarts 2 --fairness restarts=weak'
     ]
 
 
@@ -190,6 +191,36 @@ def test_a_check_without_restarts_says_nothing_about_them():
 
 
 @pytest.mark.parametrize("assertion", [assert_holds, assert_survives])
-def test_an_assertion_gives_the_keyword(assertion):
-    with pytest.raises(CounterexampleFound, match='fairness="weak,restarts=weak"'):
-        assertion(Right, crashes=1, restarts=1)
+@pytest.mark.parametrize(("model", "answer"), [(Right, "holds"), (Wrong, "also fails")])
+def test_an_assertion_gives_the_second_answer_and_the_keyword(assertion, model, answer):
+    with pytest.raises(CounterexampleFound, match=f'{answer} if crashed .*fairness="weak,restarts=weak"'):
+        assertion(model, crashes=1, restarts=1)
+
+
+def test_an_assertion_says_that_fair_restarts_need_a_budget():
+    with pytest.raises(CounterexampleFound, match="a node cannot restart: use restarts=1"):
+        assert_holds(Right, crashes=1, fairness="restarts=weak")
+
+
+@pytest.mark.parametrize(("model", "outcome"), [("Right", "holds"), ("Wrong", "violated")])
+def test_the_json_of_a_single_check_has_the_second_answer(model, outcome):
+    result = CliRunner().invoke(
+        app, ["check", f"{__file__}:{model}", "--crashes=1", "--restarts=1", "--json"]
+    )
+    assert json.loads(result.stdout)["verdicts"][0]["with_repairs"]["outcome"] == outcome
+
+
+def test_fair_restarts_are_not_advised_to_a_model_that_assumes_none():
+    class NeverRestarts(Wrong):
+        assumes = (assume(restarts=0, partitions=0),)
+
+    assert list(advise_on_repairs(search(NeverRestarts))) == []
+
+
+def test_a_declared_limit_on_blocking_says_that_recovery_is_not_checked():
+    class MayBlock(Wrong):
+        assumes = (assume("non-blocking", losses=0, crashes=0, partitions=0),)
+
+    [advice] = advise_on_repairs(search(MayBlock, atomic_commit.non_blocking))
+    assert advice.endswith("add atomic_commit.recovery to promises()")
+    assert search(MayBlock, atomic_commit.non_blocking, atomic_commit.recovery).outcome is Outcome.VIOLATED
