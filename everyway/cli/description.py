@@ -17,6 +17,7 @@ from everyway.language import Model, Parameter, Protocol, Shared, System, UsageE
 from everyway.language.declaration import call_declaration
 from everyway.language.faults import FAULTS
 from everyway.language.handler import Handler, Occasion, handlers_of, message_types
+from everyway.language.model import title_of
 from everyway.language.node import is_managed_field, survives
 from everyway.language.shared import action_names
 from everyway.language.variables import describe_initial
@@ -144,7 +145,7 @@ def _print_variables(console: Console, variables: Mapping[str, Any]) -> None:
 
 
 def _print_title(console: Console, kind: type[Model]) -> None:
-    say(console, kind.title().replace(f"({kind.variant})", f"({spell_variant(kind.variant)})"), "bold")
+    say(console, title_of(kind).replace(f"({kind.variant})", f"({spell_variant(kind.variant)})"), "bold")
     for paragraph in docstring(kind).split("\n\n"):
         say(console, " ".join(paragraph.split()))
 

@@ -9,6 +9,7 @@ from typing import Any
 import attrs
 
 from everyway.language import FAULT_KINDS, Budget, Faults, Model, Parameter, UsageError, did_you_mean
+from everyway.language.model import title_of
 
 _OTHER_NAMES = {
     "--search dfs": "dfs depth_first",
@@ -143,7 +144,7 @@ def _refuse_missing(kind: type[Model], given: Container[str]) -> None:
     missing = [p for p in settable_parameters(kind) if p.default is attrs.NOTHING and p.name not in given]
     if missing:
         options = " and ".join(map(flag_of, missing))
-        raise UsageError(f"{kind.title()} needs a value for {options}, which has no default.")
+        raise UsageError(f"{title_of(kind)} needs a value for {options}, which has no default.")
 
 
 def settable_parameters(kind: type[Model]) -> list[Parameter]:

@@ -34,6 +34,7 @@ from everyway.language import (
 from everyway.language.faults import FAULTS
 from everyway.language.handler import Occasion, handler_groups, handlers_of
 from everyway.language.message import Call, Envelope
+from everyway.language.model import title_of
 from everyway.language.node import after_crash
 from everyway.language.semantics.behaviour import Answer, NeedsCell
 from everyway.language.semantics.handler_outcome import HandlerOutcome
@@ -205,7 +206,7 @@ def _nodes_of(system: System, role: str) -> list[NodeId]:
     if not names:
         known = dict.fromkeys([*system.roles.values(), *system.roster.names])
         raise UsageError(
-            f"{system.protocol.title()} has no role or node '{role}'.{did_you_mean(role, known)} "
+            f"{title_of(system.protocol)} has no role or node '{role}'.{did_you_mean(role, known)} "
             f"Known: {', '.join(known)}."
         )
     for name in names:

@@ -11,6 +11,7 @@ from everyway.inspection.places import about_member, member_place
 from everyway.language.copying import with_fields
 from everyway.language.declaration import call_declaration, check_declared, own_annotations
 from everyway.language.message import Envelope, NodeId
+from everyway.language.model import title_of
 from everyway.language.network import Network
 from everyway.language.node import Node, Process, role_of
 from everyway.language.observer import Observer
@@ -58,7 +59,7 @@ def _starts(protocol: Protocol) -> list[Mapping[NodeId, Node]]:
 def _name_nodes(protocol: Protocol, start: Mapping[NodeId, Node]) -> dict[NodeId, Node]:
     if len(start) > MAX_NODES:
         raise UsageError(
-            f"{protocol.title()} has {len(start):,} nodes, but the limit is {MAX_NODES:,}. Choose a smaller size."
+            f"{title_of(protocol)} has {len(start):,} nodes, but the limit is {MAX_NODES:,}. Choose a smaller size."
         )
     named: dict[NodeId, Node] = {}
     for name, node in start.items():

@@ -6,6 +6,7 @@ from everyway.inspection.classes import with_subclasses
 from everyway.inspection.places import member_place
 from everyway.language.faults import FAULTS, Timeouts
 from everyway.language.handler import Occasion, handlers_for, handlers_of, message_types
+from everyway.language.model import title_of
 from everyway.language.node import Node, Server
 from everyway.support.errors import ModelError, UsageError, did_you_mean
 from everyway.support.naming import hyphenated, order_key
@@ -56,7 +57,7 @@ def check_budgets(system: Configuration) -> None:
             if word not in known:
                 listed = sorted(known - {"Node", "object", "Message"}, key=order_key)
                 raise UsageError(
-                    f"{fault}: {system.protocol.title()} has nothing called '{word}'.{did_you_mean(word, listed)} "
+                    f"{fault}: {title_of(system.protocol)} has nothing called '{word}'.{did_you_mean(word, listed)} "
                     f"Known: {', '.join(listed)}."
                 )
     for word in system.faults.wipes.only:
@@ -78,6 +79,6 @@ def check_fairness(system: Configuration) -> None:
     }
     for name in sorted(system.fairness.exempt - known):
         raise UsageError(
-            f"fairness: {system.protocol.title()} has no choice or timeout called '{name}'."
+            f"fairness: {title_of(system.protocol)} has no choice or timeout called '{name}'."
             f"{did_you_mean(name, known)} Known: {', '.join(sorted(known)) or 'none'}."
         )

@@ -11,6 +11,7 @@ from everyway.language.action import Action, Kind
 from everyway.language.faults import Timeouts
 from everyway.language.handler import Handler, Occasion, handlers_for, message_types
 from everyway.language.message import Envelope, NodeId, message_names
+from everyway.language.model import title_of
 from everyway.language.network import Network
 from everyway.language.node import Node, Process
 from everyway.language.system import System
@@ -134,7 +135,7 @@ class Bounds:
             for word in rule.name.split(CHANNEL) if is_channel else [rule.name]:
                 if word not in known:
                     raise UsageError(
-                        f"delay: {self.system.protocol.title()} has nothing called '{word}'."
+                        f"delay: {title_of(self.system.protocol)} has nothing called '{word}'."
                         f"{_hint(word, known)} Known: {', '.join(sorted(known, key=order_key))}."
                     )
 
@@ -147,7 +148,7 @@ class Bounds:
             nodes = [name for name in self.system.roster.names if who in self._names_of(name)]
             if not nodes:
                 raise UsageError(
-                    f"timeout: {self.system.protocol.title()} has no node, role or class called '{who}'."
+                    f"timeout: {title_of(self.system.protocol)} has no node, role or class called '{who}'."
                     f"{_hint(who, known)} Known: {', '.join(sorted(known, key=order_key))}."
                 )
             has = {handler for name in nodes for handler in self.handlers[name]}

@@ -22,6 +22,7 @@ from everyway.explorer.conclusion.rules import fails_strict
 from everyway.invariants.machinery.connection import describe_connection
 from everyway.invariants.machinery.property import claim_of
 from everyway.language import FAULT_KINDS, Protocol, System, UsageError
+from everyway.language.model import title_of
 from everyway.models.catalogue import library_name
 from everyway.proofs.api import PromiseProof, ProofOutcome, ProtocolProof, is_readable, prove_protocol
 from everyway.proofs.protocols.attempt import Attempt
@@ -202,7 +203,7 @@ class _Printer:
             self._section("strict", ["--strict fails, because a proof leaves open whether some lines raise"])
 
     def _print_headlines(self) -> None:
-        self._line(self._proof.protocol.title(), "bold")
+        self._line(title_of(self._proof.protocol), "bold")
         promises = [result.promise for result in self._proof.promises]
         for line in describe_connection(System(self._proof.protocol), promises):
             self._line(line, "dim")

@@ -12,6 +12,7 @@ from everyway.explorer.conclusion.rules import fails_strict
 from everyway.invariants.machinery.property import claim_of
 from everyway.language import Protocol, Timeouts
 from everyway.language.faults import FAULTS
+from everyway.language.model import title_of
 from everyway.proofs.api import PromiseProof, ProofOutcome, ProtocolProof, faults_in
 from everyway.proofs.protocols.attempt import Attempt, Subject
 from everyway.proofs.protocols.trusted.faults import COVERED, UNCOVERED
@@ -225,7 +226,7 @@ def as_json(proof: ProtocolProof, *, is_strict: bool = False) -> dict[str, Any]:
     """Return a proof as JSON values."""
     return {
         "schema": SCHEMA,
-        "model": proof.protocol.title(),
+        "model": title_of(proof.protocol),
         "outcome": proof.outcome.value,
         "exit_code": exit_code(proof, is_strict=is_strict),
         "conditional": proof.is_conditional,

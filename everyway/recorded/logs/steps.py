@@ -17,6 +17,7 @@ import attrs
 from everyway.inspection.classes import with_subclasses
 from everyway.language import Kind, NodeId, System, UsageError, did_you_mean
 from everyway.language.handler import handlers_of, message_handlers, message_types
+from everyway.language.model import title_of
 from everyway.language.node import is_managed_field
 from everyway.recorded.matching.comparison import NULLS, Comparison, name_key
 from everyway.recorded.matching.log_search import STEPS, Line
@@ -214,7 +215,7 @@ class StepReader:
         self.other_orders = [other for other in self.other_orders if other != logs]
         if not any(logs.values()):
             reasons = [*self.unreadable, *(reason for reason, _ in self.left_out.most_common(2))][:2]
-            problem = "; ".join([f"no line is a step of {self._system.protocol.title()}", *reasons])
+            problem = "; ".join([f"no line is a step of {title_of(self._system.protocol)}", *reasons])
             raise UsageError(
                 f"{problem}{'' if problem.endswith('?') else '.'}\n"
                 f"Its events are {', '.join(EVENTS)}, and the names of handlers and messages. "
@@ -294,7 +295,7 @@ class StepReader:
         if node is None:
             known = self._system.roster.names
             raise UsageError(
-                f"{record.place}: {self._system.protocol.title()} has no node '{name}'.{did_you_mean(name, known)} "
+                f"{record.place}: {title_of(self._system.protocol)} has no node '{name}'.{did_you_mean(name, known)} "
                 f"Its nodes are {', '.join(known)}. Map it with --node {name}={known[0]}, or omit it: --node {name}="
             )
         return node

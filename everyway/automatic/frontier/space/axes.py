@@ -15,7 +15,7 @@ from everyway.language import Budget, Faults, Model, Network, Parameter, System,
 from everyway.language.arguments import adjustable_parameters, given_parameters, with_parameters
 from everyway.language.faults import FAULTS, UNLIMITED
 from everyway.language.handler import Occasion, handlers_for
-from everyway.language.model import is_internal_field
+from everyway.language.model import is_internal_field, title_of
 from everyway.language.node import Process
 from everyway.language.transition_system import TransitionSystem
 
@@ -78,7 +78,7 @@ def axes_of(system: TransitionSystem | Model) -> tuple[Axis, ...]:
         for name in {axis.name for axis in parameters} & {axis.name for axis in faults}:
             if FAULTS[name].is_on_request:
                 raise UsageError(
-                    f"{system.protocol.title()} has a parameter '{name}', so the automatic search cannot also raise "
+                    f"{title_of(system.protocol)} has a parameter '{name}', so the automatic search cannot also raise "
                     f"the fault of that name. Rename the parameter, or run a single check."
                 )
         # Axes are known by name, so a parameter that is called like a fault keeps its value.
