@@ -18,7 +18,7 @@ from everyway.invariants import atomic_commit
 from everyway.invariants.machinery.fair_runs import deciding_atoms
 from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
 from everyway.invariants.machinery.state_constraint import stated_formula, without_boundary
-from everyway.language import Fairness, Faults, Node, System
+from everyway.language import Budget, Fairness, Faults, Node, System
 from everyway.language.fairness import Strength
 from everyway.language.handler import handlers_of
 from everyway.language.recording import recorded
@@ -84,7 +84,7 @@ def advise_on_repairs(frontier: Frontier) -> Iterator[str]:
             yield _advise_on_majority(system, prop, crashes)
         elif crashes == 1 and any(lasting_in(bug).down for bug in bugs):
             # If the model assumes that no node restarts, fair restarts would leave no crash that can fail the check.
-            if all(one.allows(prop.name, Faults(restarts=1)) for one in fault_assumptions(system)):
+            if all(one.allows(prop.name, Faults(restarts=Budget(1))) for one in fault_assumptions(system)):
                 restarting[claim_of(prop)] = None
         elif crashes == 1 and prop.name in _BLOCKING and system.fairness.restarts is Strength.NONE:
             yield (

@@ -7,7 +7,7 @@ runs the probes. The prover interprets the methods of ``Attribute``, so they kee
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator
 from types import MethodType
 from typing import Any, TypeVar
 
@@ -142,7 +142,7 @@ def two_nodes_with(attribute: Attribute) -> Probe:
     return vacuous_if(never(lambda world: len(attribute.nodes(world)) > 1, name=absence))
 
 
-def describe_others(nodes: Sequence[str], treatment: str, attribute: str) -> str:
+def describe_others(nodes: list[str], treatment: str, attribute: str) -> str:
     """Return how the promises treat the nodes that lack an attribute; empty if there are none."""
     if not nodes:
         return ""
