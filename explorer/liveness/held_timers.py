@@ -88,4 +88,8 @@ def _describe_waiting(timer: Timer, system: System, prop: Property) -> str:
         return (
             text  # a node that stops at a cap makes no progress, and one that repeats a number may be wrong
         )
-    return f"{text}; for a verdict up to some cap, let these steps stop there, as in: if self.n < 3"
+    # Repeating a number keeps the signs of life that a node sends. Stopping keeps the numbers distinct.
+    return (
+        f"{text}; for a verdict up to some cap, write min(n + 1, 3) if no node compares the numbers, and otherwise "
+        f"stop there, as in: if self.n < 3"
+    )

@@ -326,9 +326,18 @@ TIMEOUTS = [
         "a timer waits until the boundary",
         "pairs/retry_beside_pings",
         Use("check --losses 1", edits=(UNCAPPED_PINGS, ("number <= 2", "number <= 3"))),
-        r"let these steps stop there, as in: if self\.n (< \d)",
+        r"otherwise stop there, as in: if self\.n (< \d)",
         Use(edits=(("if not self.waiting:", r"if not self.waiting and self.number \1:"),)),
         waived="for a verdict up to some cap",
+    ),
+    Advice(
+        "a timer waits until the boundary for retries that are signs of life",
+        "pairs/numbered_retries",
+        Use(NO_FAULTS, edits=(("attempt <= 2", "attempt <= 3"),)),
+        r"write min\(n (\+ 1, \d)\) if no node compares the numbers",
+        Use(edits=(("else self.attempt + 1", r"else min(self.attempt \1)"),)),
+        waived="for a verdict up to some cap",
+        pair=("Right", "WrongWithoutCap"),
     ),
     Advice(
         "a timer waits for counted retries",
@@ -502,6 +511,14 @@ ENDS_UNLESS_DOWN = (
     "atomic_commit.promises",
     '[eventually_always(lambda w: bool(w["P"].decision) or not w.is_up("P"), name="ends")]',
 )
+WITHOUT_TERMS = (
+    ("term", "epoch"),
+    ("    @timeout", '    is_leader = property(lambda self: self.role == "leader")\n\n    @timeout'),
+    (
+        "promises = [one_leader]",
+        "from everyway.invariants import leader_election\npromises = leader_election.promises",
+    ),
+)
 WITH_SIZE = (
     ("class Design", "@frozen\nclass Design"),
     ("    count: int", "    most: int\n    count: int"),
@@ -550,6 +567,14 @@ SETTINGS = [
         Use(ONE_RESTART, body='repairs = Fairness(restarts="weak")'),
         r"Design\.(\w+) has no effect, because nothing reads it\. A model declares its fairness as (\w+)",
         Use(edits=((r"\1 = ", r"\2 = "),)),
+    ),
+    Advice(
+        "leaders have no terms",
+        "pairs/raft_votes",
+        Use(NO_FAULTS, edits=WITHOUT_TERMS),
+        r"if there are none, check everyway\.invariants\.leader_election:(\w+)",
+        Use(edits=(("leader_election.promises", r"leader_election.\1[:1]"),)),
+        pair=("Right", "VotesTwice"),
     ),
     Advice(
         "a promise is not listed",
