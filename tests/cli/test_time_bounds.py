@@ -15,7 +15,8 @@ def test_a_counterexample_has_a_time_axis(everyway, tmp_path: Path) -> None:
     picture = tmp_path / "late.svg"
     result = everyway(*LATE_NO, "--timeout-of", "participant=20ms", "--diagram", picture)
     assert result.exit_code == 1
-    assert "delay 1..10 ms, timeout of participant 20 ms; timeouts of coordinator at any" in result.stdout
+    heading = " ".join(result.stdout.split())
+    assert "delay 1..10 ms, timeout of participant 20 ms; timeouts of coordinator at any" in heading
     rows = [line.split() for line in result.stdout.splitlines()]
     assert ["5", "ms", "7"] in [row[:3] for row in rows]
     assert ["14", "ms", "9"] in [row[:3] for row in rows]

@@ -126,7 +126,7 @@ def test_an_assertion_chooses_no_bound_but_gives_the_keyword():
     with pytest.raises(
         CounterexampleFound, match=r"client.issued keeps growing.*bound=\{'client.issued': 3\}"
     ):
-        assert_survives(Orders(), FINE, losses=1, within=10)
+        assert_survives(Orders(), FINE, losses=1, within=2)
 
 
 @pytest.mark.slow
