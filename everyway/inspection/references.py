@@ -157,43 +157,64 @@ def globals_in_source(source: bytes) -> list[str]:
     ]
 
 
+class _Read(NamedTuple):
+    name: str
+    may_run: bool
+    """Whether a function of this name may run. One that is only stored, as in a table of routes, does not."""
+
+
 def names_read_at_import(source: bytes, others: Iterable[bytes]) -> set[str]:
-    """Return the names and constants that a file reads outside its functions, and in the functions that it names there.
+    """Return the names and constants that a file reads outside its functions, and in the functions that it calls there.
 
     Args:
         source: the file.
         others: further files whose functions it may call.
     """
-    tables = [_names_by_function(one) for one in (source, *others)]
-    names: set[str] = set()
+    tables = [_reads_by_function(one) for one in (source, *others)]
+    reads: set[_Read] = set()
     new = tables[0][None]
     while new:
-        names |= new
-        new = {read for table in tables for name in new & table.keys() for read in table[name]} - names
-    return names
+        reads |= new
+        called = {read.name for read in new if read.may_run}
+        new = {read for table in tables for name in called & table.keys() for read in table[name]} - reads
+    return {read.name for read in reads}
 
 
 @lru_cache(maxsize=256)
-def _names_by_function(source: bytes) -> dict[str | None, set[str]]:
+def _reads_by_function(source: bytes) -> dict[str | None, set[_Read]]:
     """Return what each function reads. Special methods are listed under their class, and all other code under None."""
-    names: dict[str | None, set[str]] = {None: set()}
+    reads: dict[str | None, set[_Read]] = {None: set()}
     pending: list[tuple[ast.AST, str | None]] = [(_parse(source), None)]
     while pending:
         node, function = pending.pop()
-        if isinstance(node, ast.Name | ast.Attribute) and isinstance(node.ctx, ast.Load):
-            names[function].add(node.id if isinstance(node, ast.Name) else node.attr)
-        elif isinstance(node, ast.Constant) and type(node.value) in (str, int):
-            names[function].add(str(node.value))
+        reads[function].update(_reads_of(node))
         for child in ast.iter_child_nodes(node):
             if function is None and isinstance(child, ast.FunctionDef | ast.AsyncFunctionDef):
                 is_special = child.name.startswith("__")
                 name = node.name if is_special and isinstance(node, ast.ClassDef) else child.name
-                names.setdefault(name, set())
+                reads.setdefault(name, set())
+                reads[None].update(_reads_of(child))
                 pending += [(statement, name) for statement in child.body]
                 pending += [(part, None) for part in (child.args, *child.decorator_list)]
             else:
                 pending.append((child, function))
-    return names
+    return reads
+
+
+def _reads_of(node: ast.AST) -> Iterator[_Read]:
+    match node:
+        case ast.Name(name, ast.Load()):
+            yield _Read(name, may_run=False)
+        case ast.Attribute(_, name, ast.Load()):
+            yield _Read(name, may_run=True)  # it may be a property
+        case ast.Constant(value) if type(value) in (str, int):
+            yield _Read(str(value), may_run=False)
+        case ast.Call(ast.Name(name)):
+            yield _Read(name, may_run=True)
+        case ast.FunctionDef() | ast.AsyncFunctionDef() | ast.ClassDef():
+            yield from (
+                _Read(one.id, may_run=True) for one in node.decorator_list if isinstance(one, ast.Name)
+            )
 
 
 @lru_cache(maxsize=1)  # loading a file asks for its imports twice

@@ -387,3 +387,12 @@ def test_an_attribute_that_an_orm_adds_to_a_class_is_no_change():
     )
     orm.class_mapper(module.Order)  # adds User.orders
     assert load() is module
+
+
+def test_a_function_that_the_import_only_stores_has_read_nothing():
+    save("kiosk_stats.py", 'COUNTS = {"requests": 0}')
+    first = load(
+        'from kiosk_stats import COUNTS\ndef handle():\n    COUNTS["requests"] += 1\nROUTES = [handle]'
+    )
+    first.handle()
+    assert load() is first
