@@ -102,7 +102,7 @@ def footnotes(standing: Standing, kinds: list[str]) -> Iterator[tuple[str, LineK
         kind = LineKind.BUG if first.is_mistake else LineKind.KNOWN_LIMIT
         if not any(cell(standing, fault).kind is kind for fault in kinds):
             yield f"but broken {needs(first)}", kind
-    if standing.boundary_note and standing.survived:
+    if standing.boundary_note and standing.survived and not (standing.breaks or standing.unconfirmed):
         yield f"but {standing.boundary_note}", LineKind.UNDECIDED
     for fault in ("partitions", "cuts"):
         is_broken = fault in kinds and cell(standing, fault).kind in (LineKind.BUG, LineKind.KNOWN_LIMIT)

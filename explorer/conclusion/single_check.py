@@ -24,7 +24,7 @@ from .early_timeouts import waiting_promises, with_early_timeouts, with_passes
 from .more_copies import Searches
 from .rules import MAX_PROBE_STATES, Conclusion, conclude
 
-MIN_EARLY_STATES, EARLY_STATES_FACTOR = 100_000, 20
+MIN_EARLY_STATES, EARLY_STATES_FACTOR = 1_000_000, 20
 """The limit on the states of a search with early timeouts: this many, or so many times those of the first search."""
 
 

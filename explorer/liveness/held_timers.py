@@ -91,5 +91,5 @@ def _describe_waiting(timer: Timer, system: System, prop: Property) -> str:
     # Repeating a number keeps the signs of life that a node sends. Stopping keeps the numbers distinct.
     return (
         f"{text}; for a verdict up to some cap, write min(n + 1, 3) if no node compares the numbers, and otherwise "
-        f"stop there, as in: if self.n < 3"
+        f"stop there, as in: if self.n < 3. A node that stops may break a promise of progress"
     )

@@ -46,6 +46,7 @@ from .withheld_copies import is_real
 
 OVERTIME_SECONDS = 0.3
 """Shrinking may exceed the time limit of the search by this much. It is aborted after twice as much."""
+ENDLESS_LOOKAHEAD_EXPANSIONS = 500
 
 
 def add_sample(
@@ -241,6 +242,7 @@ def _add_shrunk(
 
     def shrink() -> tuple[Counterexample, int | None] | None:
         with suppress(LookaheadLimitError), bounded_lookahead(found.system):
+            _limit_lookahead(evidence, found.system)
             return _shrink(evidence, found, loop, should_stop)
         return None
 
@@ -252,10 +254,12 @@ def _add_shrunk(
     if evidence.space.is_within_assumptions(shrunk.property.name, config):
         # The result stays relative to the default parameters, so smaller ones are only named.
         lowest = {axis.name: axis.value(axis.least) for axis in evidence.axes}
-        remark = try_until(
-            deadline + 2 * OVERTIME_SECONDS,
-            lambda: describe_lower_bounds(shrunk, _check_factory(evidence, shrunk), lowest, should_stop),
-        )
+        remark = None
+        with suppress(LookaheadLimitError):
+            remark = try_until(
+                deadline + 2 * OVERTIME_SECONDS,
+                lambda: describe_lower_bounds(shrunk, _limited_checks(evidence, shrunk), lowest, should_stop),
+            )
         evidence.remarks[shrunk.property.name, config] = remark or ""
     violations = evidence.violations[shrunk.property.name]
     if config in violations and len(shrunk.path) <= len(violations[config].path or ()):
@@ -270,7 +274,7 @@ def _shrink(
     """Return a shrunk run and the start of its loop; None if it needs a withheld copy."""
     path = shrink_path(found.system, found.property, found.path, should_stop)
     defaults = {axis.name: axis.value(axis.usual) for axis in evidence.axes}
-    shrunk = lower_bounds(evolve(found, path=path), _check_factory(evidence, found), defaults, should_stop)
+    shrunk = lower_bounds(evolve(found, path=path), _limited_checks(evidence, found), defaults, should_stop)
     if shrunk.property.kind is PropertyKind.TEMPORAL and shrunk.path is not found.path:
         loop = ViolationTest(shrunk.system, shrunk.property).find_loop(shrunk.path)
     return (shrunk, loop) if is_real(evidence, shrunk, loop) else None
@@ -279,6 +283,23 @@ def _shrink(
 def _check_factory(evidence: Evidence, found: Counterexample) -> CheckFactory:
     """Return a factory of checks with the bound on copies that a run belongs to."""
     return evidence.template_at(_configuration_of(evidence, found)).check
+
+
+def _limited_checks(evidence: Evidence, found: Counterexample) -> CheckFactory:
+    """Like ``_check_factory``, for systems that are only tried out. Their look-ahead may raise its error."""
+
+    def check_of(model: Any, faults: Faults | None) -> Check:
+        check = _check_factory(evidence, found)(model, faults)
+        _limit_lookahead(evidence, check.system)
+        return check
+
+    return check_of
+
+
+def _limit_lookahead(evidence: Evidence, system: object) -> None:
+    """Shorten the look-ahead where a log grows without end, because each further step then takes longer."""
+    if isinstance(system, System) and any(part.is_length for part in evidence.bounding.parts):
+        system.bottom_components.expansions_left = ENDLESS_LOOKAHEAD_EXPANSIONS
 
 
 def _configuration_of(evidence: Evidence, found: Counterexample) -> Configuration:
