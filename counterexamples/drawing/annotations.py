@@ -106,4 +106,6 @@ def describe_ending(trace: Trace) -> str:
         if trace.lifelines and end.is_partitioned:
             faults.append("the network split")
         return "The run can stay here for ever" + (f", with {enumerated(faults)}." if faults else ".")
+    if is_trap and trace.stall:
+        return "The run goes on, and no order of steps that was tried reaches the goal."
     return "The run goes on, but no order of steps reaches the goal." if is_trap else ""

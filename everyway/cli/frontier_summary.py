@@ -244,7 +244,7 @@ def _results(
     is_short &= has_row or bool(standing.breaks)
     for text, kind in describe_standing(frontier, standing, is_beside_table=is_short, drawn=drawn):
         if not (is_short and has_row and kind is LineKind.KNOWN_LIMIT):
-            lead = " " if standing.breaks and kind is LineKind.PLAIN else mark
+            lead = " " if (standing.breaks or standing.unconfirmed) and kind is LineKind.PLAIN else mark
             yield ResultLine(lead, style, name, "reached" if text == "possible" else text)
 
 

@@ -108,7 +108,8 @@ def footnotes(standing: Standing, kinds: list[str]) -> Iterator[tuple[str, LineK
         is_broken = fault in kinds and cell(standing, fault).kind in (LineKind.BUG, LineKind.KNOWN_LIMIT)
         if is_broken and standing.with_repairs is not None:
             healing = cell(standing.with_repairs, fault)
-            yield f"if {plural(fault)} heal: {healing.text}", healing.kind
+            text = "survives any number of them" if healing.text == "any" else healing.text
+            yield f"if {plural(fault)} heal: {text}", healing.kind
     if "crashes" in kinds and standing.relies_on_restarts:
         excluded = '"crash" is excluded by ' if cell(standing, "crashes").is_excluded else ""
         yield f"{excluded}assuming that every crashed node restarts", LineKind.PLAIN

@@ -163,7 +163,7 @@ def untried_faults(frontier: Frontier) -> Iterator[str]:
         yield f"{enumerated(skipped)}: the search ended first"
     if frontier.is_quick:
         mixed = ", more mixed faults" if frontier.kinds else ""
-        yield f"larger sizes, deep runs{mixed}: leave out --quick"
+        yield f"larger sizes, longer runs{mixed}; to try them, leave out --quick"
     if names:
         options = " ".join(f"--{kind} 1" for kind in frontier.not_tried)
         yield f"{', '.join(names)}: add --climb {options}"

@@ -125,7 +125,9 @@ def test_plain_check_gives_both_answers(kind, model, effect, fails):
 def test_a_partition_that_heals_gets_its_own_answer():
     standing = search(Right)["ends"]
     assert cell(standing, "partitions").text == "fails at 1"
-    assert [text for text, _ in footnotes(standing, ["partitions"])] == ["if partitions heal: any"]
+    assert [text for text, _ in footnotes(standing, ["partitions"])] == [
+        "if partitions heal: survives any number of them"
+    ]
 
 
 def test_the_second_search_uses_the_tables_of_the_first():

@@ -48,7 +48,10 @@ def test_it_has_the_same_table_for_less_work():
 def test_it_says_that_it_has_left_out_larger_sizes(max_work):
     found = search(Group(), quick=True, max_work=max_work)
     assert found.outcome is Outcome.HOLDS
-    assert next(untried_faults(found)) == "larger sizes, deep runs, more mixed faults: leave out --quick"
+    assert (
+        next(untried_faults(found))
+        == "larger sizes, longer runs, more mixed faults; to try them, leave out --quick"
+    )
 
 
 def test_a_goal_that_needs_three_mixed_faults_is_no_bug():
