@@ -9,7 +9,7 @@ from attrs import evolve, frozen
 from everyway.explorer import Check, Limits, Outcome, Verdict
 from everyway.explorer.decide import AuditLevel, decide
 from everyway.explorer.engine import Allowance, Explored, SearchEngine
-from everyway.language import Budget, EverywayError, System
+from everyway.language import EverywayError, Faults, System
 from everyway.language.semantics.lasting_faults import LastingFaults, with_fair_repairs
 
 from .explanation import decide_further
@@ -60,11 +60,9 @@ def results_with_repairs(report: Report) -> list[RepairedResult]:
     return [RepairedResult(prop.name, lasting[prop], fair, decided.get(prop)) for prop in promises]
 
 
-def with_restarts(report: Report, allowed: Budget) -> Report:
-    """Repeat a check with a restart for each crash, as far as a budget allows; without verdicts if it is not small."""
-    faults = report.system.faults
-    restarts = evolve(allowed, count=min(allowed.count, faults.crashes.count))
-    check = evolve(report.check, system=report.system.replace(faults=evolve(faults, restarts=restarts)))
+def with_faults(report: Report, faults: Faults) -> Report:
+    """Repeat a check with other fault budgets. The result has no verdicts if that search is not small."""
+    check = evolve(report.check, system=report.system.replace(faults=faults))
     return evolve(report, check=check, verdicts=tuple(_decide(report, check)), search=None)
 
 

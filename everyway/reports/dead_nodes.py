@@ -62,7 +62,12 @@ def describe_effect_of_repair(standing: Standing, found: Break) -> str:
     if despite is not None and all(
         count <= faults.get(kind, 0) for kind, count in despite.combination.faults.items()
     ):
-        return f", even if {repair}"
+        # That run may crash another node.
+        return (
+            ", even if crashed nodes restart"
+            if lasting.down and not lasting.is_split
+            else f", even if {repair}"
+        )
     return f" if {lasting}"
 
 
@@ -91,10 +96,28 @@ def advise_on_repairs(frontier: Frontier) -> Iterator[str]:
                 "if participants may wait for a restart, list atomic_commit.with_recovery in promises() instead. That "
                 "does not check whether they block while a node is down or the network is split"
             )
+        elif _excuses_restarts(system, standing):
+            yield (
+                f'"{claim_of(prop)}" fails although the node restarts, and an assumption of no crashes excuses that. '
+                "To check recovery, remove crashes=0 from assumes"
+            )
         elif _hides_recovery(frontier, standing):
             yield "whether participants decide after a restart is not checked: add atomic_commit.recovery to promises()"
     if restarting or healing:
         yield _advise_on_fairness(system.fairness, list(restarting), list(healing))
+
+
+def _excuses_restarts(system: System, standing: Standing) -> bool:
+    """Return whether a user's model counts on restarts, but still assumes no crashes for a promise that needs one."""
+    if not standing.relies_on_restarts or is_built_in(type(system.protocol)):
+        return False
+    return any(
+        found.combination.faults == {"crashes": 1, "restarts": 1} for found in standing.known_limits
+    ) and any(
+        ("crashes", 0) in one.at_most
+        for one in fault_assumptions(system)
+        if one.applies_to(standing.property.name)
+    )
 
 
 def _hides_recovery(frontier: Frontier, standing: Standing) -> bool:

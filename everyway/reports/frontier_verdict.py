@@ -135,7 +135,7 @@ def _known_limits(frontier: Frontier) -> str:
     alike = list(filter(is_alike, standings))
     text = what_breaks(fewest, _names(alike))
     rest = [standing for standing in standings if standing not in alike]
-    return f"{text}, and other faults break {_names(rest)}" if rest else text
+    return f"{text}, and faults also break {_names(rest)}" if rest else text
 
 
 def _smallest_limits(standing: Standing) -> list[Break]:

@@ -149,6 +149,14 @@ REPAIRS = [
         is_long=True,
     ),
     Advice(
+        "no crashes beside fair restarts",
+        "advised/job",
+        Use(PLAIN, body=f"{FAIR_RESTARTS}\nassumes = (assume(crashes=0, partitions=0),)"),
+        r"remove (crashes=0) from assumes",
+        Use(body=NO_PARTITIONS),
+        is_long=True,
+    ),
+    Advice(
         "non-blocking ignores restarts",
         "advised/commit",
         Use(ONE_RESTART, body=FAIR_RESTARTS),

@@ -110,12 +110,15 @@ def search(model, *promises):
 
 
 @pytest.mark.parametrize("kind", [eventually, recoverable])
-@pytest.mark.parametrize(("model", "effect", "fails"), [(Right, "unless", False), (Wrong, "even if", True)])
+@pytest.mark.parametrize(
+    ("model", "effect", "fails"),
+    [(Right, "unless {} restarts", False), (Wrong, "even if crashed nodes restart", True)],
+)
 def test_plain_check_gives_both_answers(kind, model, effect, fails):
     found = search(model, kind(ends))
     standing = found["ends"]
     assert describe_outcome(found) in [
-        f'Bug found: 1 crash breaks "ends", {effect} {node} restarts.' for node in "CP"
+        f'Bug found: 1 crash breaks "ends", {effect.format(node)}.' for node in "CP"
     ]
     assert cell(standing, "crashes").text == "fails at 1"
     assert (cell(standing, "restarts").text == "fails at 1") is fails
@@ -199,9 +202,29 @@ def test_an_assertion_gives_the_second_answer_and_the_keyword(assertion, model, 
         assertion(model, crashes=1, restarts=1)
 
 
-def test_an_assertion_says_that_fair_restarts_need_a_budget():
+@pytest.mark.parametrize("assertion", [assert_holds, assert_survives])
+def test_the_advice_of_an_assertion_covers_all_its_faults(assertion):
+    with pytest.raises(CounterexampleFound, match='use restarts=2, fairness="weak,restarts=weak,heals=weak"'):
+        assertion(Right, crashes=2, restarts=1, partitions=1)
+
+
+def test_a_promise_that_the_goal_stays_reachable_gets_the_keyword_too():
+    with pytest.raises(CounterexampleFound, match='pass fairness="weak,restarts=weak"'):
+        assert_survives(Right, recoverable(ends), crashes=1, restarts=1)
+
+
+def test_an_assumption_of_no_crashes_beside_fair_restarts_is_pointed_out():
+    class Contradictory(Limited):
+        fairness = Fairness(restarts="weak", heals="weak")
+
+    [advice] = advise_on_repairs(search(Contradictory))
+    assert advice.endswith("remove crashes=0 from assumes")
+
+
+@pytest.mark.parametrize("assertion", [assert_holds, assert_survives])
+def test_an_assertion_says_that_fair_restarts_need_a_budget(assertion):
     with pytest.raises(CounterexampleFound, match="a node cannot restart: use restarts=1"):
-        assert_holds(Right, crashes=1, fairness="restarts=weak")
+        assertion(Right, crashes=1, fairness="restarts=weak")
 
 
 @pytest.mark.parametrize(("model", "outcome"), [("Right", "holds"), ("Wrong", "violated")])
