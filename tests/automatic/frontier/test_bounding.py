@@ -98,7 +98,7 @@ def test_a_bug_beyond_the_bound_withdraws_the_passes_within_it():
     assert (found.mistakes[0].length, found.mistakes[0].check.bound.limits) == (28, ())
 
 
-@pytest.mark.slow
+@pytest.mark.campaign
 def test_a_budget_that_a_low_bound_cannot_use_up_is_not_taken_for_any_number(monkeypatch):
     """Three losses in a row need four orders."""
     monkeypatch.setattr(plan.LargerBounds, "raise_cheaply", lambda _: iter(()))
