@@ -106,8 +106,9 @@ def test_a_participants_decision_is_stable(old, new, expected):
 
 def test_only_live_participants_must_decide():
     nodes = {"decision": [None, ABORT, None], "vote": [..., NO, YES]}
-    for promise in (atomic_commit.non_blocking, atomic_commit.recovery):
-        assert answer(promise, "A", **nodes) == "C waits for ever while A is down"
+    reasons = {atomic_commit.non_blocking: "while A is down", atomic_commit.recovery: "after the crash of A"}
+    for promise, reason in reasons.items():
+        assert answer(promise, "A", **nodes) == f"C waits for ever {reason}"
         assert answer(promise, "C", **nodes) is True
     assert (atomic_commit.non_blocking.repairs, atomic_commit.recovery.repairs) == (False, True)
 

@@ -68,21 +68,21 @@ def test_symmetry_and_diagrams_apply():
 @pytest.mark.parametrize(
     ("names", "timeouts", "bound"),
     [
-        ("AB", "late", ""),
-        ("ABC", "late", "up to 2 timeouts together; "),
-        ("ABC", "staggered", "staggered timeouts; "),
+        ("AB", "late", []),
+        ("ABC", "late", ["at most 2 timeouts fire at the same moment"]),
+        ("ABC", "staggered", ["staggered timeouts"]),
     ],
 )
 def test_the_scope_names_a_bound_that_matters(names, timeouts, bound):
     report = check(Standbys(names), at_most(2), timeouts=timeouts)
     scope = describe_scope(report.check, report.assumptions, "no faults")
-    assert scope[1] == f"no early timeouts; {bound}messages may be reordered"
+    assert scope[1:] == ["timeouts fire only when nothing else can happen", *bound]
 
 
-def test_a_run_with_two_together_names_the_mode_that_rules_it_out():
+def test_a_run_says_that_two_timeouts_fire_together():
     report = check(Standbys(), at_most(1))
     steps = report.trace(report["few leaders"]).steps
-    assert ["--timeouts staggered" in step.story for step in steps] == [False, True]
+    assert ["two together" in step.story for step in steps] == [False, True]
 
 
 @pytest.mark.slow
