@@ -148,8 +148,9 @@ def test_at_the_default_limit_on_states_it_is_tried_without_being_asked_for(monk
 def test_a_large_check_names_the_option(monkeypatch):
     monkeypatch.setattr(wording, "MIN_STATES_TO_SUGGEST_REDUCTIONS", 1_000)
     advice = "--reduce may decide the promises about nodes with far fewer states"
-    assert advice in wording.describe_coverage(check(Raft(), "election safety"))
-    assert advice not in wording.describe_coverage(check(Raft(), "everybody can catch up"))
+    assert advice in wording.describe_coverage(check(Raft(), "election safety", max_states=2_000))
+    assert advice not in wording.describe_coverage(check(Raft(), "everybody can catch up", max_states=2_000))
+    assert advice not in wording.describe_coverage(check(Raft(), "election safety"))
 
 
 def test_reduction_is_refused_with_checkpoints(tmp_path):
