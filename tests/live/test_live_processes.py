@@ -1,5 +1,6 @@
 """What an actor's process sees: identifiers, process ids, children and event loops."""
 
+import asyncio
 import ctypes
 import multiprocessing
 import os
@@ -20,6 +21,7 @@ from live_support import ACCOUNTS, balance, connect_redis, deposit, outcomes, sq
 from testkit.c_programs import compile_c
 
 from everyway.live import UnsupportedError, procfs
+from everyway.live.actors.event_loops import BackgroundLoop
 
 
 def test_time_based_uuids_repeat_and_differ_between_actors(live):
@@ -199,3 +201,15 @@ def test_a_thread_that_is_preempted_in_the_state_of_sleep_is_not_idle(monkeypatc
     files = {"stat": b"7 (sh) S 1 1", "syscall": call, "schedstat": b"1 2 3"}
     monkeypatch.setattr(procfs, "read", lambda path: files[os.path.basename(path)])
     assert (procfs.activity(7, 7) is not None) == is_asleep
+
+
+def test_a_portal_forgets_the_id_of_its_former_thread(monkeypatch):
+    from_thread = pytest.importorskip("anyio.from_thread")
+    with from_thread.start_blocking_portal() as portal, monkeypatch.context() as patches:
+        loop = portal.call(asyncio.get_running_loop)
+        while len(asyncio.all_tasks(loop)) > 1:  # that call's task also refers to the portal
+            time.sleep(0.01)
+        patches.setattr(loop, "call_soon_threadsafe", loop.call_soon_threadsafe)
+        patches.setattr(portal, "_event_loop_thread_id", portal._event_loop_thread_id)
+        BackgroundLoop(loop).resume_on_demand()
+        assert portal._event_loop_thread_id == -1

@@ -10,6 +10,7 @@ import selectors
 import sys
 import threading
 import traceback
+from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any
 
@@ -27,7 +28,7 @@ class BackgroundLoop:
         self._loop.call_soon_threadsafe = self._resume_and_call
         portal = getattr(sys.modules.get("anyio.from_thread"), "BlockingPortal", None)
         for task in self._tasks:
-            for value in getattr(getattr(task.get_coro(), "cr_frame", None), "f_locals", {}).values():
+            for value in _local_values(task.get_coro()):
                 if portal in type(value).__mro__:
                     # anyio refuses calls from its former thread, whose id a thread of the actor may get.
                     value._event_loop_thread_id = -1
@@ -65,6 +66,13 @@ class BackgroundLoop:
         for pool in ("_threadpool_idle_workers", "_threadpool_workers"):
             with suppress(AttributeError, LookupError):
                 getattr(sys.modules["anyio._backends._asyncio"], pool).get().clear()
+
+
+def _local_values(coroutine: object) -> Iterator[object]:
+    """Yield the local variables of a suspended coroutine, and of those that it awaits."""
+    while frame := getattr(coroutine, "cr_frame", None):
+        yield from frame.f_locals.values()
+        coroutine = getattr(coroutine, "cr_await", None)
 
 
 def find_background_loops() -> list[BackgroundLoop]:
