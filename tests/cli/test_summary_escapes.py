@@ -111,7 +111,8 @@ def test_control_characters_are_escaped_in_the_terminal(everyway, hostile, words
     assert is_harmless(result.stdout)
     assert result.stderr == ""
     assert description in result.stdout
-    assert max(map(len, result.stdout.split("\n"))) <= 80
+    path = hostile.removesuffix(":Hostile")  # `show` never wraps it, so that it can be copied
+    assert max(len(line) for line in result.stdout.split("\n") if line.strip() != path) <= 80
 
 
 @pytest.mark.slow
