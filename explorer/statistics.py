@@ -148,7 +148,7 @@ class Statistics:
 def judge_unreached(prop: Property, statistics: Statistics) -> Verdict:
     """Return the verdict on a ``possible`` property for which a complete search found no witness."""
     if statistics.pruned:
-        return Verdict(prop, Outcome.UNKNOWN, why="not reached within the bound")
+        return Verdict(prop, Outcome.UNKNOWN, why="not reached within the boundary")
     return Verdict(prop, Outcome.VIOLATED, broken=Broken("no reachable state satisfies it"))
 
 
