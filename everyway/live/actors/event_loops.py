@@ -68,7 +68,7 @@ class BackgroundLoop:
                 getattr(sys.modules["anyio._backends._asyncio"], pool).get().clear()
 
 
-def _local_values(coroutine: object) -> Iterator[object]:
+def _local_values(coroutine: object) -> Iterator[Any]:
     """Yield the local variables of a suspended coroutine, and of those that it awaits."""
     while frame := getattr(coroutine, "cr_frame", None):
         yield from frame.f_locals.values()
