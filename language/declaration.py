@@ -194,9 +194,9 @@ def call_declaration(model: Any, name: str) -> Any:
         raise ModelError(
             f"{place}: {error}", code=error.code, place=error_place(error) or member_place(model, name)
         ) from error
-    except NotImplementedError as error:
-        raise ModelError(f"{error}.", place=error_place(error) or member_place(model, name)) from error
     except Exception as error:
+        if isinstance(error, NotImplementedError) and str(error):
+            raise ModelError(f"{error}.", place=error_place(error) or member_place(model, name)) from error
         where = place_in_model(error)
         hint = ""
         if isinstance(error, TypeError) and "__init__()" in str(error):

@@ -1,7 +1,8 @@
 """Finds a model's source files, and refuses a check that would ignore the user's edited copy of one of them.
 
 Some of the library's models span several files. A copy of ``raft.py`` still imports ``everyway.models.raft_server``,
-so an edit in a copy of ``raft_server.py`` would have no effect, and the broken rule would pass.
+so an edit in a copy of ``raft_server.py`` would have no effect, and the broken rule would pass. If only some files
+import the copy, each of its classes exists twice, so even an exact copy changes the verdicts.
 
 Only copies are refused. A file that the user has written may import the library whatever else is in its folder.
 """
@@ -45,13 +46,14 @@ def edited_namesakes(kind: type, folder: Path) -> list[Path]:
 
 
 def refuse_ignored_copies(kind: type) -> None:
-    """Raise ``UsageError`` if a copy of a library file imports another one that is edited in the same folder."""
-    for file, package in _users_files(kind).items():
+    """Raise ``UsageError`` if a copy of a library file imports another one that has an edited or imported copy."""
+    users_files = _users_files(kind)
+    for file, package in users_files.items():
         imports = _library_imports(file, package)
         if not imports or original_of(file) is None:
             continue
         for copy in _neighbours(file):
-            name = edited_original_of(copy)
+            name = original_of(copy) if copy in users_files else edited_original_of(copy)
             if name is not None and name in imports and copy != file:
                 raise UsageError(_describe(file, imports[name], name, copy), code="import")
 
@@ -64,7 +66,11 @@ def _describe(file: Path, importer: Path, name: str, copy: Path) -> str:
         remedy = f"In {file.name}, import {new_name} instead."
     else:
         problem = f"{file.name} uses the library's {importer.name}, which imports the original, {name}"
-        remedy = f"Copy {importer} too, and import the copies instead of the library's modules."
+        remedy = "Import the copies instead of the library's modules, in every file."
+        if not (file.parent / importer.name).exists():
+            remedy = f"Copy {importer} too. {remedy}"
+    if edited_original_of(copy) is None:
+        return f"the model would mix the classes of {relative} with the library's: {problem}.\n{remedy}"
     return (
         f"your edits in {relative} would not be checked: {problem}.\n"
         f"{remedy} If you mean the original, move {relative} to another folder."

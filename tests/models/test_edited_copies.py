@@ -8,10 +8,11 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
-from everyway import Outcome, UsageError, check
+from everyway import ModelError, Outcome, UsageError, check
 from everyway.cli.program import app
 from everyway.explorer.resolvers.library_copies import source_files
 from everyway.invariants import MODULES, atomic_commit
+from everyway.models import crdt
 from everyway.models.catalogue import PLACES, model
 from everyway.testing import load_module
 
@@ -159,3 +160,27 @@ def test_a_library_name_warns_of_an_edited_copy_in_the_current_folder(tmp_path, 
     assert warning.startswith(
         "warning: '2pc' is the library's model, without your edits in two_phase_commit.py."
     )
+
+
+def test_an_exact_copy_that_only_some_files_import_is_refused(tmp_path):
+    main = copy_files("raft-reads", tmp_path)
+    edit(main, "from everyway.models.raft_server", "from raft_server")
+    assert refusal(str(main)) == (
+        "the model would mix the classes of raft_server.py with the library's: raft_reads.py uses the library's "
+        "raft.py, which imports the original, everyway.models.raft_server.\n"
+        "Import the copies instead of the library's modules, in every file."
+    )
+
+
+def test_a_promise_about_the_classes_of_the_library_is_refused_for_a_copy_and_the_reverse(tmp_path):
+    main = copy_files("raft", tmp_path)
+    import_the_copies(tmp_path)
+    for subject, home in [(str(main), "everyway.models.raft"), ("raft", main)]:
+        with pytest.raises(UsageError, match=r"'log matching' uses another class \w+ than the model"):
+            check(subject, f"{home}:log_matching", max_states=1)
+
+
+def test_an_abstract_base_in_a_copy_names_the_method_that_is_missing(tmp_path):
+    main = shutil.copy(crdt.__file__, tmp_path)
+    with pytest.raises(ModelError, match=r"raised NotImplementedError.*payload"):
+        check(f"{main}:Replicated")
