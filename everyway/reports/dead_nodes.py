@@ -45,6 +45,21 @@ def lasting_in(found: Break) -> LastingFaults:
     return LastingFaults(LastingFaults.of(found.check.system, [verdict.path[-1].state]).down)
 
 
+def _with_restarts(found: Break) -> dict[str, int]:
+    """Return the faults of a violation, with a restart for each crash if a node stays down in it."""
+    faults = dict(found.combination.faults)
+    if lasting_in(found).down:
+        faults["restarts"] = faults["crashes"]
+    return faults
+
+
+def is_cured_by_repair(standing: Standing, found: Break) -> bool:
+    """Return whether a promise is known to survive the faults of a violation if none of them lasts."""
+    if not lasting_in(found) or found.combination.parameters:
+        return False
+    return (standing.with_repairs or standing).budgets.holds(_with_restarts(found))
+
+
 def describe_effect_of_repair(standing: Standing, found: Break) -> str:
     """Return the end of a sentence such as "1 crash breaks it", which says what a restart or a heal changes."""
     lasting = lasting_in(found)
@@ -53,12 +68,9 @@ def describe_effect_of_repair(standing: Standing, found: Break) -> str:
     is_one = len(lasting.down) == 1
     restart = [f"{enumerated(lasting.down)} {'restarts' if is_one else 'restart'}"] if lasting.down else []
     repair = " and ".join([*restart, "the network heals"] if lasting.is_split else restart)
-    repaired, faults = standing.with_repairs or standing, dict(found.combination.faults)
-    if lasting.down:
-        faults["restarts"] = faults["crashes"]
-    if not found.combination.parameters and repaired.budgets.holds(faults):
+    if is_cured_by_repair(standing, found):
         return f", unless {repair}"
-    despite = standing.despite_repairs
+    despite, faults = standing.despite_repairs, _with_restarts(found)
     if despite is not None and all(
         count <= faults.get(kind, 0) for kind, count in despite.combination.faults.items()
     ):

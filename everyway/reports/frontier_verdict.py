@@ -10,7 +10,7 @@ from everyway.explorer.audit import AUDIT_FAILED
 from everyway.invariants.machinery.property import claim_of
 from everyway.support.naming import counted, enumerated
 
-from .dead_nodes import describe_effect_of_repair
+from .dead_nodes import describe_effect_of_repair, is_cured_by_repair
 from .frontier_wording import needs, occurring_faults, quoted
 
 MAX_NAMED = 3
@@ -61,8 +61,10 @@ def _bugs(frontier: Frontier) -> Iterator[str]:
     """Yield the first sentence, and the clauses of the second."""
     first = frontier.mistakes[0]
     name = claim_of(first.verdict.property)
-    effect = describe_effect_of_repair(frontier[first.verdict.property.name], first)
-    yield f"Bug found: {what_breaks([first], quoted(name))}{effect}"
+    broken = frontier[first.verdict.property.name]
+    yield f"Bug found: {what_breaks([first], quoted(name))}{describe_effect_of_repair(broken, first)}"
+    if broken.despite_repairs is not None and is_cured_by_repair(broken, first):
+        yield f"in spite of repairs, {what_breaks([broken.despite_repairs], 'it')}"
     violated = [standing for standing in frontier.standings if standing.outcome is Outcome.VIOLATED]
     if others := [standing for standing in violated if claim_of(standing.property) != name]:
         is_alike = all(standing.breaks[0].combination == first.combination for standing in others)

@@ -619,9 +619,11 @@ def commands(frontier: Frontier, words: Sequence[str], output: Sequence[str] = (
     network, timeouts = _environment_arguments(frontier.check.system)
     words, environment = [*words, *network], [*timeouts, *fairness_arguments(frontier.check.system)]
     shown = frontier.mistakes[:1]
-    others = [one for standing in frontier.standings for one in standing.breaks if one not in shown]
+    others = [standing.despite_repairs for standing in frontier.standings if standing.despite_repairs]
+    others += [one for standing in frontier.standings for one in standing.breaks if one not in shown]
     for one in others[: MAX_LISTED - 1]:
-        yield command_line(["everyway", "check", *words, *environment, *_check_arguments(one), *output])
+        options = [*timeouts, *fairness_arguments(one.check.system), *_check_arguments(one)]
+        yield command_line(["everyway", "check", *words, *options, *output])
     timed = timing_break(frontier)
     if timed is not None:
         promise = timed.check.word_for(timed.verdict.property.name)

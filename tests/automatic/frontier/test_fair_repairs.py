@@ -2,6 +2,7 @@
 
 import json
 import math
+import shlex
 from unittest import mock
 
 import pytest
@@ -18,10 +19,12 @@ from everyway import (
     check,
     choice,
     climb,
+    compare,
     durable,
     eventually,
     on,
     recoverable,
+    restart,
     timeout,
     volatile,
 )
@@ -34,6 +37,7 @@ from everyway.reports.dead_nodes import advise_on_repairs
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_table import cell, footnotes
 from everyway.reports.frontier_verdict import describe_outcome
+from everyway.reports.frontier_wording import commands
 from everyway.reports.repair_wording import describe_results_with_repairs
 from everyway.testing import CounterexampleFound, assert_holds, assert_survives
 
@@ -249,3 +253,36 @@ def test_a_declared_limit_on_blocking_says_that_recovery_is_not_checked():
     [advice] = advise_on_repairs(search(MayBlock, atomic_commit.non_blocking))
     assert advice.endswith("add atomic_commit.recovery to promises()")
     assert search(MayBlock, atomic_commit.non_blocking, atomic_commit.recovery).outcome is Outcome.VIOLATED
+
+
+@pytest.mark.parametrize("kind", [eventually, recoverable])
+def test_compare_tells_a_design_that_recovers_from_one_that_does_not(kind):
+    with mock.patch("everyway.api.compare.climb", lambda model, promises, **_: search(model, *promises)):
+        [difference] = compare(Right, Wrong, [kind(ends)]).differences
+    assert (difference.breaker, difference.broken.combination.faults) == (1, {"crashes": 1, "restarts": 1})
+
+
+def test_the_first_suggested_command_shows_the_run_with_a_restart():
+    command = next(commands(search(Limited), [f"{__file__}:Limited"]))
+    result = CliRunner().invoke(app, shlex.split(command)[1:])
+    assert (result.exit_code, "P restarts" in result.stdout) == (1, True)
+
+
+@frozen
+class ResumingOnce(Forgetful):
+    has_resumed: bool = durable(False)
+
+    @restart
+    def resume(self):
+        if self.vote is not None and not self.has_resumed:
+            return self.become(is_asking=True, has_resumed=True)
+
+
+class Fragile(Right):
+    participant = ResumingOnce()
+
+
+def test_the_verdict_names_a_bug_in_the_second_recovery():
+    assert describe_outcome(search(Fragile)).endswith(
+        "restarts. In spite of repairs, 2 crashes with restart break it."
+    )
