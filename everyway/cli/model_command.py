@@ -169,7 +169,7 @@ def warn_of_clashes(context: typer.Context, kind: type, pairs: Sequence[str]) ->
         if command.is_reserved(parameter.name):
             warn(f"{flag} sets the option; for the model's parameter, write {pair}")
         else:
-            warn(f"{flag} sets the model's parameter; it sets the option only beside {pair}")
+            warn(f"{flag} sets the model's parameter; to make it set the option, also write {pair}")
 
 
 def options_of(command: Any) -> list[str]:

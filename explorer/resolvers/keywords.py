@@ -49,7 +49,7 @@ def log_yielded_keyword(kind: type, name: str) -> None:
     import logging
 
     logging.getLogger("everyway").warning(
-        "%s= sets the model's parameter; it sets the option only beside %s(%s=...).",
+        "%s= sets the model's parameter; to make it set the option, pass the model as %s(%s=...).",
         name,
         kind.__name__,
         name,

@@ -48,7 +48,7 @@ def option_wins(name, parameter=None):
 
 
 def parameter_wins(name):
-    return f"--{name} sets the model's parameter; it sets the option only beside --param {name}=VALUE"
+    return f"--{name} sets the model's parameter; to make it set the option, also write --param {name}=VALUE"
 
 
 @pytest.mark.parametrize(
@@ -159,7 +159,7 @@ def test_a_new_option_yields_to_a_parameter_of_any_type(capsys, model, words, va
 def test_a_new_keyword_yields_to_a_parameter(caplog):
     assert resolve_model(Counted, {"level": 2}, ["level"]) == (Counted(level=2), {})
     assert caplog.messages == [
-        "level= sets the model's parameter; it sets the option only beside Counted(level=...)."
+        "level= sets the model's parameter; to make it set the option, pass the model as Counted(level=...)."
     ]
     assert resolve_model(Counted(), {"level": 2}, ["level"]) == (Counted(), {"level": 2})
     assert resolve_model(Topic, {"level": 2}, ["level"]) == (Topic(), {"level": 2})
