@@ -194,3 +194,9 @@ def test_a_choice_is_named_if_a_late_timeout_waits_for_it_unexpectedly(awaited, 
     report = check(model, [ANYTHING, goal], **options)
     text = "timeouts wait for the choice cancel; to let them fire first, use --fairness exempt=cancel"
     assert [finding.text for finding in report.assumptions] == ([text] if is_named else [])
+
+
+@pytest.mark.parametrize(("lowest", "outcome"), [(0, "holds"), (1, "violated")])
+def test_a_huge_range_in_a_condition_is_not_listed(lowest, outcome):
+    fits = always(lambda world: world["A"].issued in range(lowest, 2**64), name="fits")
+    assert check(pair(Wrapping()), fits).outcome.value == outcome

@@ -24,6 +24,8 @@ from .stored import Slot
 
 MAX_INDIRECTIONS = 6
 """How many variables, calls and comprehensions are followed to the origin of a collection."""
+MAX_RANGE_LENGTH = 1_000
+"""The items of a longer range are not listed. It may stand for a type, as in ``term in range(2**64)``."""
 _OF_FIXED_TYPE = ast.Compare | ast.JoinedStr | ast.Lambda | ast.Tuple | ast.List | ast.Set | ast.Dict
 _BUILTINS_OF_FIXED_TYPE = (len, sum, sorted, any, all, isinstance)
 Comprehension = ast.GeneratorExp | ast.ListComp | ast.SetComp | ast.DictComp
@@ -90,6 +92,8 @@ class Operands:
     def items_of(self, node: ast.expr) -> Operand:
         """Return what is known about the items of an expression; nothing unless it is a collection or an iterator."""
         if not self.are_all(node, (*_COLLECTIONS, Iterator, NoneType)):
+            return Operand([])
+        if any(isinstance(one, range) and one[MAX_RANGE_LENGTH:] for one in self._values(node)):
             return Operand([])
         items = [item for one in self._values(node) if isinstance(one, _COLLECTIONS) for item in one]
         declared = [one for annotation in self._annotations(node) for one in item_classes_in(annotation)]
