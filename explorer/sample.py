@@ -68,6 +68,8 @@ class Sample(Exploration):
         time_limit: TimeLimit | None = None,
     ) -> None:
         own = system.with_own_lookahead() if isinstance(system, System) else system
+        if isinstance(own, System):
+            own.bottom_components.is_for_sample = True
         super().__init__(own, properties, limits=Limits(max_depth=max_depth, max_states=None))
         self.time_limit = time_limit or self.time_limit
         self._searched.spent = lambda _: ()  # the statistics of a sample are not reported
