@@ -167,7 +167,7 @@ def _undecided_faults(frontier: Frontier) -> Iterator[str]:
 def _safety_limits(frontier: Frontier) -> Iterator[str]:
     """Yield the limits that have made the result depend on the machine."""
     if frontier.ended_by is Ending.SLOW_MODEL:
-        yield "a safety time limit ended the search early"
+        yield "some checks were too slow, and ran out of time"
     if frontier.is_out_of_memory:
         yield "some checks ran out of memory"
 

@@ -160,7 +160,20 @@ def test_a_handler_that_never_returns_hits_the_safety_limit(monkeypatch, workers
     monkeypatch.setattr(work, "CHECK_SECONDS_PER_WORK", 0)
     found = search(Hanging(), 1000, workers)
     assert (found.outcome, found.ended_by) == (Outcome.UNKNOWN, Ending.SLOW_MODEL)
-    assert "A safety time limit ended the search early" in describe_outcome(found)
+    assert "Some checks were too slow, and ran out of time" in describe_outcome(found)
+
+
+@pytest.mark.parametrize(("slow", "goes_on"), [({3}, True), ({3, 4}, False)])
+def test_one_slow_check_does_not_end_the_plan(monkeypatch, slow, goes_on):
+    run, started = tasks._run, []
+
+    def run_slowly(task, on_progress):
+        started.append(task)
+        return tasks.CheckResult.aborted("max_seconds") if len(started) in slow else run(task, on_progress)
+
+    monkeypatch.setattr(tasks, "_run", run_slowly)
+    assert search(Careful(), 1).ended_by is Ending.SLOW_MODEL
+    assert (len(started) > max(slow)) is goes_on
 
 
 def test_slow_checks_hit_the_limit_on_cpu_time(monkeypatch):

@@ -23,6 +23,8 @@ from everyway.language.semantics.bound import NO_BOUND, Bound
 
 SAMPLE_WIDTH, SAMPLE_WORK = 250, 0.1
 """How many states of each depth a sample expands in the first pass, and the work that is reserved for that."""
+CONTINUED_WORK = 25.0
+"""About the most that a continued sample takes: it has few new steps for each state, and its states are limited."""
 
 
 @frozen
@@ -57,6 +59,11 @@ class Request:
     def is_sample(self) -> bool:
         """Whether it is a beam search."""
         return self.width < UNLIMITED_WIDTH
+
+    @property
+    def expected_work(self) -> float:
+        """The work from which its safety time limit is computed."""
+        return CONTINUED_WORK if self.is_continued else self.work
 
     @property
     def takes_bound(self) -> bool:

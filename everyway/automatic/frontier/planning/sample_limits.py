@@ -13,12 +13,10 @@ from everyway.automatic.frontier.knowledge.bounding import UNBOUNDED
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.space.configurations import Configuration
 
-from .requests import SAMPLE_WIDTH, Batches, History, Request
+from .requests import CONTINUED_WORK, SAMPLE_WIDTH, Batches, History, Request
 
 SHORT_OVERRUN, LONG_OVERRUN = 7, 20
 """A sample stops at one of these multiples of its estimate."""
-CONTINUED_WORK = 25.0
-"""About the most that a continued sample takes: it has few new steps for each state, and its states are limited."""
 MAX_MOVES_PER_STATE = 1.5
 """The sample of a counter is continued only if it has called the model at most this often for each state."""
 
@@ -87,7 +85,9 @@ class SampleLimits:
         result = self._history.stopped_samples.get(config)
         if result is None or not _is_out_of_work(result):
             return False
-        if any(part.is_length for part in self._evidence.bounding.parts):
+        bounding = self._evidence.bounding
+        has_large_states = bounding.is_endless(config) and result.effort.extra_work > 0
+        if has_large_states or any(part.is_length for part in bounding.parts):
             return False
         if result.growth is None:
             return True
