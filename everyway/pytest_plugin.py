@@ -8,9 +8,11 @@ where tests run and are reported in different processes.
 from __future__ import annotations
 
 import importlib
+import logging
 import re
 import sys
 from collections.abc import Generator, Sequence
+from contextlib import nullcontext
 from importlib.machinery import ModuleSpec, PathFinder
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -55,6 +57,22 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
             sys.meta_path.remove(finder)
 
     early_config.add_cleanup(remove_finder)
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    """Print at once that a search may never end. pytest shows a test's log only after the test."""
+
+    def print_if_endless(record: logging.LogRecord) -> bool:
+        if getattr(record, "may_never_end", False):
+            capture = config.pluginmanager.getplugin("capturemanager")
+            with capture.global_and_fixture_disabled() if capture else nullcontext():
+                print(f"\neveryway: {record.getMessage()}", file=sys.stderr, flush=True)
+        return True
+
+    # Unlike a handler, a filter does not switch off Python's own output of the other records.
+    logger = logging.getLogger("everyway")
+    logger.addFilter(print_if_endless)
+    config.add_cleanup(lambda: logger.removeFilter(print_if_endless))
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

@@ -40,10 +40,18 @@ class GrowingPart:
         """Whether the part is the length of a collection."""
         return self.name.startswith("len(")
 
+    def size_after(self, rises: int) -> float:
+        """Return the size after some increases. Those beyond the run are taken to be as large as its last one."""
+        if rises < len(self.sizes):
+            return self.sizes[rises]
+        last_two = self.sizes[-2:]
+        further_rises = rises + 1 - len(self.sizes)
+        return self.sizes[-1] + further_rises * (last_two[-1] - last_two[0])
+
 
 def bound_after(rises: int, parts: Iterable[GrowingPart]) -> Bound:
-    """Return the bound that lets each part grow some number of times, or as often as it was seen to."""
-    return Bound(tuple((part.name, part.sizes[: rises + 1][-1]) for part in parts))
+    """Return the bound that lets each part grow some number of times."""
+    return Bound(tuple((part.name, part.size_after(rises)) for part in parts))
 
 
 @frozen
@@ -59,11 +67,13 @@ class Growth:
     """Whether the part is the number of messages in a link or a mailbox."""
     parts: tuple[GrowingPart, ...] = attrs.field(default=(), kw_only=True, eq=False, repr=False)
     """If long runs have shown the growth: this part, and the others that they could raise without it."""
+    widened: Bound = attrs.field(default=Bound(), kw_only=True, eq=False, repr=False)
+    """The limits that keep the counterexamples and witnesses that the search has found."""
 
     @property
     def bound(self) -> Bound:
         """A small bound on all of the ``parts``."""
-        return bound_after(SUGGESTED_RISES, self.parts)
+        return bound_after(SUGGESTED_RISES, self.parts) | self.widened
 
     @classmethod
     def of(cls, component: str, values: int, latest: Any) -> Growth:

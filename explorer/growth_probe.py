@@ -52,7 +52,11 @@ KNOWN_RECORDS = 20
 HINT_RECORDS = 4
 """A run of a search is a reason to probe if a part has set this many records in it."""
 QUIET_STEPS = 40
-"""A run is given up after this many steps without a record."""
+"""A run is given up after this many steps without a record, plus twice the steps that its last record took."""
+LONG_PAUSE_STEPS = 100
+"""A record after so long a pause suggests exponential backoff, under which no run sets ``MIN_RECORDS``."""
+HIDING_SIZE = 4
+"""A part that starts above this size, or jumps by more, may hide a counter. Its fields are then measured too."""
 IDLE_STEPS = 300
 """Each method ends if no run has had more records for this many steps."""
 MAX_STARTS = 100
@@ -60,8 +64,8 @@ PROBE_WORK = 0.4
 """The limit of each method for each part, in units of about a second."""
 MAX_SECONDS = 30.0
 """Ends a probe if a handler blocks."""
-PROBE_AFTER_WORK = (1.0, 8.0, 30.0)
-"""When a search that is still running is probed."""
+PROBE_AFTER_WORK = (1.0, 20.0, 60.0)
+"""When a running search is probed. The first probe nearly always suffices, and a finite model pays for each."""
 
 Records = Mapping[str, tuple[float, ...]]
 """For each part, its initial size and its records."""
@@ -84,6 +88,10 @@ NOTHING_KNOWN = KnownParts()
 class _Point:
     state: Any
     records: Records
+    pause: int = 0
+    """The number of steps between the last two increases of ``count``."""
+    quiet_steps: int = 0
+    """The number of steps since the last one."""
 
     @property
     def count(self) -> int:
@@ -106,7 +114,8 @@ class _Best:
     def should_go_on(self) -> bool:
         """Count one step, and return whether to take it."""
         self._idle_steps += 1
-        return not self.is_endless and self._has_work and self._idle_steps < self._patience * IDLE_STEPS
+        is_idle = self._idle_steps >= self._patience * IDLE_STEPS + 2 * self.point.pause
+        return self._has_work and not (self.is_endless or is_idle)
 
     @property
     def _has_work(self) -> bool:
@@ -116,10 +125,12 @@ class _Best:
     def is_endless(self) -> bool:
         if any(len(self.point.records.get(name, ())) > KNOWN_RECORDS for name in self._known):
             return True
+        if self.point.pause >= LONG_PAUSE_STEPS and self.point.count > HINT_RECORDS:
+            return True
         has_many = (
             self.point.count >= MANY_RECORDS and self._runs.work - self._work_before >= WORK_WITH_MANY_RECORDS
         )
-        is_rising = self.point.count >= MIN_RECORDS and self._idle_steps <= QUIET_STEPS
+        is_rising = self.point.count >= MIN_RECORDS and self._idle_steps <= QUIET_STEPS + self.point.pause
         return is_rising and (has_many or not self._has_work)
 
 
@@ -168,12 +179,14 @@ class GrowthProbe:
 
     def follow(self, states: Sequence[Any]) -> bool:
         """Let the probe continue a run of a search too; return whether some part has grown notably in that run."""
-        self._hint = _Point(None, {})
+        self._hint = point = _Point(None, {})
         for state in states:
-            self._hint = self._after(self._hint, None, state)
+            point = self._after(point, None, state)
+            if point.count > self._hint.count:  # after its last record, the run may be about to end
+                self._hint = point
         return any(
             len(sizes) > HINT_RECORDS and sizes[-1] > self._known_sizes.get(name, 0)
-            for name, sizes in self._hint.records.items()
+            for name, sizes in point.records.items()
         )
 
     def find(self) -> Growth | None:
@@ -216,12 +229,12 @@ class GrowthProbe:
 
     def _run_at_random(self, best: _Best, is_within: Callable[[Any], bool]) -> None:
         while best.should_go_on():
-            point, quiet_steps = self._next_start(best), 0
+            point = self._next_start(best)
             for action, state in self._runs.run_from(point.state, self._may_take, self._runs.new_chooser()):
-                if quiet_steps > QUIET_STEPS or not is_within(state) or not best.should_go_on():
+                is_quiet = point.quiet_steps > QUIET_STEPS + 2 * point.pause
+                if is_quiet or not is_within(state) or not best.should_go_on():
                     break
-                earlier, point = point, self._after(point, action, state)
-                quiet_steps = 0 if point.count > earlier.count else quiet_steps + 1
+                point = self._after(point, action, state)
                 best.offer(point)
 
     def _search_greedily(self, best: _Best, is_within: Callable[[Any], bool]) -> None:
@@ -263,9 +276,21 @@ class GrowthProbe:
         records = dict(before.records)
         for name, size in sizes.items():
             if name not in records or size > records[name][-1]:
+                if size > records.get(name, (0,))[-1] + HIDING_SIZE:
+                    self._measure_inside(name, state)
                 records[name] = (*records.get(name, ()), size)
                 self._largest_seen[name] = max(size, self._largest_seen.get(name, size))
-        return _Point(state, records)
+        after = _Point(state, records, before.pause, before.quiet_steps + 1)
+        return _Point(state, records, pause=after.quiet_steps) if after.count > before.count else after
+
+    def _measure_inside(self, name: str, state: Any) -> None:
+        """From now on also measure the fields of a part, such as the version of a row that has a large balance."""
+        if self._parts is None or name in self._parts.message_names():
+            return
+        for inner in self._parts.inner_names(name, state):
+            if inner not in self._measures:
+                self._measures[inner] = self._parts.measure(inner)
+                self._measures_after.cache_clear()
 
     def _select_measures(self, node: str | None, *, sends: bool) -> dict[str, Measure]:
         """Return the measures that a step of a node can raise."""
@@ -373,4 +398,6 @@ def log_growth(growth: Growth, system: TransitionSystem) -> None:
     """Log the result of a probe. A warning could become an error, and would then fail a check that is merely slow."""
     import logging
 
-    logging.getLogger("everyway").warning(describe_growth(growth, system, in_python=True))
+    text = describe_growth(growth, system, in_python=True)
+    # The pytest plugin prints a record with this mark at once.
+    logging.getLogger("everyway").warning(text, extra={"may_never_end": True})

@@ -6,6 +6,7 @@ the check. It names parts, and limits the *size* of each:
 - ``client.attempt``: a field of a node, or of all nodes of a class or role. Its size is the largest number or length
   in its value, so the same measure serves a counter, a ballot and a vector clock.
 - ``len(broker.log)``: only the length of a part, whose entries may be large numbers.
+- ``store.row.version``, ``store.row[1]``: a field or a position inside a part, whose other numbers may be larger.
 - ``Token.laps``: a field of the messages of a class that are in flight.
 - ``ticket``: a shared variable, or an observer.
 - ``messages``: the number of messages in flight on one link.
@@ -13,6 +14,7 @@ the check. It names parts, and limits the *size* of each:
 
 from __future__ import annotations
 
+import dataclasses
 import math
 import re
 from collections import Counter
@@ -34,6 +36,10 @@ from .declarations import names_for
 
 MESSAGES = "messages"
 _LENGTH = re.compile(r"len\((.+)\)")
+_INNER = re.compile(r"(.+)(\.\w+|\[[0-9]+\])")
+_NUMBER = re.compile(r"[0-9]{1,18}")
+MAX_POSITIONS = 4
+"""A tuple of up to this many items is taken for a record, and a longer one for a collection."""
 
 Measure = Callable[[Any], float]
 """Returns the size of one part of a state."""
@@ -84,7 +90,7 @@ NO_BOUND = Bound()
 
 def _parse_limit(text: str) -> tuple[str, float]:
     name, _, number = (word.strip() for word in text.rpartition("="))
-    if name and re.fullmatch(r"[0-9]{1,30}", number):
+    if name and re.fullmatch(r"-?[0-9]{1,30}", number):
         return name, int(number)
     try:
         if name:
@@ -131,6 +137,26 @@ class StateParts:
         size = _length_of if length else size_of
         return lambda state: max((size(value) for read in readers for value in read(state)), default=0)
 
+    def inner_names(self, name: str, state: Any) -> list[str]:
+        """Return the names of the fields and positions directly inside a part, as it is in some state."""
+        values = [value for read in self._readers(name) for value in read(state)]
+        return sorted({name + suffix for value in values for suffix, _ in _inner_values(value)})
+
+    def widen(self, bound: Bound, states: Collection[Any]) -> Bound:
+        """Return a bound with its limits raised so that it prunes none of some states."""
+        return Bound(
+            tuple((name, max([limit, *map(self.measure(name), states)])) for name, limit in bound.limits)
+        )
+
+    def require_start_within(self, bound: Bound, start: Any) -> None:
+        """Raise ``UsageError`` if a bound allows no step from an initial state."""
+        for name, limit in bound.limits:
+            if (size := self.measure(name)(start)) > limit:
+                raise UsageError(
+                    f"bound: {name} has the size {size} at the start, so a bound of {limit} allows no step. "
+                    f"Choose more than {size}."
+                )
+
     def require_known(self, bound: Bound) -> None:
         """Raise ``UsageError`` if a bound names something that is no part."""
         for name, _ in bound.limits:
@@ -158,6 +184,8 @@ class StateParts:
             yield lambda world: [world.observer(name)]
         if name == MESSAGES and self.nodes:
             yield lambda world: Counter(envelope.ends for envelope in world.in_flight()).values()
+        if inner := _INNER.fullmatch(name):
+            yield from (partial(_read_inner, read, inner[2]) for read in self._readers(inner[1]))
 
 
 def _field_names(kind: type) -> list[str]:
@@ -177,8 +205,49 @@ def _read_variable(name: str, keys: tuple[Any, ...] | None, state: Any) -> list[
     return [variable] if keys is None else [variable[key] for key in keys]
 
 
+def _read_inner(read_outer: _Reader, wanted: str, state: Any) -> list[Any]:
+    return [
+        inner for value in read_outer(state) for suffix, inner in _inner_values(value) if suffix == wanted
+    ]
+
+
+def _inner_values(value: Any) -> Iterator[tuple[str, Any]]:
+    """Yield the fields of a record, or of all records in a collection, each with the suffix that names it."""
+    if fields := _fields_of(value):
+        yield from ((f".{name}", inner) for name, inner in fields.items())
+    elif isinstance(value, tuple) and len(value) <= MAX_POSITIONS:
+        yield from ((f"[{position}]", inner) for position, inner in enumerate(value))
+    elif isinstance(value, Mapping | tuple | frozenset):
+        for item in value.values() if isinstance(value, Mapping) else value:
+            yield from _inner_values(item)
+
+
+def _fields_of(value: Any) -> dict[str, Any]:
+    """Return the fields of a named tuple, an attrs class or a dataclass; none for other values."""
+    if isinstance(value, Collection):
+        names = getattr(value, "_fields", ())
+    elif attrs.has(type(value)):
+        names = attrs.fields_dict(type(value))
+    else:
+        names = (
+            [field.name for field in dataclasses.fields(value)]
+            if dataclasses.is_dataclass(type(value))
+            else ()
+        )
+    return {name: getattr(value, name) for name in names}
+
+
 def size_of(value: Any) -> float:
-    """Return the largest number, or length of a collection, anywhere in a value. Text and infinity count as 0."""
+    """Return the largest number, or length of a collection, anywhere in a value. Infinity counts as 0.
+
+    The text "req-7" has the size 7. Inside another value text counts as 0, because there it is mostly a node's name.
+    """
+    if isinstance(value, str):
+        return max(map(int, _NUMBER.findall(value)), default=0)
+    return _size_without_text(value)
+
+
+def _size_without_text(value: Any) -> float:
     if isinstance(value, bool | str | bytes | None):
         return 0
     if isinstance(value, int):
@@ -192,9 +261,8 @@ def size_of(value: Any) -> float:
 def _size_of_compound(value: Any) -> float:
     if isinstance(value, Collection):
         items = [*value, *value.values()] if isinstance(value, Mapping) else value
-        return max([len(value), *map(size_of, items)])
-    fields = attrs.astuple(value, recurse=False) if attrs.has(type(value)) else ()
-    return max(map(size_of, fields), default=0)
+        return max([len(value), *map(_size_without_text, items)])
+    return max(map(_size_without_text, _fields_of(value).values()), default=0)
 
 
 def _length_of(value: Any) -> int:

@@ -219,3 +219,14 @@ def test_a_file_that_cannot_be_imported_is_reported_as_pytest_does(session):
     result.assert_outcomes(errors=1)
     assert "no_such_module_anywhere" in result.stdout.str()
     assert "INTERNALERROR" not in result.stdout.str() + result.stderr.str()
+
+
+def test_the_advice_on_an_endless_search_is_not_captured(session):
+    source = """
+from everyway.explorer.growth import GrowingPart, Growth
+from everyway.explorer.growth_probe import log_growth
+
+def test_endless():
+    log_growth(Growth("n", 4, "3", parts=(GrowingPart("n", (0, 1, 2, 3)),)), None)
+"""
+    session(source).stderr.fnmatch_lines(["everyway: n keeps growing, * add bound={'n': 3}"])

@@ -78,7 +78,8 @@ def test_a_small_budget_also_bounds_the_sample_of_one_endless_run(monkeypatch):
         (lambda depth: ("put",) * depth, "part"),
         (MessageCount, "the number of part"),
         (lambda depth: min(depth, 20), None),  # it has reached its bound
-        (lambda depth: f"phase {depth}", None),  # new values, but no larger ones
+        (lambda depth: f"req-{depth}", "part"),
+        (lambda depth: chr(ord("A") + depth), None),  # new values, but no larger ones
     ],
 )
 def test_only_a_size_that_increases_throughout_is_growth(value_at, name):

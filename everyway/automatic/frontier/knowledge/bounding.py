@@ -67,10 +67,7 @@ class Bounding:
 
     def around(self, path: Path, parts: StateParts) -> Bound:
         """Return the bound of the present level, widened so that it prunes no state of a run."""
-        sizes = {
-            part.name: max(parts.measure(part.name)(visit.state) for visit in path) for part in self.parts
-        }
-        return Bound(tuple((name, max(limit, sizes[name])) for name, limit in self.bound(self.rises).limits))
+        return parts.widen(self.bound(self.rises), [visit.state for visit in path])
 
     def is_endless(self, config: Configuration) -> bool:
         """Return whether no search of a configuration is expected to finish without a bound."""
