@@ -97,7 +97,10 @@ def save_test(report: Report, paths: Sequence[Path], *, silent: bool) -> None:
 
     verdict = report.shown()
     if verdict is None or verdict.path is None or verdict.outcome is not Outcome.VIOLATED:
-        typer.echo("no test to write: no counterexample was found.", err=True)
+        reason = "no counterexample was found."
+        if any(one.unconfirmed for one in report.verdicts):
+            reason = "the run is no proof of a bug. Use assert_holds, which fails until the promise holds."
+        typer.echo(f"no test to write: {reason}", err=True)
         return
     for path in paths:
         write_python(path, as_test(report, verdict, report.trace(verdict), folder=path.parent))

@@ -139,6 +139,8 @@ def _standing(frontier: Frontier, standing: Standing) -> dict[str, Any]:
 def _cell(found: Cell) -> dict[str, Any]:
     if found.is_excluded:
         return {"survives": 0, "is_excluded": True}
+    if found.stalls_at:
+        return {"survives": found.number, "stalls_at": found.stalls_at}
     is_broken = found.kind in (LineKind.BUG, LineKind.KNOWN_LIMIT)
     return {"broken_by" if is_broken else "survives": Budget(found.number).limit}
 

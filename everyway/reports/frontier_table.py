@@ -27,6 +27,8 @@ class Cell(NamedTuple):
     kind: LineKind
     is_excluded: bool = False
     """Whether fair restarts exclude a crash without restart. Nothing is known then."""
+    stalls_at: int = 0
+    """The fewest faults after which a run has made no progress far beyond the bound; 0 if none has."""
 
     @property
     def text(self) -> str:
@@ -34,7 +36,7 @@ class Cell(NamedTuple):
         if self.is_excluded:
             return "excluded"
         if self.kind is LineKind.UNDECIDED:
-            return "?"
+            return f"stalls at {self.stalls_at}" if self.stalls_at else "?"
         if self.kind is LineKind.PLAIN:
             return "any" if self.number == ANY else f"ok to {self.number}"
         return f"fails at {self.number}"
@@ -93,6 +95,8 @@ def cell(standing: Standing, kind: str) -> Cell:
         number, is_bug = min(broken, key=lambda one: (not one[1], one[0]))
         return Cell(number, LineKind.BUG if is_bug else LineKind.KNOWN_LIMIT)
     most = standing.most_survived(kind)
+    if kind in standing.stalls:
+        return Cell(most, LineKind.UNDECIDED, stalls_at=standing.stalls[kind])
     return Cell(most, LineKind.PLAIN if most else LineKind.UNDECIDED)
 
 

@@ -133,8 +133,9 @@ def static_notices(system: TransitionSystem, properties: Sequence[Property]) -> 
 
 def _premises(statistics: Statistics, properties: Sequence[Property]) -> Iterator[Finding]:
     for prop in properties:
-        # Premises of ``recoverable`` are evaluated only after a complete search.
-        was_evaluated = prop.kind is not PropertyKind.RECOVERABLE or prop.name in statistics.premises
+        # Premises of progress promises are evaluated only after the search, if there is time for that.
+        is_progress = prop.kind in (PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL)
+        was_evaluated = not is_progress or prop.name in statistics.premises
         if prop.when is not None and was_evaluated and not statistics.premises[prop.name]:
             text = f"the premise of '{claim_of(prop)}' was never true, so it says nothing"
             yield Finding(UNMET_PREMISE, text, subject=prop.name)

@@ -1,11 +1,13 @@
 """The automatic search bounds only what grows without end, and claims nothing that a run beyond the bound refutes."""
 
 import math
+from dataclasses import dataclass
 
 import pytest
 from attrs import evolve, frozen
 
 from everyway import (
+    Map,
     Message,
     Node,
     Outcome,
@@ -15,18 +17,25 @@ from everyway import (
     UsageError,
     action,
     always,
+    assume,
     check,
     choice,
     climb,
     durable,
+    leads_to,
     on,
     parameter,
     possible,
+    recoverable,
     simulate,
     timeout,
 )
 from everyway.automatic.frontier.planning import plan
+from everyway.explorer.growth import GrowingPart
 from everyway.explorer.growth_probe import GrowthProbe, KnownParts
+from everyway.explorer.mistakes import vacuity
+from everyway.explorer.sample import Sample
+from everyway.explorer.statistics import Statistics
 from everyway.language.semantics.bound import size_of
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_table import cell
@@ -199,6 +208,8 @@ def test_a_state_beyond_the_bound_is_checked_but_not_expanded(bound, highest):
         (None, 0),
         (True, 0),
         ("text", 0),
+        ("c1-req-7", 7),
+        ((3, "S9"), 3),
         (math.inf, 0),
         (-3, 3),
         (2.5, 2.5),
@@ -289,3 +300,143 @@ def test_a_fault_is_not_called_harmless_because_a_waiting_timer_has_sent_nothing
 def test_a_simulation_ends_although_a_timer_waits_for_a_counter():
     report = simulate(SendsLate(), FINE, walks=3, crashes=0)
     assert "3 random walks" in report.stopped
+
+
+@dataclass(frozen=True)
+class Row:
+    balance: int
+    version: int
+
+
+def counting(first, following):
+    """Return a model whose one variable takes the values that a function computes."""
+
+    @frozen
+    class Store(Node):
+        can_fail = False
+        value: object = durable(first)
+
+        @choice
+        def update(self):
+            return self.become(value=following(self.value))
+
+    class Counting(Protocol):
+        def nodes(self):
+            return {"store": Store()}
+
+    return Counting()
+
+
+@pytest.mark.parametrize(
+    ("first", "following", "name"),
+    [
+        ("req-0", lambda key: f"req-{int(key[4:]) + 1}", "store.value"),
+        (Row(9000, 0), lambda row: Row(9000, row.version + 1), "store.value.version"),
+        ((9000, 0), lambda row: (9000, row[1] + 1), "store.value[1]"),
+        (
+            Map({"k": Row(9000, 0)}),
+            lambda rows: rows.put("k", Row(9000, rows["k"].version + 1)),
+            "store.value.version",
+        ),
+    ],
+)
+def test_a_counter_in_text_or_beside_a_large_number_is_found_and_bounded(first, following, name):
+    model = counting(first, following)
+    bound = GrowthProbe(System(model)).find().bound
+    [(found, limit)] = bound.limits
+    assert (found, check(model, [], bound=bound.argument).statistics.states) == (name, limit + 2)
+
+
+def test_a_countdown_that_doubles_is_found():
+    def tick(row):
+        return Row(row.balance, row.version - 1) if row.version else Row(2 * row.balance, 2 * row.balance)
+
+    assert GrowthProbe(System(counting(Row(1, 0), tick))).find().bound.argument == "store.value=8"
+
+
+def test_a_bound_beyond_the_run_of_the_probe_continues_its_last_increase():
+    assert list(map(GrowingPart("n", (0, 1, 4)).size_after, range(5))) == [0, 1, 4, 7, 10]
+
+
+def test_a_bound_that_allows_no_step_is_refused():
+    with pytest.raises(UsageError, match="has the size 100 at the start, so a bound of 4 allows no step"):
+        check(counting(100, lambda delay: 2 * delay), [], bound={"store.value": 4})
+
+
+def test_the_suggested_bound_keeps_the_counterexample_of_its_report():
+    promises = [below(9), always(lambda world: world["shop"].missed == 0, name="no gap")]
+    bound = check(Orders(), promises, max_states=300).growth.bound
+    assert (bound.argument, check(Orders(), promises, bound=bound).outcome) == (
+        "client.issued=9",
+        Outcome.VIOLATED,
+    )
+
+
+def test_the_look_ahead_of_the_audit_pays_for_a_growing_log():
+    def append(log):
+        assert len(log) < 200  # at one unit for each state, it would get to 500
+        return (*log, 0)
+
+    class Logging(type(counting((), append))):
+        def nodes(self):
+            return super().nodes() | {"flusher": Flusher()}
+
+    assert Sample(System(Logging())).draw(6000).work >= 6000
+
+
+@pytest.mark.slow
+def test_a_stall_that_begins_far_beyond_the_bound_is_found(monkeypatch):
+    stages = plan.Plan._stages
+    wanted = ("single faults", "a larger bound")
+    monkeypatch.setattr(plan.Plan, "_stages", lambda self: [s for s in stages(self) if s.name in wanted])
+    model = counting(0, lambda count: count + 1)
+    for pool, outcome in [(40, Outcome.UNKNOWN), (10**9, Outcome.HOLDS)]:
+        served = recoverable(
+            lambda world, pool=pool: world["store"].value in range(0, pool, 2),
+            name="served",
+        )
+        assert search(model, served, 20, quick=False).outcome is outcome
+
+
+class Ping(Message): ...
+
+
+@frozen
+class Retrier(Node):
+    can_crash = False
+    tries: int = durable(0)
+
+    @timeout
+    def retry(self):
+        return self.become(tries=self.tries + 1).send("server", Ping())
+
+    @on(Ping)
+    def hear(self):
+        return self.stay()
+
+
+class Echo(Node):
+    @on(Ping)
+    def answer(self, ping, sender):
+        return self.send(sender, ping)
+
+
+class Retrying(Protocol):
+    assumes = (assume(crashes=0, partitions=0, losses=0, premature=0),)
+
+    def nodes(self):
+        return {"client": Retrier(), "server": Echo()}
+
+
+@pytest.mark.slow
+def test_a_fault_that_only_shortens_a_long_counterexample_does_not_excuse_it():
+    found = search(Retrying(), always(lambda world: world["client"].tries < 25, name="no overflow"))
+    assert describe_outcome(found) == 'Bug found: "no overflow" is broken without faults.'
+
+
+def test_a_premise_that_was_not_evaluated_is_not_called_false():
+    promise = leads_to(lambda world: world["client"].issued > 0)(lambda world: world["shop"].latest > 0)
+    statistics = Statistics()
+    assert list(vacuity._premises(statistics, [promise])) == []
+    statistics.premises[promise.name] = 0
+    assert [one.code for one in vacuity._premises(statistics, [promise])] == [vacuity.UNMET_PREMISE]

@@ -31,6 +31,7 @@ from everyway.invariants.machinery.promise_code import names_used
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import EverywayError, Faults, Model, System
 from everyway.language.arguments import with_parameters
+from everyway.language.boundary import parts_of
 from everyway.language.fairness import Strength
 from everyway.language.semantics.bound import Bound
 from everyway.language.transition_system import fault_assumptions
@@ -488,6 +489,15 @@ class Evidence:
             elif sum(stalled) <= sum(config):
                 return True
         return False
+
+    def breaks_beyond_bound(self, config: Configuration) -> bool:
+        """Return whether a counterexample in a configuration leaves the present bound."""
+        bounding = self.bounding
+        if not bounding.parts:
+            return False
+        paths = [found[config].path for found in self.violations.values() if config in found]
+        parts = parts_of(self.check_at(config).system)
+        return any(bounding.around(path, parts) != bounding.bound(bounding.rises) for path in paths if path)
 
     def is_broken(self, name: str, config: Configuration) -> bool:
         """Return whether a promise is known to be violated in a configuration or below it, at no lowered size."""

@@ -10,11 +10,14 @@ from everyway.automatic.frontier.checks.work import WorkBudget
 from everyway.automatic.frontier.knowledge.bounding import RISES, UNBOUNDED
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.space.configurations import Configuration
+from everyway.automatic.frontier.space.inference import REPAIRABLE
 
 from .requests import Batches, Request
 
 EARLY_RISES, CHEAP_WORK = (3, 4), 0.3
 """Before the table is filled, the level rises to these, as long as the last one has taken at most this much work."""
+FAR_RISES = (64, 256)
+"""The levels at which only the model without faults is checked."""
 
 
 @frozen
@@ -65,6 +68,16 @@ class LargerBounds:
         for rises in RISES:
             if rises > self.evidence.bounding.rises:
                 yield [Request(config, work, rises=rises) for config in endless]
+
+    def raise_far(self, work: float) -> Batches:
+        """Look for a late stall without faults, as when a pool runs dry. No sample can show one, as it has no loop."""
+        evidence, default = self.evidence, self.evidence.space.default
+        progress = [name for name, prop in evidence.properties.items() if prop.kind in REPAIRABLE]
+        for rises in FAR_RISES:
+            if evidence.bounding.is_endless(default) and evidence.open_promises(default, rises).intersection(
+                progress
+            ):
+                yield [Request(default, work, rises=rises)]
 
     def lift(self, work: float) -> Batches:
         """Search without the bound, the smallest configuration first, in case a counter only has a high limit."""

@@ -168,6 +168,7 @@ class Plan:
             Stage("any number of faults", self._remove_fault_limits),
             Stage("more faults", self._raise_budgets, slices=1.5),
             Stage("two of a kind", partial(neighbours.complete_samples, only_table=True), slices=1),
+            Stage("a larger bound", partial(bounds.raise_far, self._scale * CELL_WORK / 2), looks_for=BEYOND),
             Stage("long runs", self._sample_beyond_bound, looks_for=BEYOND),
             Stage("one size larger", self._sample_larger_sizes, looks_for=LARGER),
             Stage("larger sizes", self._raise_parameters, slices=1.5, looks_for=LARGER),
@@ -561,7 +562,10 @@ class Plan:
         simpler = list(self._space.simplifications(config))
         cells = list(filter(self._space.is_in_table, simpler)) if self._space.is_in_table(config) else []
         sampled = [other for other in (*simpler, config) if self._is_sampled(other) or not is_shrunk]
-        return [*map(Request.sample, sampled), *self._explicit(cells, MIN_SLICE_WORK)]
+        requests = [*map(Request.sample, sampled), *self._explicit(cells, MIN_SLICE_WORK)]
+        if self._evidence.breaks_beyond_bound(config):  # the fault may only have made the counter rise sooner
+            requests += [evolve(Request.sample(other), is_deep=True) for other in cells]
+        return requests
 
     # Configurations.
 

@@ -187,8 +187,13 @@ def _undecided_reasons(
         axis.name: why_undecided(climb, climb.evidence.space.alone(axis, 1))
         for axis in climb.evidence.axes
         if axis.is_fault and axis.name not in impossible
-        if not all(standing.is_decided_under(axis.name) for standing in rows)
+        if any(_has_open_cell(standing, axis.name) for standing in rows)
     }
+
+
+def _has_open_cell(standing: Standing, kind: str) -> bool:
+    is_excluded = kind == "crashes" and standing.relies_on_restarts
+    return not (is_excluded or standing.is_decided_under(kind))
 
 
 def preview_of(climb: Climb) -> Frontier:

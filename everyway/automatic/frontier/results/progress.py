@@ -6,9 +6,11 @@ from typing import TYPE_CHECKING
 
 from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.frontier import Frontier
+from everyway.explorer.copies import needs_copies
 from everyway.support.deprecation import warn
 
 from .merging import frontier_of, preview_of
+from .standings import first_doubt
 
 
 class Progress:
@@ -29,6 +31,16 @@ class Progress:
     def has_found_bug(self) -> bool:
         """Whether a promise is violated within the model's assumptions."""
         return self._climb.evidence.has_found_bug
+
+    @property
+    def stalled(self) -> list[str]:
+        """The promises for which a run within the model's assumptions has made no progress far beyond the bound."""
+        evidence, names = self._climb.evidence, []
+        for name in evidence.properties:
+            config = first_doubt(evidence, name)
+            if config is not None and not needs_copies(evidence.open_doubts(name)[config]):
+                names.append(name)
+        return names
 
     def preview(self) -> Frontier:
         """Return the standings so far. Their runs cannot be replayed."""

@@ -18,6 +18,7 @@ from everyway.automatic.frontier.space.configurations import Configuration, is_b
 from everyway.automatic.frontier.space.inference import REPAIRABLE
 from everyway.explorer.check import Check
 from everyway.explorer.conclusion.rules import conclude
+from everyway.explorer.copies import needs_copies
 from everyway.explorer.liveness.boundary import GOAL_SAMPLED
 from everyway.explorer.shrinking.violations import explain_violation
 from everyway.explorer.verdict import Outcome, Verdict
@@ -74,7 +75,18 @@ def standing_of(evidence: Evidence, extent: Extent, prop: Property, breaks: tupl
         if outcome is Outcome.UNKNOWN
         else "",
         boundary_note=note,
+        stalls=_stalls(evidence, prop.name),
     )
+
+
+def _stalls(evidence: Evidence, name: str) -> dict[str, int]:
+    fewest: dict[str, int] = {}
+    for config, doubt in sorted(evidence.open_doubts(name).items()):
+        found = combination(evidence, config)
+        for kind, count in found.faults.items():
+            if found == Combination(only(kind, count)) and not needs_copies(doubt):
+                fewest.setdefault(kind, count)
+    return fewest
 
 
 def _sizes(evidence: Evidence, extent: Extent, prop: Property) -> tuple[Size, ...]:
