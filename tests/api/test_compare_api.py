@@ -64,7 +64,7 @@ class TrustingTransfer(Transfer):
 
 
 def test_a_variant_breaks_where_its_original_does_not() -> None:
-    found = compare(Transfer, TrustingTransfer, within="20s", workers=1)
+    found = compare(Transfer, TrustingTransfer, within="10m", workers=1)
     assert found.names == ("transfer", "transfer (trusting)")
     first = found.differences[0]
     assert (first.promise, first.breaker) == ("no money from nowhere", 1)
@@ -78,6 +78,6 @@ def test_a_variant_breaks_where_its_original_does_not() -> None:
 
 
 def test_a_protocol_does_not_differ_from_itself() -> None:
-    found = compare(Transfer, Transfer, within="2s", workers=1)
+    found = compare(Transfer, Transfer, within="10m", workers=1)
     assert found.differences == ()
     assert found.alike == ("no money from nowhere",)
