@@ -245,7 +245,7 @@ def _results(
     for text, kind in describe_standing(frontier, standing, is_beside_table=is_short, drawn=drawn):
         if not (is_short and has_row and kind is LineKind.KNOWN_LIMIT):
             lead = " " if (standing.breaks or standing.unconfirmed) and kind is LineKind.PLAIN else mark
-            yield ResultLine(lead, style, name, "reached" if text == "possible" else text)
+            yield ResultLine(lead, style, name, "reached in some run" if text == "possible" else text)
 
 
 def _changed_rows(earlier: Frontier, frontier: Frontier) -> list[Standing]:

@@ -88,7 +88,10 @@ def _describe_copies(system: System) -> str:
 def _explain_fairness(clause: str) -> str:
     """Return a clause such as "weak fairness of deliveries" for a reader who does not know the term."""
     strength, _, steps = clause.partition(" fairness of ")
-    return f"{steps} are not put off for ever ({strength} fairness)" if steps else clause
+    if steps == "processes":
+        return f"no process is put off for ever ({strength} fairness)"
+    condition = "are possible again and again" if strength == "strong" else "stay possible"
+    return f"if {steps} {condition}, they eventually happen ({strength} fairness)" if steps else clause
 
 
 def describe_scope(check: Check, findings: Sequence[Finding], faults: str = "") -> list[str]:
