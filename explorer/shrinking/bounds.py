@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from itertools import combinations, islice, product
 from typing import Any
 
@@ -14,8 +15,9 @@ from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.machinery.property import Property
 from everyway.language.arguments import adjustable_parameters, argument_of, with_parameters
 from everyway.language.faults import Faults
+from everyway.language.semantics.livelocks import LookaheadLimitError
 from everyway.language.system import System
-from everyway.language.transition_system import TransitionSystem, parameters_of
+from everyway.language.transition_system import TransitionSystem, bounded_lookahead, parameters_of
 from everyway.support.errors import EverywayError
 
 from .replayer import Replayer
@@ -103,13 +105,19 @@ def lower_bounds(
             if should_stop():
                 return found
             try:
-                smaller = transfer(found, make_check(with_parameters(model, parameters), faults))
+                check = make_check(with_parameters(model, parameters), faults)
+                with bounded_lookahead(check.system):
+                    smaller = transfer(found, check)
+            except LookaheadLimitError:
+                continue
             except (EverywayError, ValueError, LookupError, ArithmeticError, AssertionError):
                 continue  # the model is not made for these parameters
             if smaller is not None:
-                found = evolve(
-                    smaller, path=shrink_path(smaller.system, smaller.property, smaller.path, should_stop)
-                )
+                found = smaller
+                with suppress(LookaheadLimitError), bounded_lookahead(found.system):
+                    found = evolve(
+                        found, path=shrink_path(found.system, found.property, found.path, should_stop)
+                    )
                 break
         else:
             return found

@@ -6,7 +6,7 @@ list of (action, next state); ``loop`` is the position that the last state retur
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
 from everyway.language.action import Action
@@ -116,14 +116,14 @@ def unfairness(system: TransitionSystem, run: Run, loop: int, class_of: ClassOf)
     """
     around = run[loop:]
     if len(around) == 1:
-        for one in _enabled(system, around[0][1], class_of).values():
+        for one in _enabled(system, around[0][1], class_of):
             if one.is_urgent:
                 return f"it ends although {one.key} can still be done"
         return ""
     if any(isinstance(action, Action) and action.is_fault for action, _ in around[1:]):
         return "its loop has a fault, but faults eventually stop"
     taken = {kind.key for action, _ in around[1:] if (kind := class_of(action)) is not None}
-    enabled = [_enabled(system, state, class_of) for _, state in around[1:]]
+    enabled = [{kind.key: kind for kind in _enabled(system, state, class_of)} for _, state in around[1:]]
     kinds = {key: kind for here in enabled for key, kind in here.items()}
     for key, fair in kinds.items():
         times = sum(key in here for here in enabled)
@@ -134,11 +134,9 @@ def unfairness(system: TransitionSystem, run: Run, loop: int, class_of: ClassOf)
     return ""
 
 
-def _enabled(system: TransitionSystem, state: Any, class_of: ClassOf) -> dict[Hashable, FairnessClass]:
-    """Return the fairness classes enabled in a state, by key; steps that change nothing do not count."""
-    found = {}
+def _enabled(system: TransitionSystem, state: Any, class_of: ClassOf) -> Iterator[FairnessClass]:
+    """Yield the fairness class of each step that changes a state. Late timeouts come last, and may take long."""
     for action, after in system.steps(state):
         kind = class_of(action)
         if kind is not None and after != state:
-            found[kind.key] = kind
-    return found
+            yield kind
