@@ -390,7 +390,8 @@ def describe_growth(growth: Growth, system: TransitionSystem, *, in_python: bool
     bound = bound_of(system) | growth.bound
     option = f"bound={dict(bound.limits)}" if in_python else command_line(["--bound", bound.argument])
     return (
-        f"{growth.name} keeps growing, so the search may never end. To check it up to a bound, add {option}"
+        f"{growth.name} keeps growing, so the search may never end. "
+        f"To check it only up to a bound, and miss any bug beyond that, add {option}"
     )
 
 

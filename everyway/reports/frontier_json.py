@@ -97,6 +97,7 @@ def comparison_as_json(comparison: Comparison) -> dict[str, Any]:
                 "breaker": one.breaker,
                 "broken_by": _break(one.broken),
                 "states_of_other": one.states,
+                "bound_of_other": dict(one.bound.limits),
                 "parting": one.parting and {"step": one.parting.step, "instead": one.parting.instead},
             }
             for one in comparison.differences

@@ -84,14 +84,15 @@ def impossible_faults(frontier: Frontier) -> list[str]:
     for kind, reason in frontier.impossible.items():
         if cannot_occur([kind], reason) not in frontier.notices:
             by_reason.setdefault(reason, []).append(kind)
-    return [_describe_absent(kinds, reason) for reason, kinds in by_reason.items()]
+    scope = " within the bound" if frontier.bound else ""
+    return [_describe_absent(kinds, reason, scope) for reason, kinds in by_reason.items()]
 
 
-def _describe_absent(kinds: Sequence[str], reason: str) -> str:
+def _describe_absent(kinds: Sequence[str], reason: str, scope: str) -> str:
     if not depends_on_runs(reason):
         return cannot_occur(kinds, reason)
     # A mix of faults that was searched only with reductions, or not at all, may still allow them.
-    return f"{enumerated([plural(kind) for kind in kinds])} alone change nothing, because {reason}"
+    return f"{enumerated([plural(kind) for kind in kinds])} alone change nothing{scope}, because {reason}"
 
 
 def undecided_faults(frontier: Frontier) -> list[str]:

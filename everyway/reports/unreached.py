@@ -56,7 +56,8 @@ def describe_unreached_in(frontier: Frontier) -> list[str]:
             if not common:
                 return []
         scope = " with one fault at a time" if isinstance(frontier.check.system, System) else ""
-        return _describe(tuple(sorted(common or ())), f", at this size{scope}")
+        extent = "within the bound" if frontier.bound else "at this size"
+        return _describe(tuple(sorted(common or ())), f", {extent}{scope}")
     return []
 
 

@@ -204,7 +204,7 @@ BOUNDS = [
         "a part keeps growing",
         "advised/stream",
         Use(NO_FAULTS, "--max-states 300"),
-        r"To check it up to a bound, add (--bound \S+)",
+        r"miss any bug beyond that, add (--bound \S+)",
         ADD_OPTIONS,
         waived="up to a bound",
     ),
@@ -212,7 +212,7 @@ BOUNDS = [
         "a part keeps growing in an assertion",
         "advised/stream",
         Use("assert_holds(crashes=0, max_states=300)"),
-        r"To check it up to a bound, add (bound=\{.*?\})",
+        r"miss any bug beyond that, add (bound=\{.*?\})",
         ADD_OPTIONS,
         waived="up to a bound",
         patches={

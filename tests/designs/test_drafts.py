@@ -8,6 +8,7 @@ Each file in ``drafts/`` has a model ``Right``, most have ``Wrong``, and a last 
 """
 
 import json
+import math
 import runpy
 from pathlib import Path
 
@@ -15,7 +16,7 @@ import pytest
 from testkit.random_cases import CAMPAIGN
 from typer.testing import CliRunner
 
-from everyway import Outcome, check
+from everyway import Outcome, check, climb, compare
 from everyway.cli.program import app
 from everyway.language.boundary import parts_of
 from everyway.language.semantics.bound import Bound
@@ -143,3 +144,33 @@ def test_a_stall_is_announced_and_has_its_own_cell(monkeypatch):
     result = CliRunner().invoke(app, ["check", f"{FILES['lockout']}:Wrong", "--quick", "--on=1", "--json"])
     assert result.stderr.count("a run makes no progress towards") == 1
     assert json.loads(result.stdout)["promises"][0]["by_fault"]["losses"] == {"survives": 0, "stalls_at": 1}
+
+
+def search(model, max_work=3, *, quick=True):
+    return climb(model, within=math.inf, max_work=max_work, workers=1, quick=quick)
+
+
+def test_the_bound_rises_until_the_protocol_acts():
+    assert search(DRAFTS["batched_commit"]["Right"], 1).bound.argument == "consumer.position=6"
+
+
+def test_a_later_pass_within_the_bound_does_not_erase_a_bug_beyond_it():
+    class Late(DRAFTS["batched_commit"]["Wrong"]):
+        consumer = DRAFTS["batched_commit"]["Consumer"](batch=28)
+
+    assert search(Late).mistakes[0].combination.faults == {"losses": 1}
+
+
+def test_a_fault_without_effect_within_the_bound_is_still_tried_beyond_it(monkeypatch):
+    class Later(DRAFTS["batched_commit"]["Wrong"]):
+        consumer = DRAFTS["batched_commit"]["Consumer"](batch=100)
+
+    monkeypatch.setattr(DRAFTS["batched_commit"]["Broker"], "can_crash", False)
+    monkeypatch.setattr(DRAFTS["batched_commit"]["Consumer"], "can_crash", False)
+    assert search(Later, 8, quick=False).mistakes[0].combination.faults == {"losses": 1}
+
+
+def test_compare_states_the_bound_within_which_the_other_draft_holds(monkeypatch):
+    monkeypatch.setattr("everyway.api.compare.climb", lambda model, *_, **__: search(model, 1))
+    first, *_ = compare(DRAFTS["batched_commit"]["Right"], DRAFTS["batched_commit"]["Wrong"]).differences
+    assert (first.breaker, first.bound.argument) == (1, "consumer.position=6")

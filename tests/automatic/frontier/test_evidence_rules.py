@@ -481,7 +481,7 @@ def test_a_number_of_faults_is_known_to_occur_only_if_a_run_has_spent_them(
 def test_a_fault_that_can_strike_no_message_needs_no_check(evidence, details, asked, promises, expected):
     add(evidence, at(losses=1), **details)
     add(evidence, at(crashes=1), holds(SAFE))
-    assert evidence.adds_only_impossible_fault(asked, promises) is expected
+    assert evidence.adds_only_impossible_fault(asked, promises, 0) is expected
 
 
 @pytest.mark.parametrize(

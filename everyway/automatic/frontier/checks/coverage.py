@@ -79,6 +79,16 @@ class Coverage:
     code_findings: tuple[Finding, ...] = field(converter=_findings)
     """The findings about the code itself, which cannot be derived from the other fields."""
 
+    def exceeds(self, other: Coverage) -> bool:
+        """Return whether a handler or an action ran, a message was sent or a premise was true only in this check."""
+        dead_actions = {finding for finding in other.findings if finding.code == DEAD_ACTION}
+        return not (self._events <= other._events and dead_actions.issubset(self.findings))
+
+    @property
+    def _events(self) -> set[Hashable]:
+        handlers = {(role, handler) for _, role, handler, *_ in self.actions if handler}
+        return {*handlers, *self.sent, *self.premises}
+
     def with_faults_of(self, other: Coverage) -> Coverage:
         """Return this coverage, with the faults and the messages of another search of the same budgets."""
         return evolve(

@@ -199,6 +199,7 @@ class Evidence:
         else:
             self.doubts.add(verdict, *self.space.split_copies(config), rises=rises)
         self._add_extent(config, verdict, rises)
+        self._withdraw_bounded_passes(name)
         return is_news
 
     def _add_extent(self, config: Configuration, verdict: Verdict, rises: float) -> None:
@@ -277,19 +278,20 @@ class Evidence:
                 return False
         elif is_unlimited(config):
             return False
-        self._withdraw_bounded_passes(name, config)
         known = self.violations[name].get(config, violation)
         self.violations[name][config] = min(
             violation, known, key=lambda one: (one.length or 0, not one.is_shortest)
         )
+        self._withdraw_bounded_passes(name)
         return True
 
-    def _withdraw_bounded_passes(self, name: str, violated: Configuration) -> None:
-        """Forget the passes within a bound that a violation beyond it contradicts."""
+    def _withdraw_bounded_passes(self, name: str) -> None:
+        """Forget the passes within a bound that a violation beyond it contradicts, whichever was found first."""
         self.held[name] -= {
             held
             for held in self.held[name]
-            if self.bounding.level(name, held) < UNBOUNDED and self._covers(name, held, violated)
+            if self.bounding.level(name, held) < UNBOUNDED
+            if any(self._covers(name, held, violated) for violated in self.violations[name])
         }
 
     def add_failure(self, config: Configuration, failure: TaskFailure) -> None:
@@ -566,8 +568,15 @@ class Evidence:
             return False
         return self.coverage.cannot_strike(kind, coverage, self.space.parameters_of(config))
 
-    def adds_only_impossible_fault(self, config: Configuration, properties: Sequence[Property]) -> bool:
-        """Return whether the promises hold in a configuration that lacks only a fault which cannot occur there."""
+    def adds_only_impossible_fault(
+        self, config: Configuration, properties: Sequence[Property], rises: float
+    ) -> bool:
+        """Return whether the promises hold in a configuration that lacks only a fault which cannot occur there.
+
+        That must be known up to the level ``rises``, because the first message may be sent beyond a lower one.
+        """
+        if self._complete_levels.get(config, UNBOUNDED) < rises < UNBOUNDED:
+            return False  # its own pass would keep the report at the lower level
         if any(prop.name in self.reading_budgets for prop in properties):
             return False
         without = [
@@ -576,7 +585,9 @@ class Evidence:
             if axis.is_fault and axis.usual < config[d] < ANY
         ]
         return any(
-            self.cannot_strike(kind, lower) and all(lower in self.held[prop.name] for prop in properties)
+            self.cannot_strike(kind, lower)
+            and all(lower in self.held[prop.name] for prop in properties)
+            and all(self.bounding.level(prop.name, lower) >= rises for prop in properties)
             for kind, lower in without
         )
 
@@ -589,7 +600,7 @@ class Evidence:
 
     def raise_had_no_effect(self, config: Configuration) -> bool:
         """Return whether one raised level added no states, so that the successors are reached without it."""
-        if config not in self.complete:
+        if config not in self.complete or self._complete_levels[config] < UNBOUNDED:
             return False
         return bool(self.unused_faults(config)) or any(
             level > (axis.usual if axis.kind != "wider" else axis.least)

@@ -12,7 +12,7 @@ from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.space.configurations import Configuration
 from everyway.automatic.frontier.space.inference import REPAIRABLE
 
-from .requests import Batches, Request
+from .requests import Batches, History, Request
 
 EARLY_RISES, CHEAP_WORK = (3, 4), 0.3
 """Before the table is filled, the level rises to these, as long as the last one has taken at most this much work."""
@@ -25,10 +25,21 @@ class LargerBounds:
     """Repeats the checks whose passes rest on the bound."""
 
     evidence: Evidence
+    history: History
     budget: WorkBudget
+
+    def cover_samples(self) -> Batches:
+        """Raise the level until it allows what the samples have seen, such as a commit after every fifth record."""
+        for rises in RISES:
+            if not self.history.bound_hides_steps():
+                return
+            yield from self._raise_to(rises, CHEAP_WORK)
+            if self.evidence.bounding.rises < rises:
+                return
 
     def raise_cheaply(self) -> Batches:
         """Raise the level before the budgets of faults, of which a low bound leaves room for only a few."""
+        yield from self.cover_samples()
         for rises in EARLY_RISES:
             used_before = self.budget.used
             yield from self._raise_to(rises, CHEAP_WORK)

@@ -115,6 +115,7 @@ class Plan:
         """Whether the model has too many states for a sample even without faults."""
         self._has_sampled_all = self._has_searched_deep = self._is_about_table = False
         self.sample_limits = SampleLimits(evidence, history, budget)
+        self._bounds = LargerBounds(evidence, history, budget)
         self.stage = ""
         """The name of the current stage."""
         self.looks_for = ""
@@ -136,7 +137,7 @@ class Plan:
         return Neighbours(self._evidence, self._scale, NEIGHBOUR_SEEDS + (self._seed << 16) + self._scale)
 
     def _stages(self) -> list[Stage]:
-        neighbours, bounds = self._neighbours, LargerBounds(self._evidence, self._budget)
+        neighbours, bounds = self._neighbours, self._bounds
         table = [self._space.default, *self._cells]
         if self.has_only_first_stage:
             return [Stage("single faults", self._sample_singles_in_turn)]
@@ -245,6 +246,7 @@ class Plan:
         if not self.has_sampled_single_faults:
             if self._evidence.bounding.is_endless(space.default):  # its size is that within the bound
                 yield self._explicit([space.default], MIN_SLICE_WORK)
+                yield from self._bounds.cover_samples()
             self._is_large = space.default in self._evidence.cut
         if (
             self._evidence.is_timed

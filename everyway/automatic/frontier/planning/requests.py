@@ -130,6 +130,14 @@ class History:
         elif result.is_cut and not (request.is_sample or result.broken or result.growing_parts):
             self._too_large.append((request, request.work))
 
+    def bound_hides_steps(self) -> bool:
+        """Return whether a sample has seen something happen that the complete check of its configuration has not."""
+        for config, sample in self.stopped_samples.items():
+            complete = self._evidence.complete.get(config)
+            if complete is not None and sample.coverage is not None and sample.coverage.exceeds(complete):
+                return True
+        return False
+
     def promises_for(self, request: Request) -> set[str]:
         """Return the names of the promises that a request should check; none if it can be skipped."""
         evidence = self._evidence
@@ -149,7 +157,7 @@ class History:
         properties = [evidence.properties[name] for name in names]
         if all(map(is_implicit, properties)) and (request.method is Method.REDUCED or evidence.has_found_bug):
             return set()
-        return set() if evidence.adds_only_impossible_fault(request.config, properties) else names
+        return set() if evidence.adds_only_impossible_fault(request.config, properties, rises) else names
 
     def _breaks_despite_restarts(self, name: str, config: Configuration) -> bool:
         """Return whether fewer faults break a promise although every crashed node may restart.
