@@ -155,3 +155,72 @@ def test_the_automatic_search_claims_only_what_holds_within_its_bound(seed):
         if found["safe"].most_survived(kind):
             system = System(model, Faults(**{kind: 1}), timeouts="early")
             assert all(map(model.is_safe, visit(system, list(system.initial()), limit)))
+
+
+@frozen
+class Batcher(Node):
+    """Counts in silence, and after each batch has one exchange with a server, by a random table."""
+
+    seed: int
+    count: int = durable(0)
+    phase: int = durable(0)
+    is_waiting: bool = durable(False)
+
+    def _next_phase(self, event):
+        return random.Random(repr((self.seed, self.phase, self.is_waiting, event))).randrange(PHASES)
+
+    @choice
+    def work(self):
+        if self.is_waiting:
+            return None
+        if (self.count + 1) % batch_size(self.seed):
+            return self.become(count=self.count + 1)
+        return self.become(count=self.count + 1, is_waiting=True).send("server", Number(0))
+
+    @timeout
+    def give_up(self):
+        if self.is_waiting and self._next_phase("patience"):
+            return self.become(is_waiting=False, phase=self._next_phase("timeout"))
+
+    @on(Number)
+    def go_on(self):
+        return self.become(
+            is_waiting=False, phase=self.phase if self.is_waiting else self._next_phase("late")
+        )
+
+
+class Server(Node):
+    @on(Number)
+    def answer(self, number, sender):
+        return self.send(sender, number)
+
+
+def batch_size(seed):
+    return (3, 7, 13, 30)[seed % 4]
+
+
+@frozen
+class Batches(Protocol):
+    seed: int
+
+    def nodes(self):
+        return {"a": Batcher(self.seed), "server": Server()}
+
+    def promises(self):
+        return [
+            always(lambda world: world["a"].phase != 2, name="safe"),
+            recoverable(lambda world: not (world["a"].is_waiting and world.is_up("a")), name="goal"),
+        ]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", seeds(4, 24))
+def test_no_cell_hides_a_violation_in_the_first_exchange(seed):
+    model = Batches(seed)
+    found = climb(model, within=math.inf, max_work=5, workers=1, quick=True)
+    for kind in ("losses", "duplicates"):
+        report = check(model, bound={"a.count": batch_size(seed)}, **{kind: 1})
+        for name in ("safe", "goal"):
+            is_violated = report[name].outcome is Outcome.VIOLATED
+            assert bool(found[name].violations_under(kind, 1)) or not is_violated, (name, kind)
+            assert not (is_violated and found[name].most_survived(kind)), (name, kind)

@@ -17,6 +17,7 @@ from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import EverywayError, System
 from everyway.language.arguments import with_parameters
 
+from .bounding import UNBOUNDED
 from .evidence import Evidence
 
 
@@ -48,7 +49,11 @@ class Extent:
             # Within a lower bound than the report states, a budget may be unused that would count there.
             held = [other for other in held if evidence.bounding.level(name, other) >= self._level]
             self._survivals[name, parameters] = Survival(
-                tuple(self._checked[other] for other in held if evidence.space.is_same_model(other, config)),
+                tuple(
+                    self._budget_of_pass(name, other)
+                    for other in held
+                    if evidence.space.is_same_model(other, config)
+                ),
                 evidence.restarts_repair[name],
                 self._max_down(config)
                 if parameters == evidence.space.parameters_of(evidence.space.default)
@@ -56,6 +61,15 @@ class Extent:
                 is_exact=name in evidence.reading_budgets,
             )
         return self._survivals[name, parameters]
+
+    def _budget_of_pass(self, name: str, config: Configuration) -> CheckedBudget:
+        """Return the faults that a pass covers. One that is unused within its bound may do harm beyond it."""
+        evidence, checked = self._evidence, self._checked[config]
+        if evidence.bounding.level(name, config) == UNBOUNDED:
+            return checked
+        failing = [*evidence.violations[name], *evidence.open_doubts(name)]
+        harmful = {kind for other in failing for kind in self._counts(other)}
+        return evolve(checked, unlimited=checked.unlimited - harmful)
 
     def holds(self, name: str, config: Configuration) -> bool:
         """Return whether a promise is known to hold in a configuration."""
