@@ -69,9 +69,9 @@ def verify(model, frontier):
                 cell_state(standing, kind, count)
             ].append(only(kind, count))
         for kind in columns(frontier):
-            number, result, _ = cell(standing, kind)
-            if result is not LineKind.UNDECIDED:
-                (claimed if result is LineKind.PLAIN else broken).append(only(kind, min(number, 4)))
+            found = cell(standing, kind)
+            if found.kind is not LineKind.UNDECIDED:
+                (claimed if found.kind is LineKind.PLAIN else broken).append(only(kind, min(found.number, 4)))
         for faults in claimed:
             assert single_check(model, faults)[0][name] is Outcome.HOLDS, (name, faults)
         for faults in broken:
