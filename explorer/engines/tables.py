@@ -86,7 +86,7 @@ class TableEngine(SearchEngine["TableSearch"]):
                     keeper.save(search)  # so that even an immediate kill leaves a checkpoint
                 if search.symmetry is not None and is_partial:
                     search.symmetry.assume_for_properties()
-                search.end_when_all_violated(allowance, _work_of)
+                search.end_when_all_violated(allowance, _WorkEstimate())
                 search.run(spent_seconds, allowance.max_states_with_violation)
                 search.verdicts()  # raises if a property is not symmetric
             except NotSymmetricError as error:
@@ -144,18 +144,27 @@ class TableEngine(SearchEngine["TableSearch"]):
         return partial(TableSearch, check.system, check.properties, **options)
 
 
-def _work_of(search: TableSearch) -> float:
-    """Estimate the work so far. Table entries and evaluations are calls of the model's code."""
-    statistics, calls = (
-        search.statistics,
-        len(search.model.journal) + search.worker.property_tables.evaluations,
-    )
-    work = WORK_PER_TRANSITION * search.operations + WORK_PER_LEVEL * statistics.depth + WORK_PER_CALL * calls
-    work = min(work, MAX_WORK_PER_STATE * statistics.states)
-    if statistics.depth > FREE_ELEMENTS and statistics.processes <= 1 and search.store.count:
+class _WorkEstimate:
+    """Estimates the work of a search so far. Table entries and evaluations are calls of the model's code."""
+
+    def __init__(self) -> None:
+        self._measured_depth, self._extra_work_per_call = FREE_ELEMENTS, 0.0
+
+    def __call__(self, search: TableSearch) -> float:
+        statistics = search.statistics
+        calls = len(search.model.journal) + search.worker.property_tables.evaluations
+        work = (
+            WORK_PER_TRANSITION * search.operations
+            + WORK_PER_LEVEL * statistics.depth
+            + WORK_PER_CALL * calls
+        )
+        work = min(work, MAX_WORK_PER_STATE * statistics.states)
+        # Decoding a state is slow, and the states of one depth are of similar size.
+        if statistics.depth > self._measured_depth and statistics.processes <= 1 and search.store.count:
+            self._measured_depth = statistics.depth
+            self._extra_work_per_call = extra_work_per_call(search.world(search.store.count - 1))
         # The newest state is about the largest, so the average call has cost half as much.
-        work += calls * extra_work_per_call(search.world(search.store.count - 1)) / 2
-    return work
+        return work + calls * self._extra_work_per_call / 2
 
 
 def _choose_symmetry(check: Check, *, reduces: bool) -> tuple[bool, str]:
