@@ -25,6 +25,7 @@ Analyses around a search:
 - ``mistakes/``: examines the model for vacuous promises, slips and impure code.
 - ``growth.py``, ``bottleneck.py``: the part of the state that kept growing in a search, or that made it slow.
 - ``growth_probe.py``: finds what grows without end, by the random runs of ``weighted_runs.py``.
+- ``growth_jumps.py``: finds the steps that raise such a part by much, for which a bound must leave room.
 - ``distance.py``: each state's distance to a violation.
 - ``provenance/``: whether a stored search is still valid.
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Sized
 from functools import cache
@@ -24,6 +26,8 @@ MIN_DEPTH = 12
 """In a shallower search, a counter with a small bound may still be rising."""
 WORK_PER_ELEMENT, FREE_ELEMENTS = 1.2e-5, 12
 """The work of a call of the model for each element of a collection beyond the free ones, in units of about a second."""
+FREE_MESSAGES = 32
+"""Up to this length, most states share their links with others."""
 SUGGESTED_RISES = 3
 FIELD_SEPARATOR = ", field "
 
@@ -48,6 +52,14 @@ class GrowingPart:
         further_rises = rises + 1 - len(self.sizes)
         return self.sizes[-1] + further_rises * (last_two[-1] - last_two[0])
 
+    def rises_to(self, size: float) -> int:
+        """Return the fewest increases after which the part has at least some size; the inverse of ``size_after``."""
+        rises = bisect_left(self.sizes, size)
+        last_increase = self.sizes[-1] - self.sizes[-2:][0]
+        if rises < len(self.sizes) or not last_increase:
+            return rises
+        return len(self.sizes) - 1 + math.ceil((size - self.sizes[-1]) / last_increase)
+
 
 def bound_after(rises: int, parts: Iterable[GrowingPart]) -> Bound:
     """Return the bound that lets each part grow some number of times."""
@@ -68,7 +80,7 @@ class Growth:
     parts: tuple[GrowingPart, ...] = attrs.field(default=(), kw_only=True, eq=False, repr=False)
     """If long runs have shown the growth: this part, and the others that they could raise without it."""
     widened: Bound = attrs.field(default=Bound(), kw_only=True, eq=False, repr=False)
-    """The limits that keep the counterexamples and witnesses that the search has found."""
+    """The limits that leave room for jumps, and keep the counterexamples and witnesses of the search."""
 
     @property
     def bound(self) -> Bound:
@@ -189,6 +201,12 @@ def extra_work_per_call(state: Any) -> float:
     values = (value for _, value in state_parts(state) if not isinstance(value, str))
     longest = max((len(value) for value in values if isinstance(value, Sized)), default=0)
     return WORK_PER_ELEMENT * max(0, longest - FREE_ELEMENTS)
+
+
+def extra_work_per_state(state: Any) -> float:
+    """Return the work for a state with a very long link. Nearly each has a new one, and each delivery copies it."""
+    counts = (value.count for _, value in state_parts(state) if isinstance(value, MessageCount))
+    return WORK_PER_ELEMENT * max(0, max(counts, default=0) - FREE_MESSAGES)
 
 
 def state_parts(state: Any) -> Iterator[tuple[str, Any]]:

@@ -41,6 +41,7 @@ from .growth import (
     bound_after,
     state_parts,
 )
+from .growth_jumps import longest_jump
 from .weighted_runs import WeightedRuns
 
 MIN_RECORDS = 10
@@ -347,6 +348,12 @@ def is_library_model(system: TransitionSystem) -> bool:
     return owner_of_class(type(model_of(system))) is Owner.RUNTIME
 
 
+def with_room_for_jumps(growth: Growth, system: TransitionSystem) -> Growth:
+    """Widen the bound that a growth suggests, so that it allows the longest jump and some increases besides."""
+    jump = longest_jump(system, growth.parts) if growth.parts else 0
+    return evolve(growth, widened=bound_after(SUGGESTED_RISES + jump, growth.parts)) if jump else growth
+
+
 def probe_growth(
     system: TransitionSystem, seed: int = 0, patience: float = 2, max_seconds: float = MAX_SECONDS
 ) -> Growth | None:
@@ -354,7 +361,8 @@ def probe_growth(
 
     def probe() -> Growth | None:
         own = system.again() if isinstance(system, System) else system
-        return GrowthProbe(own, seed=seed, patience=patience).find()
+        growth = GrowthProbe(own, seed=seed, patience=patience).find()
+        return growth and with_room_for_jumps(growth, own)
 
     try:
         return try_until(time.monotonic() + max_seconds, probe)

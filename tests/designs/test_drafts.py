@@ -17,6 +17,10 @@ from testkit.random_cases import CAMPAIGN
 from typer.testing import CliRunner
 
 from everyway import Outcome, check, climb, compare
+from everyway.automatic.frontier.checks.tasks import CheckTemplate
+from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.knowledge.shrunk_violations import add_lowered_stall
+from everyway.automatic.frontier.results.standings import combination
 from everyway.cli.program import app
 from everyway.language.boundary import parts_of
 from everyway.language.semantics.bound import Bound
@@ -174,3 +178,37 @@ def test_compare_states_the_bound_within_which_the_other_draft_holds(monkeypatch
     monkeypatch.setattr("everyway.api.compare.climb", lambda model, *_, **__: search(model, 1))
     first, *_ = compare(DRAFTS["batched_commit"]["Right"], DRAFTS["batched_commit"]["Wrong"]).differences
     assert (first.breaker, first.bound.argument) == (1, "consumer.position=6")
+
+
+def test_a_bound_leaves_room_for_the_numbers_that_a_restart_skips():
+    [stall] = search(DRAFTS["skipped_numbers"]["Wrong"], 2).unconfirmed
+    assert stall.combination.faults == {"crashes": 1, "restarts": 1}
+
+
+class NarrowWindow(DRAFTS["skipped_numbers"]["Right"]):
+    """Locks the sender out after more losses than the first bounds allow."""
+
+    def nodes(self):
+        return {"sender": SteadySender(), "peer": DRAFTS["skipped_numbers"]["Peer"](6)}
+
+
+class SteadySender(DRAFTS["skipped_numbers"]["Sender"]):
+    can_crash = False
+
+
+def test_a_stall_under_any_number_of_faults_is_recorded_with_those_that_it_needs():
+    evidence = Evidence(NarrowWindow(), CheckTemplate(None, ()), None, None)
+    unlimited = evidence.space.with_any(["losses", "partitions"])
+    [verdict] = check(
+        NarrowWindow(), faults=evidence.space.subject(unlimited)[1], bound="sender.number=7"
+    ).verdicts
+    add_lowered_stall(evidence, unlimited, verdict, 7)
+    assert [
+        combination(evidence, config).faults for config in evidence.open_doubts(verdict.property.name)
+    ] == [{"losses": 6}]
+
+
+@pytest.mark.campaign
+def test_the_bound_also_rises_under_any_number_of_losses():
+    [stall] = search(NarrowWindow, 100, quick=False).unconfirmed
+    assert stall.combination.faults == {"losses": 6}

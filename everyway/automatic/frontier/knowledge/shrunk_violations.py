@@ -101,6 +101,41 @@ def add_with_numbers(
     return _add_shrunk(evidence, found, deadline, violation.loop)
 
 
+def add_lowered_stall(
+    evidence: Evidence, config: Configuration, verdict: Verdict, rises: float
+) -> Configuration | None:
+    """Record a run without progress also under the faults that it has, if its search allowed more.
+
+    That search may have had a higher bound than the one with fewer faults, or luckier random runs. The run stalls with
+    the lower budgets too, because it was followed without further faults.
+
+    Return the configuration with these budgets; None if the verdict has no such run.
+    """
+    doubt = verdict.unconfirmed
+    if doubt is None or doubt.verdict.stall is None or doubt.verdict.path is None:
+        return None
+    if verdict.property.name in evidence.reading_budgets:
+        return None
+    actions = [visit.action for visit in doubt.verdict.path[1:]]
+    levels: dict[str, int] = {}
+    for axis, level in zip(evidence.axes, config, strict=True):
+        if axis.name == "restarts":  # the nodes that are still down may restart later
+            level = min(level, levels["crashes"])
+        elif axis.is_fault:
+            level = sum(map(FAULTS[axis.name].is_spent_by, actions))
+        levels[axis.name] = max(axis.usual, level) if axis.is_fault else level
+    lowered = tuple(levels.values())
+    if lowered == config:
+        return config
+    system = evidence.check_at(lowered).system
+    # With any number of duplicates, copies merge, so the run may have no counterpart.
+    with suppress(EverywayError, LookaheadLimitError), bounded_lookahead(system):
+        path = _replay_under_numbers(system, normalize_path(system, doubt.verdict.path))
+        verdict = evolve(verdict, unconfirmed=evolve(doubt, verdict=evolve(doubt.verdict, path=path)))
+        evidence.doubts.add(verdict, *evidence.space.split_copies(lowered), rises=rises)
+    return lowered
+
+
 def _replay_under_numbers(system: System, path: Path) -> Path:
     """Return the run of a system that takes the steps of a run with other fault budgets.
 

@@ -138,7 +138,6 @@ class Plan:
 
     def _stages(self) -> list[Stage]:
         neighbours, bounds = self._neighbours, self._bounds
-        table = [self._space.default, *self._cells]
         if self.has_only_first_stage:
             return [Stage("single faults", self._sample_singles_in_turn)]
         if self._goals is not None:
@@ -179,9 +178,7 @@ class Plan:
             Stage("undecided neighbours", neighbours.complete_samples, slices=2, looks_for=MIXED),
             Stage("deep bugs", self._search_deep, looks_for="deep bugs"),
             Stage("a larger bound", lambda: bounds.raise_all(2 * self._slice), slices=3, looks_for=BEYOND),
-            Stage(
-                "a larger bound", lambda: bounds.raise_cells(table, self._slice), slices=2, looks_for=BEYOND
-            ),
+            Stage("a larger bound", self._raise_bound_of_cells, slices=2, looks_for=BEYOND),
             Stage("no bound", partial(bounds.lift, self._scale * CELL_WORK), looks_for=BEYOND),
             Stage("no bound", self._reduce_without_bound, looks_for=BEYOND),
             Stage("remaining cells", self._retry_table),
@@ -292,6 +289,16 @@ class Plan:
             configs = list(filter(self._evidence.open_promises, configs))
         yield [evolve(Request.sample(config, self._scale), is_deep=True) for config in configs]
         yield from self.sample_limits.continue_samples(configs)
+
+    def _raise_bound_of_cells(self) -> Batches:
+        """Raise it also under any number of a fault, because a low bound leaves room for only a few."""
+        unlimited = [self._space.alone(axis, ANY) for axis in self._faults]
+        survived = [
+            config
+            for config in unlimited
+            if any(self._evidence.is_held(name, config) for name in self._evidence.properties)
+        ]
+        return self._bounds.raise_cells([self._space.default, *self._cells, *survived], self._slice)
 
     def _probe(self) -> Batches:
         if self._is_large and self._scale == 1:
@@ -568,6 +575,12 @@ class Plan:
         if self._evidence.breaks_beyond_bound(config):  # the fault may only have made the counter rise sooner
             requests += [evolve(Request.sample(other), is_deep=True) for other in cells]
         return requests
+
+    def single_kinds_of(self, config: Configuration, rises: float) -> list[Request]:
+        """Return the checks that show whether one kind of fault is enough for a stall, whose run is not shrunk."""
+        levels = [(axis, self._space.level(axis.name, config)) for axis in self._faults]
+        singles = [self._space.alone(axis, level) for axis, level in levels if level > axis.usual]
+        return [Request(single, CELL_WORK, rises=rises) for single in singles if config not in singles]
 
     # Configurations.
 

@@ -9,16 +9,18 @@ from attrs import evolve, field, frozen
 
 from everyway.automatic.frontier.checks.cached_checker import UNLIMITED_WIDTH
 from everyway.automatic.frontier.checks.result import CheckResult
-from everyway.automatic.frontier.knowledge.bounding import UNBOUNDED
+from everyway.automatic.frontier.knowledge.bounding import FIRST_RISES, UNBOUNDED
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.configurations import Configuration, is_below
 from everyway.automatic.frontier.space.novelty_schedule import Attempt
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.growth import Growth
+from everyway.explorer.growth import GrowingPart, Growth
+from everyway.explorer.growth_jumps import longest_jump
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.portfolio.methods import Method, engine_for_method
 from everyway.invariants.machinery.property import PropertyKind
+from everyway.language import EverywayError
 from everyway.language.semantics.bound import NO_BOUND, Bound
 
 SAMPLE_WIDTH, SAMPLE_WORK = 250, 0.1
@@ -94,6 +96,7 @@ class History:
         """The last bound that was tried in each configuration in which no search has finished."""
         self._refused: list[tuple[Request, frozenset[str]]] = []
         """The searches with promises that their method cannot decide there, and so not in any larger configuration."""
+        self._jumps: dict[tuple[Configuration, tuple[GrowingPart, ...]], int] = {}
 
     def with_bound(self, request: Request) -> Request:
         """Return a request with the bound that it needs, as far as that is known now."""
@@ -101,7 +104,25 @@ class History:
         if not (request.takes_bound and bounding.is_endless(request.config)):
             return request
         rises = bounding.rises if request.rises == UNBOUNDED else request.rises
+        if jump := self._longest_jump(request.config):
+            rises = max(rises, FIRST_RISES + jump)
         return evolve(request, rises=rises, bound=bounding.bound(rises))
+
+    def _longest_jump(self, config: Configuration) -> int:
+        """Return the most increases that one step makes, without faults or after any one fault of a configuration."""
+        evidence, space = self._evidence, self._evidence.space
+        faults = [
+            axis for axis in space.axes if axis.is_fault and space.level(axis.name, config) > axis.usual
+        ]
+        singles = [space.default, *(space.alone(axis, axis.usual + 1) for axis in faults)]
+        parts = evidence.bounding.parts
+        for single in singles:
+            if (single, parts) not in self._jumps:
+                try:
+                    self._jumps[single, parts] = longest_jump(evidence.check_at(single).system, parts)
+                except EverywayError:  # the model rules out this fault
+                    self._jumps[single, parts] = 0
+        return max(self._jumps[single, parts] for single in singles)
 
     def record(self, request: Request, result: CheckResult) -> None:
         """Note the result of a check."""

@@ -84,7 +84,7 @@ def _stalls(evidence: Evidence, name: str) -> dict[str, int]:
     for config, doubt in sorted(evidence.open_doubts(name).items()):
         found = combination(evidence, config)
         for kind, count in found.faults.items():
-            if found == Combination(only(kind, count)) and not needs_copies(doubt):
+            if found == Combination(only(kind, count)) and count < ANY and not needs_copies(doubt):
                 fewest.setdefault(kind, count)
     return fewest
 

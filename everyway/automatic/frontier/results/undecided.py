@@ -8,7 +8,7 @@ from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.configurations import Configuration, is_below, moved
 from everyway.explorer.growth import Growth
-from everyway.explorer.growth_probe import MAX_SECONDS, is_library_model, probe_growth
+from everyway.explorer.growth_probe import MAX_SECONDS, is_library_model, probe_growth, with_room_for_jumps
 from everyway.invariants.machinery.property import PropertyKind
 
 HURRIED_PROBE_SECONDS = 1.0
@@ -116,7 +116,7 @@ def find_growth(climb: Climb, config: Configuration) -> Growth | None:
     in_search = climb.history.growth.get(config)
     is_hurried = climb.ended_by in _HURRIED and config != evidence.space.default
     if in_search is not None and in_search.parts:
-        return in_search
+        return with_room_for_jumps(in_search, evidence.check_at(config).system)
     if evidence.is_timed or is_hurried:  # a random run ignores time bounds, and takes too long for each fault
         return in_search
     system = evidence.check_at(config).system

@@ -1,0 +1,62 @@
+"""A suggested bound leaves room for a step that raises a counter by much."""
+
+import itertools
+
+import pytest
+from attrs import frozen
+
+from everyway import Faults, Node, Protocol, System, choice, durable, restart
+from everyway.explorer.growth import GrowingPart
+from everyway.explorer.growth_jumps import longest_jump
+from everyway.explorer.growth_probe import probe_growth
+
+BY_ONE = GrowingPart("A.number", (0, 1, 2, 3))
+RESTART = Faults(crashes=1, restarts=1)
+
+
+@frozen
+class Issuer(Node):
+    block: int
+    number: int = durable(0)
+
+    @choice
+    def issue(self):
+        return self.become(number=self.number + 1)
+
+    @restart
+    def skip(self):
+        return self.become(number=self.number + self.block)
+
+
+@frozen
+class Issuing(Protocol):
+    block: int
+
+    def nodes(self):
+        return {"A": Issuer(self.block)}
+
+
+@pytest.mark.parametrize("sizes", [(0, 1, 2), (1, 2, 4, 8), (5, 7, 100, 101), (0.0, 0.5)])
+def test_rises_to_is_the_inverse_of_size_after(sizes):
+    part = GrowingPart("n", sizes)
+    for size in range(130):
+        assert part.rises_to(size) == next(
+            rises for rises in itertools.count() if part.size_after(rises) >= size
+        )
+
+
+@pytest.mark.parametrize(
+    ("block", "faults", "jump"), [(1000, RESTART, 1000), (1000, Faults(), 0), (3, RESTART, 0)]
+)
+def test_a_jump_is_found_only_under_its_fault_and_if_it_is_long(block, faults, jump):
+    assert longest_jump(System(Issuing(block), faults), [BY_ONE]) == jump
+
+
+def test_a_step_that_doubles_the_part_as_usual_is_no_jump():
+    doubling = GrowingPart("A.number", (0, 1, 2, 1000, 2000))
+    assert longest_jump(System(Issuing(1000), RESTART), [doubling]) == 0
+
+
+def test_the_suggested_bound_allows_steps_after_the_jump():
+    [(_, limit)] = probe_growth(System(Issuing(1000), RESTART)).bound.limits
+    assert limit > 1000
