@@ -9,6 +9,7 @@ from __future__ import annotations
 import random
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from functools import partial
 from typing import Any
 
 from everyway.language.action import Action
@@ -35,10 +36,11 @@ class WeightedRuns:
     Args:
         system: the system. Each step that is returned is one of its steps.
         seed: the same seed gives the same runs.
+        takes_faults: if false, ``steps`` may leave out faults, which take most of its time.
     """
 
-    def __init__(self, system: TransitionSystem, seed: int = 0) -> None:
-        self._system = system
+    def __init__(self, system: TransitionSystem, seed: int = 0, *, takes_faults: bool = True) -> None:
+        self._system, self._takes_faults = system, takes_faults
         self.random = random.Random(seed)
         self.work = 0.0
 
@@ -47,7 +49,9 @@ class WeightedRuns:
         if looks_ahead or not isinstance(self._system, System):
             with short_lookahead(self._system):
                 return self._counted(self._system.steps, state)
-        return self._counted(self._system.steps_without_lookahead, state)
+        return self._counted(
+            partial(self._system.steps_without_lookahead, has_faults=self._takes_faults), state
+        )
 
     def all_steps(self, state: Any, max_work: float) -> list[Transition]:
         """Return all steps out of a state. Raises ``LookaheadLimitError`` if that takes about ``max_work``."""

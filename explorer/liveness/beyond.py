@@ -87,7 +87,7 @@ class Beyond:
     ) -> None:
         self._system = with_bound(system, NO_BOUNDARY) if has_parts(system) else system
         self._obligation, self._may_repair, self._max_work = obligation, may_repair, max_work
-        self._runs, self._other_work = WeightedRuns(self._system), 0.0
+        self._runs, self._other_work = WeightedRuns(self._system, takes_faults=False), 0.0
         limits = bound_of(system).limits
         self._known = KnownParts(tuple(name for name, _ in limits if len(limits) == 1))
         """A shortcut for the probe, which must find every part if several grow."""

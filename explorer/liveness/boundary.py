@@ -17,7 +17,7 @@ from everyway.invariants.machinery.temporal import Atom, Both, Constant, Either,
 
 GOAL_UNREACHED = "its goal is true in no state within the boundary"
 GOAL_UNMET = "some runs leave the boundary with the goal unmet"
-GOAL_SAMPLED = "only random runs were followed beyond the bound"
+GOAL_SAMPLED = "beyond the bound, only random runs were checked for progress"
 NOT_FOLLOWED = "some runs leave the bound with the goal unmet, and could not be followed beyond it"
 
 Marked = Callable[[Property], Iterable[bool]]

@@ -22,6 +22,7 @@ from attrs import evolve
 from everyway.explorer.engine import Explored
 from everyway.explorer.verdict import Outcome, Path, Stall, Unconfirmed, Verdict, as_path
 from everyway.invariants.machinery.property import PropertyKind
+from everyway.language.action import is_repair
 from everyway.language.boundary import bound_of, own_boundary
 from everyway.language.fairness import Strength, fairness_classes
 from everyway.language.system import System
@@ -37,6 +38,8 @@ from .pending import Obligation, PendingStates, StoredGraph
 MAX_FAIR_STARTS, MAX_DECODED_STATES = 16, 400
 """Fair runs begin in so many states outside the boundary, which are chosen among this many."""
 SHOWN_FAIR_STEPS = 8
+MAX_SEARCH_WORK = 20.0
+"""After this much work, only short random runs go on. Their work is proportional to the number of states."""
 
 
 def examine(
@@ -75,7 +78,8 @@ class _Examination:
         self._verdict, self._system, self._obligation = verdict, system, obligation
         self._graph, self._starts = cast(StoredGraph, search), search.statistics.starts
         self._is_temporal = verdict.property.kind is PropertyKind.TEMPORAL
-        self.beyond = Beyond(system, obligation, self._may_repair, max_work)
+        self._max_work = max_work
+        self.beyond = Beyond(system, obligation, self._may_repair, min(max_work, MAX_SEARCH_WORK))
 
     def _may_repair(self, action: Any) -> bool:
         if self._is_temporal:
@@ -86,6 +90,8 @@ class _Examination:
         pending = PendingStates(self._graph, self._starts, self._obligation, is_temporal=self._is_temporal)
         # For a temporal promise the graph does not say which repairs are fair. ``Beyond`` takes those that are.
         for number in pending.stuck(repairs=self._verdict.property.repairs and not self._is_temporal):
+            if self.beyond.work > self._max_work:
+                raise OutOfWorkError
             if (lockout := self.beyond.find_lockout(self._graph.world(number))) is not None:
                 return self._locked_out(pending.run_to(number, self._system), lockout)
         if not self._is_temporal:
@@ -94,7 +100,9 @@ class _Examination:
         paths = [path for path in runs if path is not None]
         if (found := self.beyond.find_fair_run(path[-1].state for path in paths)) is not None:
             position, steps = found
-            shown = SHOWN_FAIR_STEPS
+            # A run that ended while a node is down would look unfair.
+            repairs = [number for number, (action, _) in enumerate(steps) if is_repair(action)]
+            shown = SHOWN_FAIR_STEPS + max(repairs, default=0)
             while self._obligation.is_met(
                 steps[shown - 1][1]
             ):  # a goal that must last may be true for a while

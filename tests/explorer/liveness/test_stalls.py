@@ -1,7 +1,5 @@
 """A progress promise passes within a bound only if the runs that leave the bound reach its goal."""
 
-from importlib import import_module
-
 import pytest
 from attrs import frozen
 
@@ -20,8 +18,10 @@ from everyway import (
     eventually_always,
     recoverable,
 )
+from everyway.explorer import Check, explore
 from everyway.explorer.liveness import beyond
 from everyway.explorer.liveness.boundary import GOAL_SAMPLED, NOT_FOLLOWED
+from everyway.explorer.liveness.stalls import examine
 from everyway.language.semantics.livelocks import LookaheadLimitError
 
 SAMPLED = (Outcome.HOLDS, GOAL_SAMPLED)
@@ -104,7 +104,7 @@ def test_a_search_beyond_the_bound_that_reaches_a_limit_decides_nothing(monkeypa
 
 
 def test_a_promise_is_undecided_if_the_work_runs_out_beyond_the_bound(monkeypatch):
-    monkeypatch.setattr(import_module("everyway.explorer.decide"), "MAX_WORK_BEYOND", 0)
+    monkeypatch.setattr("everyway.explorer.liveness.stalls.MAX_SEARCH_WORK", 0)
     assert decide(Counter(), recoverable(is_done)) == (Outcome.UNKNOWN, NOT_FOLLOWED)
 
 
@@ -181,3 +181,10 @@ def test_fair_runs_begin_only_in_the_states_outside_the_bound(monkeypatch):
     monkeypatch.setattr(beyond.Beyond, "find_fair_run", lambda _, states: starts.extend(states))
     decide(MayFinish(), eventually(is_done))
     assert [(now.n, now.is_done) for now in starts] == [(3, False)]
+
+
+def test_runs_that_reach_the_goal_count_against_the_limit_too():
+    limited = Check.of(Counter(), recoverable(lambda now: now.n > 20), bound="n=3")
+    for max_work, expected in [(1e-4, Outcome.UNKNOWN), (10.0, Outcome.HOLDS)]:
+        search = explore(limited)
+        assert examine(search.verdicts()[0], limited.system, search, max_work)[0].outcome is expected
