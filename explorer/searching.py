@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
 from typing import Any, Self
@@ -34,6 +34,8 @@ RESUMABLE_REASONS = (
     StopReason.INTERRUPT,
 )
 """Stop reasons after which a search could continue with more time or memory."""
+ANALYSIS_WORK_FACTOR = 4
+"""A search that seems endless looks for violations in its graph whenever its work has grown by this factor."""
 Refuter = Callable[[Sequence[Property], float], bool]
 """Returns whether it finds a violation of each of some promises within some seconds."""
 
@@ -95,7 +97,8 @@ class BoundedSearch(Explored):
         self._awaited = [(at, prop) for at, prop in numbered if not is_implicit(prop)] or numbered
         """The properties, with their positions, that must be decided before the search may stop early."""
         self._refutes_quickly: Refuter | None = None
-        self._has_analysed_graph = False
+        self._analysed_work = 0.0
+        """The work at which the partial graph was last searched for violations; 0 if it never was."""
         self.started = time.monotonic()
         self.memory = MemoryBudget(self.limits.max_memory)
         self.time_limit.check_memory = partial(self.memory.raise_if_exceeded, is_searching=False)
@@ -198,18 +201,28 @@ class BoundedSearch(Explored):
         """Stop if each requested promise that is no goal has a counterexample, and there is one."""
         claims = [(at, prop) for at, prop in self._awaited if prop.kind is not PropertyKind.POSSIBLE]
         left = [prop for at, prop in claims if at not in self.found and prop not in self.found]
-        needs_graph = all(prop.kind in (PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL) for prop in left)
-        if not left or (self.statistics.violated and self._allowance.seems_endless()):
+        on_graph = [prop for prop in left if prop.kind in (PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL)]
+        is_endless = self._allowance.seems_endless()
+        if not left or (self.statistics.violated and is_endless):
             if self.statistics.violated:
                 self._stop_after_violation()
         elif (refutes := self._refutes_quickly) is not None:
             self._refutes_quickly = None
             if refutes(left, max(0.0, self.time_limit.left)):
                 self.stopped_by = StopReason.MAX_WORK
-        elif needs_graph and not self._has_analysed_graph:
-            self._has_analysed_graph = True  # only once, because it costs as much as the search so far
-            if all(self._is_violated_so_far(prop) for prop in left):
-                self._stop_after_violation()
+        elif is_endless:
+            # An analysis costs as much as the search so far, but no complete graph will ever be analysed.
+            if self.statistics.work > ANALYSIS_WORK_FACTOR * self._analysed_work:
+                self._stop_if_graph_violates(any, on_graph)
+        elif on_graph == left and not self._analysed_work:
+            self._stop_if_graph_violates(all, on_graph)
+
+    def _stop_if_graph_violates(
+        self, quantifier: Callable[[Iterable[bool]], bool], properties: Sequence[Property]
+    ) -> None:
+        self._analysed_work = self.statistics.work
+        if quantifier(map(self._is_violated_so_far, properties)):
+            self._stop_after_violation()
 
     def _is_violated_so_far(self, prop: Property) -> bool:
         """Return whether the partial graph is known to violate a ``recoverable`` or temporal property."""

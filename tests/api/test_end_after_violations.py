@@ -74,6 +74,18 @@ def test_a_promise_that_is_violated_later_is_still_searched_for(little_work, kin
     assert ew.check(Tower(300), [ew.always(runs), early], engine=engine)["early"].length == 300
 
 
+@pytest.mark.parametrize("kind", [ew.recoverable, ew.always_eventually])
+def test_an_endless_search_ends_with_a_violation_of_progress_beside_an_open_promise(
+    little_work, monkeypatch, kind
+):
+    monkeypatch.setattr("everyway.explorer.growth_probe.PROBE_AFTER_WORK", (0,))
+    monkeypatch.setattr("everyway.explorer.time_limit.TICK_SECONDS", 1e-4)
+    positive = ew.always(lambda world: world["clock"].time >= 0, name="positive")
+    report = ew.check(Tower, [kind(runs), positive], max_states=50_000)
+    assert [verdict.outcome.value for verdict in report.verdicts] == ["violated", "unknown"]
+    assert report.stopped_by == "decided"
+
+
 def test_goals_alone_are_searched_for_to_the_end(little_work):
     assert ew.check(Tower(300), UNREACHED).is_complete
 
