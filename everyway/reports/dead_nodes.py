@@ -98,7 +98,7 @@ def advise_on_repairs(frontier: Frontier) -> Iterator[str]:
             (bug.combination.faults.get("crashes", 0) for bug in bugs if _dead_nodes(bug.verdict)), default=0
         )
         if crashes > 1 and standing.despite_repairs is None and not standing.relies_on_restarts:
-            yield _advise_on_majority(system, prop, crashes)
+            yield _advise_on_majority(system, standing, crashes)
         elif crashes == 1 and any(lasting_in(bug).down for bug in bugs):
             # If the model assumes that no node restarts, fair restarts would leave no crash that can fail the check.
             if all(one.allows(prop.name, Faults(restarts=Budget(1))) for one in fault_assumptions(system)):
@@ -110,8 +110,8 @@ def advise_on_repairs(frontier: Frontier) -> Iterator[str]:
             )
         elif _excuses_restarts(system, standing):
             yield (
-                f'"{claim_of(prop)}" fails although the node restarts, and an assumption of no crashes excuses that. '
-                "To check recovery, remove crashes=0 from assumes"
+                f'"{claim_of(prop)}" fails although the node restarts, but the model excuses all crashes. '
+                "To count that as a bug, remove crashes=0 from assumes"
             )
         elif _hides_recovery(frontier, standing):
             yield "whether participants decide after a restart is not checked: add atomic_commit.recovery to promises()"
@@ -140,14 +140,18 @@ def _hides_recovery(frontier: Frontier, standing: Standing) -> bool:
     return not is_checked and any("crashes" in found.combination.faults for found in standing.known_limits)
 
 
-def _advise_on_majority(system: System, prop: Property, crashes: int) -> str:
+def _advise_on_majority(system: System, standing: Standing, crashes: int) -> str:
+    """Return how to excuse a dead majority. An assumption would also excuse any bug that needs more restarts."""
+    from everyway.automatic.frontier.space.axes import ANY
+
+    prop = standing.property
+    condition = f'if "{claim_of(prop)}" need not hold with {counted(crashes, "node")} down'
+    if not (standing.with_repairs or standing).budgets.holds({"crashes": ANY, "restarts": ANY}):
+        return f'{condition}, see "Crashes and partitions" in `everyway learn liveness`'
     assumption = f"assume({json.dumps(prop.name, ensure_ascii=False)}, crashes={crashes - 1})"
     # A second line that assigns to ``assumes`` would discard the declared assumptions.
     line = f"add {assumption} to assumes" if system.protocol.assumes else f"assumes = ({assumption},)"
-    return (
-        f'if "{claim_of(prop)}" need not hold with {counted(crashes, "node")} down, declare that: {line}. '
-        f"Then {crashes} crashes no longer fail the check, even with restarts"
-    )
+    return f"{condition}, declare that: {line}. Then {crashes} crashes no longer fail the check, even with restarts"
 
 
 def _advise_on_fairness(fairness: Fairness, restarting: list[str], healing: list[str]) -> str:

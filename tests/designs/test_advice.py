@@ -422,7 +422,7 @@ COPIES = [
 
 CALLS = [
     Advice(
-        "calls are never repeated",
+        "the network never repeats a call",
         "advised/webhook",
         Use("check --duplicates 1"),
         r"declare that on the protocol: (links = \{.*?\})",
@@ -635,7 +635,20 @@ WITHHELD = {
         "violated with",
         "assume(",
     ),
-    "stagger the timeouts": ("pairs/raft_votes", "VotesTwice", Use(NO_FAULTS), "two together", "staggered"),
+    "assume a majority although restarts are not decided": (
+        "advised/job",
+        "WrongAfterRestarts",
+        Use(PLAIN, edits=(("< 3", "< 200"), ("+ 1, 3", "+ 1, 200"))),
+        "need not hold with 2 nodes down",
+        "assume(",
+    ),
+    "stagger the timeouts": (
+        "pairs/raft_votes",
+        "VotesTwice",
+        Use(NO_FAULTS),
+        "simultaneous with the last one",
+        "staggered",
+    ),
     "allow an early timeout": (
         "pairs/raft_votes",
         "Right",

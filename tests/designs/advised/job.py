@@ -2,7 +2,7 @@
 
 from attrs import frozen
 
-from everyway import Node, Protocol, choice, durable, eventually, volatile
+from everyway import Node, Protocol, choice, durable, eventually, restart, volatile
 
 
 @frozen
@@ -52,6 +52,24 @@ class RightWithSpare(Protocol):
 class WrongWithSpare(Protocol):
     def nodes(self):
         return {"A": Worker(), "B": IdleWorker()}
+
+
+@frozen
+class FragileWorker(Worker):
+    restarts: int = durable(0)
+
+    @restart
+    def recover(self):
+        return self.become(restarts=min(self.restarts + 1, 3))
+
+    @choice
+    def work(self):
+        return super().work() if self.restarts < 3 else None
+
+
+class WrongAfterRestarts(Protocol):
+    def nodes(self):
+        return {"A": FragileWorker(), "B": FragileWorker()}
 
 
 def done(world):
