@@ -113,7 +113,12 @@ class _Follower:
         self.system, self._by_label = system, by_label
         # A field that only one side has, or that differs from the start, such as a switch, is no difference of a step.
         own, others = values_of(run[0][1]), values_of(start)
-        self._compared = [location for location, value in own.items() if (location, value) in others.items()]
+        self._compared = [
+            location
+            for location, value in own.items()
+            # A copy has enums of its own, so the values are compared as text.
+            if location in others and format_in_full(value) == format_in_full(others[location])
+        ]
         self.taken: list[Transition] = []
         """The run in the other system. Its length is the number of the step that differs."""
         self.continue_with((None, start), run)

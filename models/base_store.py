@@ -160,8 +160,8 @@ class Replica(Node):
     def apply(self, message: Update) -> Steps:
         if message.write not in self.seen:
             step = self.learn([message.write], informed=frozenset())
-            wins = message.write in self.merge(self.shown, frozenset([message.write]))
-            return step if wins else step.named(f"keep {self}, which wins")
+            is_shown = message.write in step.state.shown
+            return step if is_shown else step.named(f"keep {step.state}, which wins")
 
     @timeout
     def compare(self) -> Steps:
@@ -221,7 +221,7 @@ def replicas_agree(world: World) -> Any:
         both_lost = one.id in other.informed and other.id in one.informed and one.seen != other.seen
         are_connected = world.can_reach(one.id, other.id) and world.can_reach(other.id, one.id)
         if are_connected and not both_lost:
-            return broken(f"{one.id} and {other.id} never show the same value", [one, other])
+            return broken(f"{one.id} and {other.id} never show the same value again", [one, other])
     return True
 
 

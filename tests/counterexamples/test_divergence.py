@@ -7,7 +7,7 @@ from attrs import frozen
 
 from everyway import Shared, action, always, check
 from everyway.counterexamples.drawing.annotations import step_notes
-from everyway.models import acid, outbox, paxos, raft, raft_server, two_phase_commit
+from everyway.models import acid, outbox, paxos, raft, raft_server, split_brain, two_phase_commit
 from everyway.testing import load_module
 
 
@@ -102,6 +102,20 @@ def test_an_edited_copy_marks_the_step_that_the_library_would_not_take(tmp_path)
     assert trace.marked == (3, 4)
     assert list(map(str, trace.steps[2].deciding)) == ["len(yes_votes) >= 1 is true: 1 >= 1"]
     assert trace.divergence.note == "In the library's model, C does not send commit to P1 and P2."
+
+
+def test_a_copy_that_differs_only_in_an_enum_diverges(tmp_path):
+    mine = edited_copy(split_brain, "2 * len(view) > len(self.everybody)", "len(view) >= 1", tmp_path)
+    trace = counterexample(mine.SplitBrain(), "smaller-stops")
+    assert trace.divergence.note == "In the library's model, N3 sets state = refuses."
+
+
+@pytest.mark.slow
+def test_an_edit_in_a_helper_that_computes_a_value_outranks_the_guard(tmp_path):
+    mine = edited_copy(paxos, "if reported else", "if len(reported) > 1 else", tmp_path)
+    trace = counterexample(mine.Paxos(learners=0), "agreement")
+    proposal = trace.steps[trace.divergence.step - 1]
+    assert list(map(str, proposal.deciding)) == ["len(reported) > 1 is false: 1 > 1"]
 
 
 def test_an_unedited_copy_does_not_diverge(tmp_path):
