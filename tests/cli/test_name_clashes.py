@@ -95,6 +95,13 @@ def test_every_command_warns(everyway, words, expected):
     assert [line for line in lines if line.startswith("warning")] == [f"warning: {text}" for text in expected]
 
 
+def test_compare_warns_too_although_it_sets_no_parameters(everyway):
+    errors = everyway("compare", TOPIC, TOPIC, "--partitions", "1", "--on", "1").stderr
+    assert " ".join(errors.split()) == (
+        "warning: --partitions sets the option; for the model's parameter, compare a subclass with another default"
+    )
+
+
 def test_a_suggested_command_sets_the_parameter(everyway):
     last_line = everyway("check", TOPIC, "--param", "memory=shared").stdout.splitlines()[-1]
     assert last_line.endswith("Topic --param memory=shared --climb")

@@ -11,6 +11,7 @@ import pytest
 from everyway import UsageError, check
 from everyway.cli.target import may_be_target, split_target
 from everyway.support import shell
+from everyway.testing import load_module
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -49,3 +50,11 @@ def test_a_model_saved_as_gbk_gets_advice(tmp_path, line):
         UsageError, match=r"nodes\.py is in another encoding than UTF-8 \(line 3\)\. Save it as UTF-8"
     ):
         check(str(tmp_path / "nodes.py"))
+
+
+def test_gbk_in_a_comment_gets_the_advice_as_a_warning(tmp_path, caplog):
+    (tmp_path / "commented.py").write_text("pass\npass\nLIMIT = 2  # 节点\n", encoding="gbk")
+    assert load_module(tmp_path / "commented.py").LIMIT == 2
+    assert caplog.messages == [
+        "commented.py is in another encoding than UTF-8, so its lines cannot be quoted or analysed. Save it as UTF-8."
+    ]

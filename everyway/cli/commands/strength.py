@@ -146,7 +146,7 @@ def _tried(found: Strength, max_memory: int | None) -> Iterator[str]:
         yield f"not checked, because the unchanged model violates them: {names}"
     if found.left and found.is_interrupted:
         yield f"interrupted before {found.left} more"
-    elif found.left:
+    elif found.left and not found.breaks_all_promises:
         setting = limiting_setting(max_memory)
         yield f"no time or memory for {found.left} more: allow more with --within 5m, or raise {setting}"
 
