@@ -298,6 +298,11 @@ class Raft(Protocol):
     server_class: ClassVar[type[Server]] = Server
     assumes = (assume("can elect", "can commit", "everybody can catch up", crashes=1),)  # a majority stays up
     may_be_unused = ("repeat", "send_empty_heartbeat")
+    _parameter_words: ClassVar[dict[str, str]] = {
+        "heartbeats": "periodic heartbeats",
+        "bystanders": "non-candidates",
+        "turns": "one candidate in each term",
+    }
 
     servers: int = parameter(3, help="number of servers", at_least=1)
     terms: int = parameter(2, help="maximum number of terms", at_least=1)

@@ -319,6 +319,7 @@ class SplitBrain(Protocol):
     member_class: ClassVar[type[Member]] = Member
     wiring_class: ClassVar[type[Wiring]] = Wiring
     may_be_unused = (Back,)
+    _parameter_words: ClassVar[dict[str, str]] = {"cuts": "network splits", "heal": "healing"}
 
     members: int = parameter(3, help="number of nodes", at_least=2, no_more_than=9)
     cuts: int = parameter(1, help="how often the network is partitioned", at_least=0)

@@ -261,7 +261,7 @@ _KINDS: dict[type, str] = {int: "whole number", float: "number", bool: "yes or n
 
 
 def _print_promises(console: Console, promises: Sequence[Property], declares_final: bool) -> None:
-    _heading(console, "Promises", "--property NAME")
+    _heading(console, "Promises", "--promise NAME")
     rows = list(map(_describe_promise, promises))
     if declares_final:
         rows.append(("no deadlock", "Every state in which nothing can happen is final."))
@@ -270,7 +270,7 @@ def _print_promises(console: Console, promises: Sequence[Property], declares_fin
 
 def _print_extra_promises(console: Console, promises: Sequence[Property]) -> None:
     if promises:
-        _heading(console, "Extra promises", "checked only with --property NAME")
+        _heading(console, "Extra promises", "checked only with --promise NAME")
         _print_rows(console, map(_describe_promise, promises))
 
 

@@ -304,7 +304,9 @@ def _coverage(frontier: Frontier, *, is_verbose: bool) -> Sections:
         return {"visited": visited_lines(frontier), **extent_sections(frontier)}
     if rows(frontier):
         return {"stopped": obstacle_lines(frontier), "also tried": also_tried(frontier)}
-    return {"stopped": obstacle_lines(frontier), "covered": extent_sections(frontier).get("covered", ())}
+    # The line of each promise says that it holds without faults.
+    covered = [line for line in extent_sections(frontier).get("covered", ()) if line != "no faults"]
+    return {"stopped": obstacle_lines(frontier), "covered": covered}
 
 
 def _breaks_to_draw(frontier: Frontier, *, is_verbose: bool) -> list[Break]:
@@ -326,7 +328,13 @@ def _breaks_despite_repairs(frontier: Frontier, drawn: Sequence[Break], *, is_ve
         if standing.despite_repairs is not None and run_of(standing.despite_repairs) is not None
         if standing.property.name in names or not frontier.mistakes
     ]
-    return breaks if is_verbose else breaks[:1]
+    # A trap may need no further step to be one with restarts too.
+    new = [found for found in breaks if _steps_of(found) not in map(_steps_of, drawn)]
+    return new if is_verbose else new[:1]
+
+
+def _steps_of(found: Break) -> tuple[str, list[object]]:
+    return found.verdict.property.name, [visit.action for visit in found.verdict.path or ()]
 
 
 def _only_lacks_majority(found: Break) -> bool:

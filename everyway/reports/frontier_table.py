@@ -115,8 +115,9 @@ def footnotes(standing: Standing, kinds: list[str]) -> Iterator[tuple[str, LineK
             text = "survives any number of them" if healing.text == "any" else healing.text
             yield f"if {plural(fault)} heal: {text}", healing.kind
     if "crashes" in kinds and standing.relies_on_restarts:
-        excluded = '"crash" is excluded by ' if cell(standing, "crashes").is_excluded else ""
-        yield f"{excluded}assuming that every crashed node restarts", LineKind.PLAIN
+        is_excluded = cell(standing, "crashes").is_excluded
+        effect = ", so a crash alone is excluded" if is_excluded else ""
+        yield f"every crashed node is assumed to restart{effect}", LineKind.PLAIN
     # Nothing makes progress with all nodes down, so the promise itself must excuse that.
     prop = standing.property
     if (

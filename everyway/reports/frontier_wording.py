@@ -30,7 +30,7 @@ from everyway.explorer.mistakes.vacuity import cannot_occur, depends_on_runs
 from everyway.explorer.timed.search import DECIDED
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import FAULT_KINDS, Network, System
-from everyway.language.arguments import given_parameters, is_default
+from everyway.language.arguments import adjustable_parameters, given_parameters, is_default
 from everyway.language.faults import FAULTS
 from everyway.language.time.timing import Bounds
 from everyway.language.transition_system import TransitionSystem, fault_assumptions, fault_budgets, model_of
@@ -82,6 +82,8 @@ def impossible_faults(frontier: Frontier) -> list[str]:
     """Return which faults never occurred and why, except those that a notice reports already."""
     by_reason: dict[str, list[str]] = {}
     for kind, reason in frontier.impossible.items():
+        if kind == "restarts" and "crashes" in frontier.impossible:
+            continue  # the line on crashes implies it
         if cannot_occur([kind], reason) not in frontier.notices:
             by_reason.setdefault(reason, []).append(kind)
     scope = " within the bound" if frontier.bound else ""
@@ -107,7 +109,9 @@ def undecided_faults(frontier: Frontier) -> list[str]:
         if standing.property.kind is not PropertyKind.POSSIBLE
     )
     if is_limited and (growth := frontier.growth_by_duplicates) is not None:
-        by_reason[f"each copy gives {growth.name} a new value"] = ["any number of duplicates"]
+        by_reason[f"each copy changes {growth.name}, so the states have no end"] = [
+            "any number of duplicates"
+        ]
     return [f"{enumerated(kinds)}: {reason}" for reason, kinds in by_reason.items()]
 
 
@@ -154,17 +158,18 @@ def untried_faults(frontier: Frontier) -> Iterator[str]:
         limits = ", ".join(f"{kind} ≤ {most}" for kind, most in exceeded.items())
         yield f"the assumed faults ({limits}): the search started above them, and may have missed a bug"
     names = [_FAULTS_ON_REQUEST.get(kind, plural(kind)) for kind in frontier.not_tried]
+    larger = ["larger parameters"] if adjustable_parameters(model_of(frontier.check.system)) else []
     if frontier.mistakes:
         if frontier.ended_by is Ending.BUG:
-            names.append("more faults and larger sizes")
+            names += ["more faults", *larger] if frontier.kinds else larger
         if names:
             yield ", ".join(names)
         return
     if skipped := [plural(kind) for kind in frontier.skipped_faults]:
         yield f"{enumerated(skipped)}: the search ended first"
     if frontier.is_quick:
-        mixed = ", more mixed faults" if frontier.kinds else ""
-        yield f"larger sizes, longer runs{mixed}; to try them, leave out --quick"
+        mixed = ["more mixed faults"] if frontier.kinds else []
+        yield f"{', '.join([*larger, 'longer runs', *mixed])}; to try them, leave out --quick"
     if names:
         options = " ".join(f"--{kind} 1" for kind in frontier.not_tried)
         yield f"{', '.join(names)}: add --climb {options}"
@@ -254,19 +259,17 @@ def describe_design(frontier: Frontier) -> Iterator[str]:
     """Yield the limits on faults that the protocol declares, for the promises that are checked."""
     for assumption in fault_assumptions(frontier.check.system):
         relevant = [(kind, most) for kind, most in assumption.at_most if kind in occurring_faults(frontier)]
-        limits = [f"at most {counted_faults(most, kind)}" for kind, most in relevant if most]
-        if excluded := [plural(kind) for kind, most in relevant if not most]:
-            limits.insert(0, f"no {enumerated(excluded, 'or')}")
+        waived = [plural(kind) for kind, most in relevant if not most]
+        waived += [f"more than {counted_faults(most, kind)}" for kind, most in relevant if most]
         names = [
             quoted(claim_of(prop))
             for prop in frontier.check.properties
             if assumption.applies_to(prop.name)
             if not is_about_dead_nodes(assumption, prop)
         ]
-        if limits and names:
-            subjects = names if assumption.promises else ["everything"]
-            verb = "is" if len(subjects) == 1 else "are"
-            yield f"{enumerated(subjects)} {verb} promised only with {', and '.join(limits)}"
+        if waived and names:
+            subject = enumerated(names) if assumption.promises else "its promises"
+            yield f"the model declares that {subject} need not survive {enumerated(waived, 'or')}"
 
 
 def describe_setting(frontier: Frontier) -> str:
@@ -460,6 +463,8 @@ def survived(standing: Standing, kinds: Collection[str]) -> str:
     parts += [_describe_survived(standing, one, kinds) for one in beyond[:MAX_BEYOND]]
     if len(beyond) > MAX_BEYOND:
         parts.append(f"and {counted(len(beyond) - MAX_BEYOND, 'other combination')}")
+    if parts[1:] and not parts[1].startswith("and "):
+        parts[1] = f"also {parts[1]}"
     return f"survives {'; '.join(parts)}" if parts else "holds without faults"
 
 

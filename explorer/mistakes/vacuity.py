@@ -178,7 +178,7 @@ def _messages(system: System, statistics: Statistics) -> Iterator[tuple[type, Fi
                 ),
             )
         elif message in arrived:
-            text = f"message {name} was delivered, but every time ignored"
+            text = f"message {name} was delivered, but always ignored"
             if receivers := _receivers_without_handler(system, statistics, message):
                 text += f": there is no handler for it in {enumerated(receivers)}"
             yield message, Finding("message-always-ignored", text)
@@ -334,7 +334,7 @@ def _why_never(kind: str, system: System, struck: Container[str], *, has_message
 def _why_no_message_fault(kind: str, system: System) -> str:
     """Return why the transport rules out losses or duplicates, or "" if it does not."""
     if kind == "duplicates" and _has_only_exact_calls(system):
-        return f"calls are never repeated. {AT_LEAST_ONCE_ADVICE}"
+        return f"the network never repeats a call. {AT_LEAST_ONCE_ADVICE}"
     if Network.SET in system.networks and not _has_calls(system):
         return "on a set network any message may be lost or repeated anyway, without a budget"
     if kind == "duplicates" and Network.CONNECTION in system.networks:
@@ -368,7 +368,7 @@ def _assumptions(
     if isinstance(system, System) and statistics.taken(Kind.DUPLICATION) and _has_only_exact_calls(system):
         yield Finding(
             "calls-never-repeated",
-            f"duplicates strike messages only, and calls are never repeated. {AT_LEAST_ONCE_ADVICE}",
+            f"duplicates strike messages only, and the network never repeats a call. {AT_LEAST_ONCE_ADVICE}",
             is_assumption=True,
         )
     if isinstance(system, System) and system.has_late_timeouts:

@@ -146,8 +146,8 @@ def describe_others(nodes: list[str], treatment: str, attribute: str) -> str:
     """Return how the promises treat the nodes that lack an attribute; empty if there are none."""
     if not nodes:
         return ""
-    verb, reason = ("is", "it has") if len(nodes) == 1 else ("are", "they have")
-    return f"in the promises, {enumerated(nodes)} {verb} {treatment}, because {reason} no `{attribute}`"
+    have, be = ("has", "is") if len(nodes) == 1 else ("have", "are")
+    return f"{enumerated(nodes)} {have} no `{attribute}`, and {be} {treatment} by the promises that read it"
 
 
 @frozen

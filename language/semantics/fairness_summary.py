@@ -32,4 +32,4 @@ def summarize_fairness(system: Any) -> str:
     else:
         return describe_fairness(system)
     optional = [f"`{handler}`" for handler in sorted(fairness.exempt)]
-    return f"{text}; a run may leave out {enumerated(optional)}" if optional else text
+    return f"{text}; {enumerated(optional)} need never happen" if optional else text

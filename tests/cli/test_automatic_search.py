@@ -51,7 +51,7 @@ def test_a_known_limit_has_its_own_mark_and_counterexample(everyway, transfer):
     assert result.exit_code == 0
     assert "! no money from nowhere: violated by 1 duplicate in 4 steps" in result.stdout
     assert "known limit: broken by 1 duplicate, 4 steps:" in result.stdout
-    assert "everything is promised only with no duplicates\n" in result.stdout
+    assert "the model declares that its promises need not survive duplicates\n" in result.stdout
     assert " ".join(result.stdout.split()).endswith(
         '1 duplicate breaks "no money from nowhere", as the model declares. No other violation found.'
     )
@@ -86,7 +86,7 @@ def test_combinations_are_listed_only_with_verbose(everyway, transfer):
 @pytest.mark.slow
 def test_the_heading_leaves_out_parameters_that_are_off(everyway):
     result = everyway("check", "raft", "--max-work", 0.01, "--on", 1, "--entries", 0, "--terms", 1)
-    assert result.stdout.startswith("raft, 3 servers, 1 term, 0 entries, 0 heartbeats;")
+    assert result.stdout.startswith("raft, 3 servers, 1 term, 0 entries, 0 periodic heartbeats;")
 
 
 def test_a_model_with_shared_variables_names_the_option_that_raises_its_parameters(everyway):

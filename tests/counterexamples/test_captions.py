@@ -202,7 +202,7 @@ MIGRATION = """\
   2  ●   ┃  app: write (:40)   old = 1, last = 1
   3  ┃   ●  migrator: copy (:56)   new = 0    :55 now.last is true: 1
 > 4  ┃   ●  migrator: cut_over (:62)   flag = new
-     ┃   ┃      :61 now.new is not None is true: 0"""
+     ┃   ┃      :61 (now.new is not None) is true: 0"""
 
 
 def test_no_texts_overlap_in_the_picture(webhooks):

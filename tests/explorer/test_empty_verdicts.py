@@ -139,7 +139,7 @@ def test_the_frontier_counts_no_more_crashes_without_restart_than_nodes():
     assert found.not_covered == ()
     found = assert_survives(Alone(), crashes=3, restarts=3, within=120)
     assert survived(found["anything"], found.kinds) == (
-        "survives any number of crashes without restart; 3 crashes with or without restart"
+        "survives any number of crashes without restart; also 3 crashes with or without restart"
     )
     assert max(one.faults["crashes"] - one.faults.get("restarts", 0) for one in found.not_covered) == 1
 

@@ -101,7 +101,7 @@ def test_a_message_that_was_always_ignored_is_reported():
             return None
 
     assert words(Ignoring) == [
-        ("message-always-ignored", "message used was delivered, but every time ignored"),
+        ("message-always-ignored", "message used was delivered, but always ignored"),
         ("handler-never-ran", "actor: handler hear never did anything"),
     ]
 

@@ -48,7 +48,7 @@ def causes(promise, *members):
 def test_the_scope_names_ignored_nodes_and_the_meaning_of_termination():
     report = report_of(consensus.termination, node("Learner", decided_value=(None, 1)), node("Other"))
     assert report.check.promise_scope == [
-        "in the promises, B is not among the deciders, because it has no `decided_value`",
+        "B has no `decided_value`, and is ignored by the promises that read it",
         "termination: every live node can still decide; livelocks are not excluded",
     ]
 
@@ -58,7 +58,7 @@ def test_one_coordinator_is_expected_not_to_vote():
     voter, other = node("Site", decision=aborts, vote=(None, Vote.NO)), node("Other", decision=aborts)
     assert report_of(atomic_commit.commit_validity, voter, voter, other).check.promise_scope == []
     assert report_of(atomic_commit.commit_validity, voter, other, other).check.promise_scope == [
-        "in the promises, B and C are not among the participants, because they have no `vote`"
+        "B and C have no `vote`, and are ignored by the promises that read it"
     ]
 
 
@@ -68,7 +68,7 @@ def test_one_coordinator_is_expected_not_to_vote():
 def test_only_a_single_node_beside_several_voters_is_taken_for_the_coordinator(voters, others, named):
     voter, other = node("Site", {"decision": None, "vote": None}), node("Other", {"decision": None})
     report = report_of(atomic_commit.commit_validity, *[voter] * voters, *[other] * others)
-    assert [re.split(", | is | are ", line)[1] for line in report.check.promise_scope] == named
+    assert [re.split(" has | have ", line)[0] for line in report.check.promise_scope] == named
 
 
 def test_an_output_must_change_on_each_class():

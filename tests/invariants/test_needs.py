@@ -218,7 +218,7 @@ def test_replicas_that_are_not_compared():
             return {node: frozen(type(node, (Node,), {name: (1,)}))() for node, name in names.items()}
 
     scope = check(Misspelt(), replicated_log.logs_agree).check.promise_scope
-    assert scope == ["in the promises, C is not among the replicas, because it has no `committed_log`"]
+    assert scope == ["C has no `committed_log`, and is ignored by the promises that read it"]
 
 
 def test_a_node_that_wants_the_lock_must_say_whether_it_holds_it():

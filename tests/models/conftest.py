@@ -10,5 +10,5 @@ from everyway.testing import NoticeWarning
 @pytest.fixture(autouse=True)
 def _expect_unused_parts():
     """Small instances leave messages, handlers and timeouts unused. Other notices, as of a fault, are still shown."""
-    unused = ".*(was never sent|never did anything|but every time ignored|no timeout ever fired)"
+    unused = ".*(was never sent|never did anything|but always ignored|no timeout ever fired)"
     warnings.filterwarnings("ignore", unused, NoticeWarning)

@@ -50,7 +50,7 @@ def test_it_says_that_it_has_left_out_larger_sizes(max_work):
     assert found.outcome is Outcome.HOLDS
     assert (
         next(untried_faults(found))
-        == "larger sizes, longer runs, more mixed faults; to try them, leave out --quick"
+        == "larger parameters, longer runs, more mixed faults; to try them, leave out --quick"
     )
 
 
