@@ -147,6 +147,8 @@ def growing_part(values: Iterable[tuple[str, Any, bool]]) -> Growth | None:
     new: dict[str, int] = {}
     latest: dict[str, Any] = {}
     for name, value, is_late in values:
+        if name == "faults left":
+            continue  # many kinds of faults give many values, but budgets only fall
         known = seen.setdefault(name, set())
         if value not in known:
             known.add(value)

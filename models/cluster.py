@@ -79,7 +79,7 @@ class Server(Node):
         return self.send(client, Answer(message.function))
 
     def __str__(self) -> str:
-        return f"OFFERS {' '.join(map(str, sorted(self.functions)))}"
+        return f"OFFERS FUNCTION {' '.join(map(str, sorted(self.functions)))}"
 
 
 @frozen
@@ -185,6 +185,7 @@ class Cluster(Protocol):
     tones: ClassVar[dict[str, str]] = {"DONE": "good"}
     assumes = (assume("every call is answered", partitions=0, crashes=2),)  # one of three servers stays up
     may_be_unused = ("timeouts",)
+    _parameter_words: ClassVar[dict[str, str]] = {"functions": "remote functions", "copies": "replicas"}
 
     functions: int = parameter(2, help="how many functions the service has", at_least=1)
     copies: int = parameter(3, help="number of servers", at_least=1)

@@ -42,14 +42,12 @@ class _FinishedSearch(SearchEngine[Explored]):
 
 
 def results_with_repairs(report: Report) -> list[RepairedResult]:
-    """Return the second answer for each violated promise that needs one."""
+    """Return the second answer for each violated or stalled promise that needs one."""
     system = report.system
     lasting = {
         verdict.property: LastingFaults.of(system, loop).repairable(system, loop[-1])
         for verdict in report.verdicts
-        if isinstance(system, System)
-        and verdict.outcome is Outcome.VIOLATED
-        and (loop := verdict.loop_states)
+        if isinstance(system, System) and (loop := verdict.loop_states)
     }
     promises = [prop for prop, faults in lasting.items() if faults]
     if not promises:

@@ -11,7 +11,9 @@ from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.invariants.machinery.state_constraint import apply_boundary, without_boundary
+from everyway.language import System
 from everyway.language.semantics.bound import NO_BOUND
+from everyway.language.semantics.lasting_faults import LastingFaults
 from everyway.language.transition_system import has_parts, with_bound
 
 
@@ -62,4 +64,6 @@ def _stalled_trace(check: Check, verdict: Verdict) -> Trace:
     else:
         trace = replayed(system, prop, schedule, is_shortest=False)
     headline = f"{capitalized(trace.property)}: {verdict.why}"
+    if isinstance(system, System) and (states := verdict.loop_states):
+        trace = evolve(trace, lasting=str(LastingFaults.of(system, states).repairable(system, states[-1])))
     return evolve(trace, stall=verdict.why, headline=headline, sentence=without_trap(trace.sentence))

@@ -323,9 +323,9 @@ def _breaks_despite_repairs(frontier: Frontier, drawn: Sequence[Break], *, is_ve
     """Return the violation that a run without a repair would hide. After a bug, only that of the same promise."""
     names = {found.verdict.property.name for found in drawn}
     breaks = [
-        standing.despite_repairs
+        found
         for standing in frontier.standings
-        if standing.despite_repairs is not None and run_of(standing.despite_repairs) is not None
+        if (found := standing.despite_repairs or standing.stall_despite_repairs) and run_of(found) is not None
         if standing.property.name in names or not frontier.mistakes
     ]
     # A trap may need no further step to be one with restarts too.

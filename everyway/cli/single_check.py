@@ -243,12 +243,14 @@ def _next_steps(request: CheckRequest, report: Report) -> list[str]:
             *describe_missing_restarts(report),
             *_second_answers(request, report),
         ]
+    if report.outcome is Outcome.UNKNOWN:
+        return _second_answers(request, report)
     hint = untried_parameters(request.given, request.subject)
-    return [hint] if hint and report.outcome is Outcome.HOLDS else []
+    return [hint] if hint else []
 
 
 def _second_answers(request: CheckRequest, report: Report) -> list[str]:
-    if request.report.json or not any(verdict.loop is not None for verdict in report.verdicts):
+    if request.report.json or not any(verdict.loop_states for verdict in report.verdicts):
         return []
     from everyway.reports.repair_wording import describe_results_with_repairs
 

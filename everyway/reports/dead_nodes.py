@@ -36,7 +36,7 @@ _BLOCKING = (atomic_commit.non_blocking.name, atomic_commit.yes_voters_can_decid
 def lasting_in(found: Break) -> LastingFaults:
     """Return the faults that last in a violation, if its promise could make use of their repair."""
     verdict, faults = found.verdict, found.combination.faults
-    if verdict.loop is not None or verdict.path is None:
+    if verdict.loop_states or verdict.path is None:
         return LastingFaults.of(found.check.system, verdict.loop_states)
     is_trap = verdict.property.kind in (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK)
     lacks_restart = faults.get("restarts", 0) < faults.get("crashes", 0)
@@ -60,6 +60,19 @@ def is_cured_by_repair(standing: Standing, found: Break) -> bool:
     return (standing.with_repairs or standing).budgets.holds(_with_restarts(found))
 
 
+def fails_despite_repair(standing: Standing, found: Break) -> bool:
+    """Return whether a promise is known to fail under the faults of a violation even if none of them lasts."""
+    faults = _with_restarts(found)
+    breaks = (
+        standing.with_repairs.breaks if standing.with_repairs is not None else (standing.despite_repairs,)
+    )
+    return bool(lasting_in(found)) and any(
+        all(count <= faults.get(kind, 0) for kind, count in other.combination.faults.items())
+        for other in breaks
+        if other is not None
+    )
+
+
 def describe_effect_of_repair(standing: Standing, found: Break) -> str:
     """Return the end of a sentence such as "1 crash breaks it", which says what a restart or a heal changes."""
     lasting = lasting_in(found)
@@ -70,10 +83,7 @@ def describe_effect_of_repair(standing: Standing, found: Break) -> str:
     repair = " and ".join([*restart, "the network heals"] if lasting.is_split else restart)
     if is_cured_by_repair(standing, found):
         return f", unless {repair}"
-    despite, faults = standing.despite_repairs, _with_restarts(found)
-    if despite is not None and all(
-        count <= faults.get(kind, 0) for kind, count in despite.combination.faults.items()
-    ):
+    if fails_despite_repair(standing, found):
         # That run may crash another node.
         return (
             ", even if crashed nodes restart"
@@ -92,14 +102,19 @@ def advise_on_repairs(frontier: Frontier) -> Iterator[str]:
     healing: dict[str, None] = {}
     for standing in frontier.standings:
         prop, bugs = standing.property, [found for found in standing.breaks if found.is_mistake]
-        if any(lasting_in(bug).is_split for bug in bugs):
+        stalled = LastingFaults() if standing.unconfirmed is None else lasting_in(standing.unconfirmed)
+        if stalled.is_split or any(lasting_in(bug).is_split for bug in bugs):
             healing[claim_of(prop)] = None
         crashes = min(
             (bug.combination.faults.get("crashes", 0) for bug in bugs if _dead_nodes(bug.verdict)), default=0
         )
         if crashes > 1 and standing.despite_repairs is None and not standing.relies_on_restarts:
-            yield _advise_on_majority(system, standing, crashes)
-        elif crashes == 1 and any(lasting_in(bug).down for bug in bugs):
+            # An assumption of fewer crashes would also excuse every bug that needs as many restarts.
+            yield (
+                f'if "{claim_of(prop)}" need not hold with {counted(crashes, "node")} down, see "Crashes and '
+                'partitions" in `everyway learn liveness`'
+            )
+        elif len(stalled.down) == 1 or (crashes == 1 and any(lasting_in(bug).down for bug in bugs)):
             # If the model assumes that no node restarts, fair restarts would leave no crash that can fail the check.
             if all(one.allows(prop.name, Faults(restarts=Budget(1))) for one in fault_assumptions(system)):
                 restarting[claim_of(prop)] = None
@@ -138,20 +153,6 @@ def _hides_recovery(frontier: Frontier, standing: Standing) -> bool:
         return False
     is_checked = any(other.property.name == atomic_commit.recovery.name for other in frontier.standings)
     return not is_checked and any("crashes" in found.combination.faults for found in standing.known_limits)
-
-
-def _advise_on_majority(system: System, standing: Standing, crashes: int) -> str:
-    """Return how to excuse a dead majority. An assumption would also excuse any bug that needs more restarts."""
-    from everyway.automatic.frontier.space.axes import ANY
-
-    prop = standing.property
-    condition = f'if "{claim_of(prop)}" need not hold with {counted(crashes, "node")} down'
-    if not (standing.with_repairs or standing).budgets.holds({"crashes": ANY, "restarts": ANY}):
-        return f'{condition}, see "Crashes and partitions" in `everyway learn liveness`'
-    assumption = f"assume({json.dumps(prop.name, ensure_ascii=False)}, crashes={crashes - 1})"
-    # A second line that assigns to ``assumes`` would discard the declared assumptions.
-    line = f"add {assumption} to assumes" if system.protocol.assumes else f"assumes = ({assumption},)"
-    return f"{condition}, declare that: {line}. Then {crashes} crashes no longer fail the check, even with restarts"
 
 
 def _advise_on_fairness(fairness: Fairness, restarting: list[str], healing: list[str]) -> str:

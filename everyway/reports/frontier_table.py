@@ -110,7 +110,7 @@ def footnotes(standing: Standing, kinds: list[str]) -> Iterator[tuple[str, LineK
         yield f"but {standing.boundary_note}", LineKind.UNDECIDED
     for fault in ("partitions", "cuts"):
         is_broken = fault in kinds and cell(standing, fault).kind in (LineKind.BUG, LineKind.KNOWN_LIMIT)
-        if is_broken and standing.with_repairs is not None:
+        if (is_broken or fault in standing.stalls) and standing.with_repairs is not None:
             healing = cell(standing.with_repairs, fault)
             text = "survives any number of them" if healing.text == "any" else healing.text
             yield f"if {plural(fault)} heal: {text}", healing.kind

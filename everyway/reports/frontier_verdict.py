@@ -10,7 +10,7 @@ from everyway.explorer.audit import AUDIT_FAILED
 from everyway.invariants.machinery.property import claim_of
 from everyway.support.naming import counted, enumerated
 
-from .dead_nodes import describe_effect_of_repair, is_cured_by_repair
+from .dead_nodes import describe_effect_of_repair, fails_despite_repair, lasting_in
 from .frontier_wording import needs, occurring_faults, quoted
 
 MAX_NAMED = 3
@@ -63,19 +63,33 @@ def _bugs(frontier: Frontier) -> Iterator[str]:
     name = claim_of(first.verdict.property)
     broken = frontier[first.verdict.property.name]
     yield f"Bug found: {what_breaks([first], quoted(name))}{describe_effect_of_repair(broken, first)}"
-    if broken.despite_repairs is not None and is_cured_by_repair(broken, first):
-        yield f"in spite of repairs, {what_breaks([broken.despite_repairs], 'it')}"
+    if lasting_in(first) and not fails_despite_repair(broken, first):
+        yield from _despite_repairs(broken)
     violated = [standing for standing in frontier.standings if standing.outcome is Outcome.VIOLATED]
     if others := [standing for standing in violated if claim_of(standing.property) != name]:
         is_alike = all(standing.breaks[0].combination == first.combination for standing in others)
         yield f"also broken: {_names(others)}" if is_alike else f"other runs break {_names(others)}"
 
 
+def _despite_repairs(standing: Standing) -> Iterator[str]:
+    """Yield what else fails, for a promise whose first run lacks a restart or a heal."""
+    if standing.despite_repairs is not None:
+        yield f"in spite of repairs, {what_breaks([standing.despite_repairs], 'it')}"
+    elif standing.stall_despite_repairs is not None:
+        yield f"in spite of repairs, {describe_stall(standing.stall_despite_repairs, 'it')}"
+
+
 def _without_bug(frontier: Frontier) -> Iterator[str]:
     """Yield the first sentence, and the clauses of the second."""
     stall = next((found for found in frontier.unconfirmed if found.verdict.stall), None)
     if stall is not None:
-        yield f"Undecided: {describe_stall(stall)}"
+        standing = frontier[stall.verdict.property.name]
+        if lasting_in(stall):
+            effect = describe_effect_of_repair(standing, stall)
+            yield f"Undecided: {_describe_cause(stall.combination)} may break {_names([standing])}{effect}"
+            yield from _despite_repairs(standing)
+        else:
+            yield f"Undecided: {describe_stall(stall)}"
         return
     undecided = [standing for standing in frontier.standings if standing.outcome is Outcome.UNKNOWN]
     exemptions = list(frontier.scope.exemptions(occurring_faults(frontier)))

@@ -32,4 +32,5 @@ def summarize_fairness(system: Any) -> str:
     else:
         return describe_fairness(system)
     optional = [f"`{handler}`" for handler in sorted(fairness.exempt)]
-    return f"{text}; {enumerated(optional)} need never happen" if optional else text
+    subject = "the step {} is" if len(optional) == 1 else "the steps {} are"
+    return f"{text}; {subject.format(enumerated(optional))} optional" if optional else text

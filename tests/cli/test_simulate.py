@@ -170,5 +170,5 @@ def test_a_terminated_walk_can_violate_a_liveness_property(everyway):
     result = everyway("simulate", "ring-election", "-p", "all-know-at-last", "--losses", "1", "--walks", "50")
     assert result.exit_code == 1
     assert "all know at last: violated in 6 steps" in result.stdout
-    assert "othing has to happen after step 6" in " ".join(result.stdout.split())
+    assert "an stay idle for ever after step 6" in " ".join(result.stdout.split())
     assert "premise" not in result.stdout

@@ -177,14 +177,14 @@ def test_a_condition_that_hides_the_fields_goes_into_a_note(predicate, condition
         ),
         (
             leads_to(lambda w: w["A"].sent, lambda w: w["B"].pings == 2, name="p"),
-            "B.pings == 2 failed: B.pings = 1; nothing has to happen after step 3.",
+            "B.pings == 2 failed: B.pings = 1; the system can stay idle for ever after step 3.",
             ("Premise after step 1: A.sent = True.",),
             ["step 2: B.pings = 1 (no later step changed it)"],
         ),
         (
             eventually(lambda w: not w["A"].sent, name="p")
             & eventually_always(lambda w: is_idle(w["C"]), name="q"),
-            "C.pings == 0 failed: C.pings = 1; nothing has to happen after step 3.",
+            "C.pings == 0 failed: C.pings = 1; the system can stay idle for ever after step 3.",
             (),
             ["step 3: C.pings = 1 (no later step changed it)"],
         ),

@@ -118,7 +118,7 @@ def test_a_fault_that_the_violation_does_not_need_is_no_cause():
 
 def test_a_timeout_that_would_do_something_else_earlier_is_no_race():
     trace = counterexample(ThreePhaseCommit(), "agreement", partitions=1)
-    assert causes(trace) == ["step 6: the partition C | P1 P2"]
+    assert causes(trace) == ["step 6: the partition of C from P1 and P2"]
 
 
 @frozen

@@ -58,7 +58,7 @@ def test_a_run_that_stops_is_described_without_a_loop():
     (verdict,) = report.verdicts
     trace = report.trace(verdict)
     assert verdict.loop == verdict.length == 2
-    assert trace.sentence == "No value was ever accepted: nothing has to happen after step 2."
+    assert trace.sentence == "No value was ever accepted: the system can stay idle for ever after step 2."
     assert not trace.repeated
     assert "repeat" not in to_svg(trace)
 

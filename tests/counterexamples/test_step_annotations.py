@@ -47,7 +47,7 @@ def test_only_the_cause_and_the_breaking_step_are_marked():
     _, trace = run_of(ThreePhaseCommit(), "agreement", partitions=1)
     layout = lay_out_picture(trace)
     assert {number: " ".join(lines) for number, lines in layout.notes.items()} == {
-        6: "The violation needs the partition C | P1 P2.",
+        6: "The violation needs the partition of C from P1 and P2.",
         10: "The violation occurs here.",
     }
     assert [mark.row for mark in layout.marks if mark.is_blamed] == [10]

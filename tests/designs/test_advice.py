@@ -40,7 +40,7 @@ NO_FAULTS = "check --crashes 0"
 ONE_RESTART = "check --crashes 1 --restarts 1"
 FAIR_RESTARTS = 'fairness = Fairness(restarts="weak")'
 NO_PARTITIONS = "assumes = (assume(partitions=0),)"
-SPARES = ("RightWithSpare", "WrongWithSpare")
+EXCUSED = r'eventually_always(lambda world: done(world) or world.up.count(False) >= \1, name="done")'
 STAYS_DOWN = "A node that stays down is then no longer checked"
 ADD_OPTIONS, ADD_LINE = Use(options=r"\1"), Use(body=r"\1")
 
@@ -115,20 +115,9 @@ REPAIRS = [
         "a majority is down",
         "advised/job",
         Use(PLAIN),
-        r"declare that: (assumes = \(.*?,\))\.",
-        ADD_LINE,
-        waived="Then 2 crashes no longer fail the check, even with restarts",
-        pair=SPARES,
-        is_long=True,
-    ),
-    Advice(
-        "a majority is down, beside another assumption",
-        "advised/job",
-        Use(PLAIN, body=NO_PARTITIONS),
-        r"declare that: add (assume\(.*?\)) to assumes\.",
-        Use(body=r"assumes += (\1,)"),
-        waived="Then 2 crashes no longer fail the check, even with restarts",
-        pair=SPARES,
+        r"need not hold with (2) nodes down, see",
+        Use(edits=(("eventually, ", "eventually_always, "), ("eventually(done)", EXCUSED))),
+        pair=("RightWithSpare", "WrongAfterRestarts"),
         is_long=True,
     ),
     Advice(
@@ -635,10 +624,10 @@ WITHHELD = {
         "violated with",
         "assume(",
     ),
-    "assume a majority although restarts are not decided": (
+    "assume that a majority never crashes": (
         "advised/job",
-        "WrongAfterRestarts",
-        Use(PLAIN, edits=(("< 3", "< 200"), ("+ 1, 3", "+ 1, 200"))),
+        "RightWithSpare",
+        Use(PLAIN),
         "need not hold with 2 nodes down",
         "assume(",
     ),

@@ -48,14 +48,10 @@ def search(model, promise):
 
 
 @pytest.mark.parametrize("kind", [eventually, recoverable])
-def test_the_advised_line_makes_a_dead_majority_a_known_limit(kind):
-    [advice] = advise_on_repairs(search(Pair, kind(job_is_done)))
-    assert 'with 2 nodes down, declare that: assumes = (assume("job is done", crashes=1),).' in advice
-
-    class Advised(Pair):
-        assumes = (assume("job is done", crashes=1),)
-
-    assert search(Advised, kind(job_is_done)).mistakes == ()
+def test_a_dead_majority_is_excused_in_the_promise_and_not_by_an_assumption(kind):
+    assert list(advise_on_repairs(search(Pair, kind(job_is_done)))) == [
+        'if "job is done" need not hold with 2 nodes down, see "Crashes and partitions" in `everyway learn liveness`'
+    ]
 
 
 @pytest.mark.parametrize("promise", [eventually(job_is_done), always(lambda world: any(world.up), name="up")])
@@ -91,7 +87,7 @@ class Boss(Node):
 @pytest.mark.parametrize("kind", [eventually, recoverable])
 @pytest.mark.parametrize(
     ("workers", "line"),
-    [("A", 'Fairness(restarts="weak")'), ("AB", 'add assume("done", crashes=1) to assumes')],
+    [("A", 'Fairness(restarts="weak")'), ("AB", "need not hold with 2 nodes down")],
 )
 def test_the_promise_need_not_read_the_dead_nodes(kind, workers, line):
     class Office(Protocol):
@@ -102,8 +98,7 @@ def test_the_promise_need_not_read_the_dead_nodes(kind, workers, line):
 
     promise = kind(lambda world: world["boss"].is_done or not world.is_up("boss"), name="done")
     [advice] = advise_on_repairs(search(Office, promise))
-    # An assumption is advised only if any number of restarts is survived, which this search shows for ``eventually``.
-    assert ("everyway learn liveness" if (kind, workers) == (recoverable, "AB") else line) in advice
+    assert line in advice
 
 
 @pytest.mark.parametrize(("fault", "repair"), [("crashes", "restarts"), ("partitions", "heals")])

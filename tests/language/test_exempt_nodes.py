@@ -90,7 +90,11 @@ def test_which_faults_strike_the_client(client, striking, engine):
 @pytest.mark.parametrize(
     ("client", "faults", "text"),
     [
-        (ReliableClient, {"losses": "any"}, "any number of losses (no fault strikes client or its messages)"),
+        (
+            ReliableClient,
+            {"losses": "any"},
+            "any number of losses (no fault strikes node client or its messages)",
+        ),
         (ReliableClient, {}, "no faults"),
         (StableClient, {"crashes": 1}, "crashes ≤ 1 (client does not crash)"),
         (StableClient, {"losses": 1}, "losses ≤ 1"),

@@ -116,5 +116,5 @@ def test_the_scope_names_only_the_kinds_of_steps_that_the_model_has(leader, kind
     report = check(Pair(leader), finishes, fairness="exempt=speak")
     assert describe_scope(report.check, [])[-2:] == [
         f"if {kinds} stay possible, they eventually happen (weak fairness)",
-        "`speak` need never happen",
+        "the step `speak` is optional",
     ]

@@ -70,7 +70,10 @@ def test_text_from_a_model_is_escaped() -> None:
 def test_the_first_thing_to_read_is_what_went_wrong_and_why(browser: Browser) -> None:
     assert browser.text("h1") == "C committed although P1 aborted."
     assert browser.text("#promises [aria-current]") == "agreement"
-    assert browser.text("header + main .marked .reason") == "The violation needs the partition C | P1 P2."
+    assert (
+        browser.text("header + main .marked .reason")
+        == "The violation needs the partition of C from P1 and P2."
+    )
     cards = browser.text("#why:has(~ #roles)")
     assert "C's phase is committed" in cards
     assert "A partition: without one the promise holds in all 68 states" in cards

@@ -37,8 +37,8 @@ def search_with_repairs(
         for name, violations in evidence.violations.items()
         if name not in first.with_repairs
         if any(
-            LastingFaults.of(evidence.check.system, violation.loop_states)
-            for violation in violations.values()
+            LastingFaults.of(evidence.check.system, failure.loop_states)
+            for failure in (*violations.values(), *evidence.open_doubts(name).values())
         )
     }
     if not names:

@@ -2,7 +2,7 @@
 
 from attrs import frozen
 
-from everyway import Node, Protocol, choice, durable, eventually, restart, volatile
+from everyway import Node, Protocol, choice, durable, eventually, volatile
 
 
 @frozen
@@ -54,22 +54,9 @@ class WrongWithSpare(Protocol):
         return {"A": Worker(), "B": IdleWorker()}
 
 
-@frozen
-class FragileWorker(Worker):
-    restarts: int = durable(0)
-
-    @restart
-    def recover(self):
-        return self.become(restarts=min(self.restarts + 1, 3))
-
-    @choice
-    def work(self):
-        return super().work() if self.restarts < 3 else None
-
-
 class WrongAfterRestarts(Protocol):
     def nodes(self):
-        return {"A": FragileWorker(), "B": FragileWorker()}
+        return {"A": ForgetfulWorker(), "B": ForgetfulWorker()}
 
 
 def done(world):

@@ -34,6 +34,7 @@ from everyway.language.arguments import with_parameters
 from everyway.language.boundary import parts_of
 from everyway.language.fairness import Strength
 from everyway.language.semantics.bound import Bound
+from everyway.language.semantics.lasting_faults import LastingFaults
 from everyway.language.transition_system import fault_assumptions
 
 from .bounding import UNBOUNDED, Bounding
@@ -482,8 +483,11 @@ class Evidence:
         for stalled, doubt in self.open_doubts(name).items() if self.bounding.is_endless(config) else ():
             if needs_copies(doubt) or space.is_lowered(stalled):
                 continue
-            if space.level("crashes", stalled) or not space.is_within_assumptions(name, stalled):
-                # A restart may repair this, and a known limit must not hide a bug under other faults.
+            is_repairable = space.level("crashes", stalled) or LastingFaults.of(
+                self.check.system, doubt.loop_states
+            )
+            if is_repairable or not space.is_within_assumptions(name, stalled):
+                # A restart or a heal may repair this, and a known limit must not hide a bug under other faults.
                 if is_below(stalled, config) and space.level("restarts", config) == space.level(
                     "restarts", stalled
                 ):

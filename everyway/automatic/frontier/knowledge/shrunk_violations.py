@@ -131,7 +131,8 @@ def add_lowered_stall(
     # With any number of duplicates, copies merge, so the run may have no counterpart.
     with suppress(EverywayError, LookaheadLimitError), bounded_lookahead(system):
         path = _replay_under_numbers(system, normalize_path(system, doubt.verdict.path))
-        verdict = evolve(verdict, unconfirmed=evolve(doubt, verdict=evolve(doubt.verdict, path=path)))
+        doubt = evolve(doubt, verdict=evolve(doubt.verdict, path=path))
+        verdict = evolve(verdict, property=evidence.properties[verdict.property.name], unconfirmed=doubt)
         evidence.doubts.add(verdict, *evidence.space.split_copies(lowered), rises=rises)
     return lowered
 

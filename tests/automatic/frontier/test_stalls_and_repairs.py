@@ -1,0 +1,104 @@
+"""A draft with numbered retries gets the second answer too, although its runs stall instead of looping."""
+
+import math
+
+import pytest
+from attrs import frozen
+
+from everyway import (
+    Fairness,
+    Message,
+    Node,
+    Protocol,
+    check,
+    climb,
+    compare,
+    durable,
+    eventually,
+    on,
+    timeout,
+)
+from everyway.reports.dead_nodes import advise_on_repairs
+from everyway.reports.frontier_table import cell, footnotes
+from everyway.reports.frontier_verdict import describe_outcome
+from everyway.reports.repair_wording import describe_results_with_repairs
+
+pytestmark = pytest.mark.slow
+
+
+class Charge(Message):
+    attempt: int
+
+
+class Charged(Message): ...
+
+
+@frozen
+class Shop(Node):
+    attempt: int = durable(0)
+    is_done: bool = durable(False)
+
+    @timeout
+    def charge(self):
+        if not self.is_done:
+            return self.become(attempt=self.attempt + 1).send("bank", Charge(self.attempt + 1))
+
+    @on(Charged)
+    def finish(self):
+        return self.become(is_done=True)
+
+
+@frozen
+class Bank(Node):
+    can_crash = False
+    answers_again: bool
+    is_paid: bool = durable(False)
+
+    @on(Charge)
+    def pay(self):
+        if self.answers_again or not self.is_paid:
+            return self.become(is_paid=True).send("shop", Charged())
+
+
+class Right(Protocol):
+    answers_again = True
+
+    def nodes(self):
+        return {"shop": Shop(), "bank": Bank(self.answers_again)}
+
+    def promises(self):
+        return [eventually(lambda world: world["shop"].is_done, name="ends")]
+
+
+class Wrong(Right):
+    answers_again = False
+
+
+def search(model, **options):
+    return climb(model, within=math.inf, max_work=4, workers=1, quick=True, stop_at_bug=True, **options)
+
+
+def test_a_single_check_says_that_the_partition_of_a_stall_never_heals():
+    report = check(Right(), partitions=1, bound="shop.attempt=3")
+    assert report.unconfirmed_trace(report["ends"]).lasting == "the network never heals"
+    [answer] = describe_results_with_repairs(report)
+    assert answer.startswith('"ends" holds if partitions heal. To assume that, use --fairness heals=weak.')
+
+
+def test_plain_check_says_that_a_heal_ends_the_stall_and_still_decides_restarts():
+    found = search(Right, fairness=Fairness(restarts="weak"))
+    assert describe_outcome(found) == 'Undecided: 1 partition may break "ends", unless the network heals.'
+    [(footnote, _)] = footnotes(found["ends"], ["partitions"])
+    assert footnote.startswith(("if partitions heal: ok to", "if partitions heal: survives"))
+    assert cell(found["ends"], "restarts").number > 0
+    [advice] = advise_on_repairs(found)
+    assert 'fairness = Fairness(restarts="weak", heals="weak")' in advice
+
+
+def test_a_node_that_stays_down_hides_no_stall(monkeypatch):
+    found = {model: search(model) for model in (Right, Wrong)}
+    assert "In spite of repairs" not in describe_outcome(found[Right])
+    assert "In spite of repairs, 1 lost message may break it" in describe_outcome(found[Wrong])
+    monkeypatch.setattr("everyway.api.compare.climb", lambda model, *_, **__: found[type(model)])
+    comparison = compare(Right(), Wrong())
+    assert (comparison.alike, comparison.undecided) == ((), ("ends",))
