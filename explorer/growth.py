@@ -82,6 +82,9 @@ class Growth:
     widened: Bound = attrs.field(default=Bound(), kw_only=True, eq=False, repr=False)
     """The limits that leave room for jumps, and keep the counterexamples and witnesses of the search."""
 
+    excludes_jump: bool = attrs.field(default=False, kw_only=True, eq=False, repr=False)
+    """Whether some step makes a part jump too far for a bound that allows it."""
+
     @property
     def bound(self) -> Bound:
         """A small bound on all of the ``parts``."""

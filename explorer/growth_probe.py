@@ -61,6 +61,8 @@ HIDING_SIZE = 4
 IDLE_STEPS = 300
 """Each method ends if no run has had more records for this many steps."""
 MAX_STARTS = 100
+MAX_SUGGESTED_JUMP = 100
+"""A search with room for more increases than this is unlikely to end."""
 PROBE_WORK = 0.4
 """The limit of each method for each part, in units of about a second."""
 MAX_SECONDS = 30.0
@@ -351,6 +353,8 @@ def is_library_model(system: TransitionSystem) -> bool:
 def with_room_for_jumps(growth: Growth, system: TransitionSystem) -> Growth:
     """Widen the bound that a growth suggests, so that it allows the longest jump and some increases besides."""
     jump = longest_jump(system, growth.parts) if growth.parts else 0
+    if jump > MAX_SUGGESTED_JUMP:
+        return evolve(growth, excludes_jump=True)
     return evolve(growth, widened=bound_after(SUGGESTED_RISES + jump, growth.parts)) if jump else growth
 
 
@@ -396,10 +400,17 @@ def describe_growth(growth: Growth, system: TransitionSystem, *, in_python: bool
     if not growth.parts:
         return f"{growth}. If that has no end, no search can finish"
     bound = bound_of(system) | growth.bound
+    if bound == bound_of(system):
+        return f"{growth.name} has many values within its bound, so the search may take long"
+    jump = (
+        ". One step raises it by far more, so nothing after that step is then checked"
+        if growth.excludes_jump
+        else ""
+    )
     option = f"bound={dict(bound.limits)}" if in_python else command_line(["--bound", bound.argument])
     return (
         f"{growth.name} keeps growing, so the search may never end. "
-        f"To check it only up to a bound, and miss any bug beyond that, add {option}"
+        f"To check it only up to a bound, and miss any bug beyond that, add {option}{jump}"
     )
 
 

@@ -13,10 +13,11 @@ import runpy
 from pathlib import Path
 
 import pytest
+from attrs import frozen
 from testkit.random_cases import CAMPAIGN
 from typer.testing import CliRunner
 
-from everyway import Outcome, check, climb, compare
+from everyway import Outcome, check, climb, compare, durable, restart, volatile
 from everyway.automatic.frontier.checks.tasks import CheckTemplate
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.knowledge.shrunk_violations import add_lowered_stall
@@ -24,6 +25,7 @@ from everyway.automatic.frontier.results.standings import combination
 from everyway.cli.program import app
 from everyway.language.boundary import parts_of
 from everyway.language.semantics.bound import Bound
+from everyway.reports.frontier_table import cell
 from everyway.testing import CounterexampleFound, assert_holds, assert_survives
 
 pytestmark = [
@@ -183,6 +185,29 @@ def test_compare_states_the_bound_within_which_the_other_draft_holds(monkeypatch
 def test_a_bound_leaves_room_for_the_numbers_that_a_restart_skips():
     [stall] = search(DRAFTS["skipped_numbers"]["Wrong"], 2).unconfirmed
     assert stall.combination.faults == {"crashes": 1, "restarts": 1}
+
+
+@pytest.mark.parametrize("forgets", [True, False])
+def test_a_jump_that_is_too_far_is_never_survived_but_may_show_a_stall(forgets):
+    draft = DRAFTS["skipped_numbers"]
+
+    @frozen
+    class Jumper(draft["Sender"]):
+        is_waiting: bool = volatile(False) if forgets else durable(False)
+
+        @restart
+        def skip(self):
+            return self.become(number=self.number + 10**6)
+
+    class Far(draft["Wrong"]):
+        def nodes(self):
+            return {"sender": Jumper(), "peer": draft["Peer"](self.window)}
+
+    [standing] = search(Far, 4).standings
+    assert (cell(standing, "restarts").text, cell(standing, "losses").number > 0) == (
+        "?" if forgets else "stalls at 1",
+        True,
+    )
 
 
 class NarrowWindow(DRAFTS["skipped_numbers"]["Right"]):

@@ -6,9 +6,10 @@ import pytest
 from attrs import frozen
 
 from everyway import Faults, Node, Protocol, System, choice, durable, restart
-from everyway.explorer.growth import GrowingPart
+from everyway.explorer.growth import GrowingPart, Growth
 from everyway.explorer.growth_jumps import longest_jump
-from everyway.explorer.growth_probe import probe_growth
+from everyway.explorer.growth_probe import describe_growth, probe_growth, with_room_for_jumps
+from everyway.language.semantics.bound import Bound
 
 BY_ONE = GrowingPart("A.number", (0, 1, 2, 3))
 RESTART = Faults(crashes=1, restarts=1)
@@ -58,5 +59,18 @@ def test_a_step_that_doubles_the_part_as_usual_is_no_jump():
 
 
 def test_the_suggested_bound_allows_steps_after_the_jump():
-    [(_, limit)] = probe_growth(System(Issuing(1000), RESTART)).bound.limits
-    assert limit > 1000
+    [(_, limit)] = probe_growth(System(Issuing(50), RESTART)).bound.limits
+    assert limit > 50
+
+
+def test_the_advice_says_that_its_bound_excludes_a_far_jump():
+    system = System(Issuing(10_000), RESTART)
+    growth = with_room_for_jumps(Growth("A.number", 4, "3", parts=(BY_ONE,)), system)
+    assert describe_growth(growth, system).endswith(
+        "add --bound A.number=3. One step raises it by far more, so nothing after that step is then checked"
+    )
+
+
+def test_a_bound_that_was_given_is_not_advised_again():
+    system = System(Issuing(1), bound=Bound.parse("A.number=3"))
+    assert "--bound" not in describe_growth(Growth("A.number", 4, "3", parts=(BY_ONE,)), system)

@@ -51,6 +51,10 @@ class Request:
     rises: float = UNBOUNDED
     """The level of its bound."""
     bound: Bound = NO_BOUND
+    allows_jump: bool = field(default=False, eq=False)
+    """Whether its level was raised to leave room for a step that makes a counter jump."""
+    ignores_passes: bool = field(default=False, eq=False)
+    """Whether only failures are of interest, because its bound excludes a jump that one of its faults causes."""
 
     @classmethod
     def sample(cls, config: Configuration, scale: int = 1) -> Request:
@@ -104,9 +108,17 @@ class History:
         if not (request.takes_bound and bounding.is_endless(request.config)):
             return request
         rises = bounding.rises if request.rises == UNBOUNDED else request.rises
-        if jump := self._longest_jump(request.config):
-            rises = max(rises, FIRST_RISES + jump)
-        return evolve(request, rises=rises, bound=bounding.bound(rises))
+        narrow = evolve(request, rises=rises, bound=bounding.bound(rises))
+        jump = self._longest_jump(request.config)
+        if not jump or rises >= FIRST_RISES + jump:
+            return narrow
+        wide = evolve(
+            request, rises=FIRST_RISES + jump, bound=bounding.bound(FIRST_RISES + jump), allows_jump=True
+        )
+        if not self.is_too_large(wide):
+            return wide
+        # A pass within the narrow bound says nothing about a fault whose effect lies beyond it.
+        return evolve(narrow, ignores_passes=jump > self._longest_jump(self._evidence.space.default))
 
     def _longest_jump(self, config: Configuration) -> int:
         """Return the most increases that one step makes, without faults or after any one fault of a configuration."""
@@ -142,13 +154,16 @@ class History:
             self.growth.pop(request.config, None)
         if result.is_complete:
             self.unfinished_bounds.pop(request.config, None)
-        elif request.bound and request.config not in self._evidence.complete:
+        elif request.bound and not request.ignores_passes and request.config not in self._evidence.complete:
             self.unfinished_bounds[request.config] = request.bound
         if result.irreducible:
             self._refused.append((request, result.irreducible))
+        # A probe ends a search early. With room for a far jump, it finds the part that has its bound already.
+        may_get_bound = bool(result.growing_parts) and not request.allows_jump
+        is_partial = request.is_sample or request.ignores_passes
         if result.stopped_by == StopReason.MAX_MEMORY:
             self._too_large.append((request, math.inf))
-        elif result.is_cut and not (request.is_sample or result.broken or result.growing_parts):
+        elif result.is_cut and not (is_partial or result.broken or may_get_bound):
             self._too_large.append((request, request.work))
 
     def bound_hides_steps(self) -> bool:
@@ -164,7 +179,7 @@ class History:
         evidence = self._evidence
         if request.attempt is not None:
             return set() if evidence.has_found_bug else set(request.attempt.bounds.properties)
-        if request in self.started or self._is_too_large(request):
+        if request in self.started or self.is_too_large(request):
             return set()
         has_counter = evidence.bounding.has_counter and evidence.bounding.is_endless(request.config)
         if request.method is not Method.EXPLICIT and has_counter and not request.is_deep:
@@ -204,7 +219,8 @@ class History:
             return False
         return not any(name in names and self._includes(request, other) for other, names in self._refused)
 
-    def _is_too_large(self, request: Request) -> bool:
+    def is_too_large(self, request: Request) -> bool:
+        """Return whether a search that is no harder has run out of at least as much work."""
         return any(request.work <= work and self._includes(request, other) for other, work in self._too_large)
 
     def _includes(self, request: Request, other: Request) -> bool:

@@ -181,7 +181,8 @@ def _undecided_reasons(
     rows = [
         standing
         for standing in standings
-        if standing.outcome is not Outcome.UNKNOWN and standing.property.kind is not PropertyKind.POSSIBLE
+        if standing.outcome is not Outcome.UNKNOWN or standing.stalls
+        if standing.property.kind is not PropertyKind.POSSIBLE
     ]
     return {
         axis.name: why_undecided(climb, climb.evidence.space.alone(axis, 1))
@@ -193,7 +194,7 @@ def _undecided_reasons(
 
 def _has_open_cell(standing: Standing, kind: str) -> bool:
     is_excluded = kind == "crashes" and standing.relies_on_restarts
-    return not (is_excluded or standing.is_decided_under(kind))
+    return not (is_excluded or kind in standing.stalls or standing.is_decided_under(kind))
 
 
 def preview_of(climb: Climb) -> Frontier:
