@@ -94,7 +94,7 @@ def _describe_absent(kinds: Sequence[str], reason: str, scope: str) -> str:
     if not depends_on_runs(reason):
         return cannot_occur(kinds, reason)
     # A mix of faults that was searched only with reductions, or not at all, may still allow them.
-    return f"{enumerated([plural(kind) for kind in kinds])} alone change nothing{scope}, because {reason}"
+    return f"without other faults, {enumerated([plural(kind) for kind in kinds])} have no effect{scope}: {reason}"
 
 
 def undecided_faults(frontier: Frontier) -> list[str]:

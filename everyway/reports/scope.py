@@ -90,8 +90,9 @@ def _explain_fairness(clause: str) -> str:
     strength, _, steps = clause.partition(" fairness of ")
     if steps == "processes":
         return f"no process is put off for ever ({strength} fairness)"
-    condition = "are possible again and again" if strength == "strong" else "stay possible"
-    return f"if {steps} {condition}, they eventually happen ({strength} fairness)" if steps else clause
+    if steps and strength == "strong":
+        return f"if {steps} are possible again and again, they eventually happen (strong fairness)"
+    return f"{steps} are not put off for ever ({strength} fairness)" if steps else clause
 
 
 def describe_scope(check: Check, findings: Sequence[Finding], faults: str = "") -> list[str]:
