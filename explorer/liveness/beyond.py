@@ -137,6 +137,20 @@ class Beyond:
                 return None
         return lockout
 
+    def repairs_from(self, state: Any, lockout: Lockout) -> list[Transition]:
+        """Return the restarts and heals that must follow a locked-out state, as far as they stay in its region."""
+        is_within = boundary_of(with_bound(self._system, lockout.region)) if lockout.region else None
+
+        def is_known(action: Any, after: Any) -> bool:
+            is_due = is_repair(action) and self._may_take(action)
+            return is_due and not self._is_hopeful(after) and (is_within is None or is_within(after))
+
+        run: list[Transition] = []
+        while step := next((step for step in self._runs.steps(state) if is_known(*step)), None):
+            run.append(step)
+            state = step[1]
+        return run
+
     def _runs_to_goal(self, state: Any, max_steps: int, choose: Chooser) -> bool:
         passed, max_work = [state], self.work + RUN_WORK
         for _, after in self._runs.run_from(state, self._may_take, choose):

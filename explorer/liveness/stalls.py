@@ -125,6 +125,8 @@ class _Examination:
 
     def _locked_out(self, path: Path | None, lockout: Lockout) -> Verdict:
         prop = self._verdict.property
+        if self._is_temporal and path is not None:  # the example that follows this run has no repairs
+            path = (*path, *as_path(self.beyond.repairs_from(path[-1].state, lockout)))
         if lockout.region is None:
             why = "no progress in long random runs from here"
         elif lockout.region:

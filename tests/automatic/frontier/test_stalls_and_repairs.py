@@ -85,6 +85,13 @@ def test_a_single_check_says_that_the_partition_of_a_stall_never_heals():
     assert answer.startswith('"ends" holds if partitions heal. To assume that, use --fairness heals=weak.')
 
 
+def test_the_run_of_a_stall_takes_the_restart_that_is_fair():
+    report = check(Wrong(), crashes=1, restarts=1, fairness=Fairness(restarts="weak"), bound="shop.attempt=3")
+    trace = report.unconfirmed_trace(report["ends"])
+    assert not all(state.is_up("shop") for state in trace.states)
+    assert trace.states[-1].is_up("shop")
+
+
 def test_plain_check_says_that_a_heal_ends_the_stall_and_still_decides_restarts():
     found = search(Right, fairness=Fairness(restarts="weak"))
     assert describe_outcome(found) == 'Undecided: 1 partition may break "ends", unless the network heals.'
