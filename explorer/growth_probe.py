@@ -403,7 +403,7 @@ def describe_growth(growth: Growth, system: TransitionSystem, *, in_python: bool
     if bound == bound_of(system):
         return f"{growth.name} has many values within its bound, so the search may take long"
     jump = (
-        ". One step raises it by far more, so nothing after that step is then checked"
+        ". One step raises it by very much, so a bound may exclude everything after that step"
         if growth.excludes_jump
         else ""
     )

@@ -71,9 +71,7 @@ def print_growth(growth: Growth, system: TransitionSystem) -> None:
 
 def print_violated(names: Sequence[str]) -> None:
     """Say which promises a search that goes on has found violated."""
-    print_note(
-        f"violated: {enumerated(list(names))}. The search goes on for the other promises; Ctrl-C shows the run now"
-    )
+    print_note(f"violated: {enumerated(list(names))}. The search goes on; Ctrl-C shows the run now")
 
 
 def _show_search(show: ShowStatus, statistics: Statistics, frontier: int) -> None:

@@ -67,7 +67,7 @@ def test_the_advice_says_that_its_bound_excludes_a_far_jump():
     system = System(Issuing(10_000), RESTART)
     growth = with_room_for_jumps(Growth("A.number", 4, "3", parts=(BY_ONE,)), system)
     assert describe_growth(growth, system).endswith(
-        "add --bound A.number=3. One step raises it by far more, so nothing after that step is then checked"
+        "add --bound A.number=3. One step raises it by very much, so a bound may exclude everything after that step"
     )
 
 
