@@ -26,8 +26,6 @@ MIN_DEPTH = 12
 """In a shallower search, a counter with a small bound may still be rising."""
 WORK_PER_ELEMENT, FREE_ELEMENTS = 1.2e-5, 12
 """The work of a call of the model for each element of a collection beyond the free ones, in units of about a second."""
-FREE_MESSAGES = 32
-"""Up to this length, most states share their links with others."""
 SUGGESTED_RISES = 3
 FIELD_SEPARATOR = ", field "
 
@@ -203,15 +201,13 @@ def steadily_growing(values: Iterable[tuple[str, Any, int]], depth: int) -> Grow
 
 def extra_work_per_call(state: Any) -> float:
     """Return how much longer a call of the model takes because of the longest mailbox, field or variable of a state."""
+    return WORK_PER_ELEMENT * max(0, longest_part(state) - FREE_ELEMENTS)
+
+
+def longest_part(state: Any) -> int:
+    """Return the length of the longest collection or mailbox in a state, or in a node."""
     values = (value for _, value in state_parts(state) if not isinstance(value, str))
-    longest = max((len(value) for value in values if isinstance(value, Sized)), default=0)
-    return WORK_PER_ELEMENT * max(0, longest - FREE_ELEMENTS)
-
-
-def extra_work_per_state(state: Any) -> float:
-    """Return the work for a state with a very long link. Nearly each has a new one, and each delivery copies it."""
-    counts = (value.count for _, value in state_parts(state) if isinstance(value, MessageCount))
-    return WORK_PER_ELEMENT * max(0, max(counts, default=0) - FREE_MESSAGES)
+    return max((len(value) for value in values if isinstance(value, Sized)), default=0)
 
 
 def state_parts(state: Any) -> Iterator[tuple[str, Any]]:

@@ -23,6 +23,7 @@ from everyway.explorer.tables import kernel
 from everyway.explorer.tables.arrays import NONE, GrowingArray
 from everyway.explorer.tables.kernel import Mask, Numbers
 from everyway.explorer.tables.layout import RowOverflowError
+from everyway.explorer.tables.link_work import LinkWork
 from everyway.explorer.tables.properties import FOUND, PropertyTables
 from everyway.explorer.tables.steps import Steps
 from everyway.explorer.tables.worker import Worker
@@ -172,6 +173,8 @@ class NoveltySearch(BoundedSearch):
         self._model.change_layout(self._model.wider())
         self._seen, self._queue = self._model.row_set(), _BucketQueue()
         _, first = self._seen.add(self._model.layout.packed(numbers))
+        seen = self._seen  # a closure of ``self`` would be a cycle, which keeps the search in memory
+        self._link_work = LinkWork(self._model, self._tables.link_lengths, lambda some: seen.rows[some])
         self._origins = GrowingArray(np.int64, 2)
         """For each state its parent and the move from there; for an initial state ``NONE`` and its position."""
         self._origins.add(np.stack([np.full(len(first), NONE), first], 1))
@@ -181,7 +184,7 @@ class NoveltySearch(BoundedSearch):
     def work(self) -> float:
         """The work done so far."""
         evaluations = self.worker.property_tables.evaluations
-        return self._search_work + WORK_PER_EVALUATION * evaluations
+        return self._search_work + WORK_PER_EVALUATION * evaluations + self._link_work.up_to(self._seen.count)
 
     @property
     def is_exhausted(self) -> bool:

@@ -16,16 +16,11 @@ from everyway.explorer.check import Check
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.dead_messages.search import DeadMessageSearch
 from everyway.explorer.engine import Allowance, SearchEngine
-from everyway.explorer.growth import (
-    FREE_ELEMENTS,
-    Growth,
-    extra_work_per_call,
-    extra_work_per_state,
-    steadily_growing,
-)
+from everyway.explorer.growth import FREE_ELEMENTS, Growth, extra_work_per_call, steadily_growing
 from everyway.explorer.growth_probe import GrowthProbe, KnownParts
 from everyway.explorer.statistics import Statistics
 from everyway.explorer.tables.arrays import slices
+from everyway.explorer.tables.link_work import LinkWork
 from everyway.explorer.tables.order import Beam
 from everyway.explorer.tables.search import FIRST_SCOUTED_LEVEL, NARROW_LEVEL, TableSearch
 from everyway.explorer.tables.symmetry.symmetry import MAX_FULL_PROPERTY_GROUP, interchangeable
@@ -66,11 +61,15 @@ class SharedTableSearch(TableSearch):
     """The work of that probe. One that finds nothing is not counted, so that a finite model keeps its plan."""
     largest_sizes: Mapping[str, float] = MappingProxyType({})
     """How far the parts have grown in such a probe."""
-    extra_work, _counted_calls, _counted_states = 0.0, 0, 0
+    extra_work, _counted_calls = 0.0, 0
 
     def __init__(self, budgets: Faults, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
         self._budgets = budgets
+
+    def _reset(self) -> None:
+        super()._reset()
+        self._link_work = LinkWork(self.model, self.tables.link_lengths, partial(self.store.read, "rows"))
 
     @property
     def effort(self) -> Effort:
@@ -78,6 +77,7 @@ class SharedTableSearch(TableSearch):
         levels = self.order.depth
         if self.max_work == math.inf:  # narrow levels are then expanded together
             levels = min(levels, FIRST_SCOUTED_LEVEL + self.store.count // NARROW_LEVEL)
+        waiting_work = self._work_per_wait * self.statistics.transitions
         return Effort(
             self.store.count + self.discarded.states,
             self.tally.transitions + self.discarded.transitions,
@@ -87,7 +87,7 @@ class SharedTableSearch(TableSearch):
             is_reduced=isinstance(self, DeadMessageSearch) and bool(self._dead.networks),
             is_symmetric=self.symmetry is not None,
             evaluations=self.worker.property_tables.evaluations if self.counts_evaluations else 0,
-            extra_work=self.extra_work + self._work_per_wait * self.statistics.transitions,
+            extra_work=self.extra_work + waiting_work + self._link_work.up_to(self.store.count),
         )
 
     @cached_property
@@ -111,14 +111,12 @@ class SharedTableSearch(TableSearch):
         return super()._must_stop(frontier)
 
     def _count_large_states(self) -> None:
-        """Add the work that the latest states and calls of the model take for the size of the newest state."""
+        """Add the work that the latest calls of the model take for the size of the newest state."""
         effort = self.effort
         calls, self._counted_calls = self._counted_calls, effort.moves + effort.evaluations
-        states, self._counted_states = self._counted_states, self.store.count
         if self.order.depth > FREE_ELEMENTS // 2 and self._counted_calls > calls:
             newest = self.world(self.store.count - 1)
             self.extra_work += extra_work_per_call(newest) * (self._counted_calls - calls)
-            self.extra_work += extra_work_per_state(newest) * max(0, self._counted_states - states)
 
     def _probe_growth(self) -> None:
         """Probe for growth if some part has grown on the way to the newest state. Few finite models get that far."""

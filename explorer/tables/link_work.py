@@ -1,0 +1,91 @@
+"""The work of the table entries for links, which the counts of states, transitions and moves do not include.
+
+Each distinct value of a link needs entries of its own, and each entry copies its messages. In most models a link has a
+few hundred values, which all states share. But n different messages on an unordered link give it 2**n values, and a
+growing queue has a new one in nearly every state. These entries then take nearly all the time of a search.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Mapping, Sequence
+
+import numpy as np
+
+from everyway.language.network import Link
+
+from .arrays import GrowingArray, slices
+from .kernel import Numbers, Rows
+from .transitions import TransitionTables
+
+WORK_PER_MESSAGE = 1.5e-5
+"""The work for each message in each distinct value of a link, in units of about a second."""
+FREE_MESSAGES = 20_000
+"""So many messages in the values of one link are not counted. The work of a move allows for them."""
+
+
+class LinkLengths:
+    """The number of messages in each value of one link. All searches on the same tables share this."""
+
+    def __init__(self, values: Sequence[Link]) -> None:
+        self._values, self._lengths = values, GrowingArray(np.int64)
+        self.total = 0
+
+    def update(self) -> None:
+        """Measure the values that the tables have gained since the last call."""
+        if self._lengths.count < len(self._values):
+            lengths = [link.count for link in self._values[self._lengths.count :]]
+            self._lengths.add(lengths)
+            self.total += sum(lengths)
+
+    def sum_of(self, numbers: Numbers) -> int:
+        """Return the number of messages in some values."""
+        return int(self._lengths.read(numbers).sum())
+
+
+class _Occurrences:
+    """The values that one link has in the first states of a search."""
+
+    def __init__(self) -> None:
+        self.states = 0
+        self.messages = 0
+        self.has_occurred = GrowingArray(np.bool_)
+
+
+class LinkWork:
+    """Counts the work for the links of one search. It depends only on the states, not on what the tables hold already.
+
+    Args:
+        model: the tables.
+        lengths: the lengths of each link's values, by its part. The tables may add further links.
+        read_rows: returns some states of the search.
+    """
+
+    def __init__(
+        self, model: TransitionTables, lengths: Mapping[int, LinkLengths], read_rows: Callable[[slice], Rows]
+    ) -> None:
+        self._model, self._lengths, self._read_rows = model, lengths, read_rows
+        self._occurrences: defaultdict[int, _Occurrences] = defaultdict(_Occurrences)
+
+    def up_to(self, states: int) -> float:
+        """Return the work for the first ``states`` states. That number must not be less than in an earlier call."""
+        messages = 0
+        for part, lengths in self._lengths.items():
+            lengths.update()
+            # The states have only values from the tables. If all of those are free, no state needs to be read.
+            if lengths.total > FREE_MESSAGES:
+                messages += max(0, self._count_messages(part, states) - FREE_MESSAGES)
+        return WORK_PER_MESSAGE * messages
+
+    def _count_messages(self, part: int, states: int) -> int:
+        """Return the number of messages in the distinct values that a link has in the first states."""
+        known = self._occurrences[part]
+        has_occurred = known.has_occurred
+        has_occurred.add(np.zeros(len(self._model.parts[part].values) - has_occurred.count, np.bool_))
+        for block in slices(states, first=known.states):
+            numbers = self._model.layout.column(self._read_rows(block), part)
+            new = np.unique(numbers[~has_occurred.read(numbers)])
+            has_occurred.write(new, True)
+            known.messages += self._lengths[part].sum_of(new)
+            known.states = block.stop
+        return known.messages
