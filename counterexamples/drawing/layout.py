@@ -39,6 +39,7 @@ STORY_WIDTH = 286.0
 CHIP_SIZE, LABEL_SIZE, STORY_SIZE, SMALL_SIZE = 12.0, 11.5, 12.5, 11.0
 CHIP_HEIGHT = 22.0
 """The height of a chip."""
+MIN_CHIP_GAP = 6.0
 DOT_RADIUS = 5.0
 """The radius of the dot for a step that does not change its node's label."""
 TRACK_SPACING = 5.0
@@ -483,11 +484,13 @@ def _columns(
     for route in found:
         key = (route.message.sender, route.side)
         tracks[key] = max(tracks[key], 12 + TRACK_SPACING * route.track)
-    # Two chips never share a row, but the headings do, and a chip passes the tracks of its neighbours.
+    initial = dict.fromkeys(nodes, 0.0) | {mark.node: mark.half_width for mark in marks if mark.row == 0}
+    # The headings share a row, and so do the initial chips. Any other chip only passes the tracks of its neighbours.
     gaps = [
         max(
             MIN_COLUMN_GAP,
             heading[a] + heading[b] + 14,
+            initial[a] + initial[b] + MIN_CHIP_GAP,
             half_width[a] + tracks[b, -1],
             half_width[b] + tracks[a, 1],
         )

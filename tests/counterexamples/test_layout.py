@@ -141,3 +141,10 @@ def test_long_labels_lose_their_common_prefix() -> None:
     layout = lay_out(script.trace("Odd", "a test", "Odd.", "Odd."))
     assert layout.routes[1].label.endswith("…to 2")
     assert layout.marks[-1].text.endswith("…to 2")
+
+
+def test_long_initial_chips_of_neighbours_do_not_overlap() -> None:
+    script = Script({"S1": "server", "S2": "server"}, {"S1": "offers function 1", "S2": "offers function 2"})
+    trace = script.trace("Split", "2 servers", "Each server offers one function.", "Broken from the start.")
+    left, right = chips_of(ElementTree.fromstring(to_svg(trace)))
+    assert left.right < right.left
