@@ -125,6 +125,11 @@ class Bag:
         copies: Mapping[Envelope, int] = dict(self.counts)
         return tuple(envelope for envelope in self.deliverable() for _ in range(copies[envelope]))
 
+    @property
+    def count(self) -> int:
+        """The length of ``content``."""
+        return sum(copies for _, copies in self.counts)
+
 
 @frozen(cache_hash=True)
 class MessageSet:
@@ -155,6 +160,11 @@ class MessageSet:
     def content(self) -> tuple[Envelope, ...]:
         """Return all messages ever sent."""
         return self.deliverable()
+
+    @property
+    def count(self) -> int:
+        """The length of ``content``."""
+        return len(self.sent)
 
 
 @frozen(cache_hash=True)
@@ -194,6 +204,11 @@ class Queue:
     def content(self) -> tuple[Envelope, ...]:
         """Return all messages in flight, oldest first."""
         return self.messages
+
+    @property
+    def count(self) -> int:
+        """The length of ``content``."""
+        return len(self.messages)
 
 
 @frozen(cache_hash=True)
@@ -305,6 +320,11 @@ class Calls:
             waiting = [(number, evolve(one, number=number)) for number, one in waiting]
         return (*in_order(self.forgotten), *[one for _, one in waiting])
 
+    @property
+    def count(self) -> int:
+        """The length of ``content``."""
+        return len(self.forgotten) + sum(envelope is not None for envelope in self.open)
+
 
 @frozen(cache_hash=True)
 class RepeatableCalls(Calls):
@@ -335,6 +355,11 @@ class RepeatableCalls(Calls):
     def content(self) -> tuple[Envelope, ...]:
         """Return all requests and answers in flight, including duplicates."""
         return super().content() + self.copies.content()
+
+    @property
+    def count(self) -> int:
+        """The length of ``content``."""
+        return super().count + self.copies.count
 
 
 def _inserted(items: tuple[T, ...], place: int, item: T) -> tuple[T, ...]:
@@ -400,13 +425,7 @@ class Link:
     @property
     def count(self) -> int:
         """The length of ``content``, without sorting it."""
-        messages = self.messages
-        count = (
-            sum(copies for _, copies in messages.counts)
-            if isinstance(messages, Bag)
-            else len(messages.content())
-        )
-        return count + len(self.calls.content())
+        return self.messages.count + self.calls.count
 
 
 @frozen(cache_hash=True)
