@@ -20,7 +20,7 @@ from .transitions import TransitionTables
 
 WORK_PER_MESSAGE = 1.5e-5
 """The work for each message in each distinct value of a link, in units of about a second."""
-FREE_MESSAGES = 20_000
+FREE_MESSAGES = 100_000
 """So many messages in the values of one link are not counted. The work of a move allows for them."""
 
 

@@ -84,11 +84,11 @@ def test_a_limit_on_work_limits_the_links_in_the_tables(model):
     checker = CachedChecker(Check.of(model), tests_purity=False)
     result = checker.run(Faults(), max_work=0.3, limits=Limits(max_states=30_000))
     assert result.is_cut
-    assert messages_in_tables(checker._worker.tables) < 100_000
+    assert messages_in_tables(checker._worker.tables) < 200_000
 
 
 def test_a_novelty_search_counts_the_links_too():
-    search = NoveltySearch(System(Orders()), Orders().promises()).advance(1.0)
+    search = NoveltySearch(System(Orders()), Orders().promises()).advance(4.0)
     counted = messages_in_tables(search.worker.tables) - link_work.FREE_MESSAGES
     assert 0 < link_work.WORK_PER_MESSAGE * counted < search.work
 
