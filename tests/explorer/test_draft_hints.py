@@ -22,6 +22,7 @@ from everyway import (
 )
 from everyway.explorer import growth_probe, time_limit
 from everyway.explorer.growth_probe import probe_growth
+from everyway.testing import CounterexampleFound, assert_holds
 
 ANYTHING = always(lambda world: world.is_up("A"), name="anything")
 
@@ -109,6 +110,13 @@ def test_a_running_check_names_the_counter_once_and_so_does_its_report(monkeypat
         "A.issued keeps growing, so the search may never end. "
         "To check it only up to a bound, and miss any bug beyond that, add bound={'A.issued': 3}"
     ]
+
+
+def test_an_undecided_assertion_names_the_counter_and_the_keyword():
+    with pytest.raises(
+        CounterexampleFound, match=r"undecided.*\nA.issued keeps growing.*bound=\{'A.issued': 3\}"
+    ):
+        assert_holds(pair(Client()), ANYTHING, max_states=500)
 
 
 @pytest.mark.parametrize("engine", ["auto", "reference", "diagrams"])
