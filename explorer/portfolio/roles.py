@@ -180,6 +180,8 @@ class Rescue(Role):
             yield f"{history.main.engine} {history.main.search.limit_description}; {result.engine} took over"
         elif gained:
             yield f"{result.engine} decided {_names(gained)}"
+        elif result.search.stopped_by == StopReason.INTERRUPT:
+            return  # the report says that already
         elif result.search.operations and (self._is_last_turn or not _needs_more_work(result)):
             why = result.obstacles.get(undecided[0]) or result.search.limit_description
             yield f"{result.engine} decided no more: {why}"

@@ -4,6 +4,7 @@ import pytest
 from attrs import evolve
 
 from everyway import Outcome, check, recoverable
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.engines.diagrams import DIAGRAMS
 from everyway.explorer.engines.reduced import REDUCED
 from everyway.explorer.portfolio import roles
@@ -48,3 +49,16 @@ def test_only_the_last_turn_of_an_engine_is_reported(rescued):
 def test_an_engine_that_does_not_apply_gets_no_second_turn(rescued):
     _, stages = rescued(recoverable(lambda world: True, name="trivial"), diagrams=60, reduced=0)
     assert stages == ["recount", "rescue", "recount", "recount"]
+
+
+def test_an_interrupted_engine_is_not_reported(rescued, monkeypatch):
+    real_search = type(DIAGRAMS).search
+
+    def interrupted_search(self, question, allowance):
+        search = real_search(self, question, allowance)
+        search.stopped_by = StopReason.INTERRUPT
+        return search
+
+    monkeypatch.setattr(type(DIAGRAMS), "search", interrupted_search)
+    report, stages = rescued("agreement", diagrams=100, reduced=100)
+    assert (stages[0], "diagram engine" in report.statistics.engine_note) == ("recount", False)
