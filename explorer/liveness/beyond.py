@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, deque
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from itertools import islice
 from typing import Any, NamedTuple
 
 from attrs import evolve
@@ -60,7 +61,8 @@ class _FairPoint(NamedTuple):
 
     step: Transition
     rounds: int = 0
-    round_steps: int = 0
+    steps_left: int = 0
+    """How many more steps the round may take. That is fixed when it begins, as the enabled steps may keep growing."""
     goal_steps: int = 0
     owed: frozenset[Hashable] = frozenset()
     """The weakly fair classes that have been enabled since the round began."""
@@ -213,12 +215,19 @@ class Beyond:
 
     def find_fair_run(self, starts: Iterable[Any]) -> tuple[int, list[Transition]] | None:
         """Return the position of a state and a long fair run from there without the goal, if random runs find one."""
-        runs = [[_FairPoint((None, state))] for state in starts]
+        untried = ([_FairPoint((None, state))] for state in starts)
+        runs = list(islice(untried, 1))
         rng, most_rounds, idle_steps = self._runs.random, 0, 0
         best = 0
         while runs and idle_steps < MAX_IDLE_STEPS and self.work < self._max_work:
-            # Continue the best run from one of its last points, or try any start again.
-            position = best if rng.random() < 0.5 else rng.randrange(len(runs))
+            # Continue the best run from one of its last points, or else try a start: a new one, while there are any.
+            if rng.random() < 0.5:
+                position = best
+            elif (new := next(untried, None)) is not None:
+                position = len(runs)
+                runs.append(new)
+            else:
+                position = rng.randrange(len(runs))
             kept = len(runs[position]) - int(rng.expovariate(1 / 8)) if position == best else 1
             run = runs[position][: max(1, kept)]
             idle_steps += 1 + self._extend_fairly(run)
@@ -257,9 +266,9 @@ class Beyond:
         weak = frozenset(kind.key for kind in classes if kind and kind.strength is Strength.WEAK)
         strong = {kind.key for kind in classes if kind and kind.strength is Strength.STRONG}
         if not point.owed & weak:  # each class has been taken or disabled
-            point = point._replace(rounds=point.rounds + 1, round_steps=0, owed=weak)
+            point = point._replace(rounds=point.rounds + 1, steps_left=MAX_ROUND_STEPS + len(weak), owed=weak)
         owed = point.owed & weak
-        if point.round_steps > MAX_ROUND_STEPS + len(weak):
+        if point.steps_left < 0:
             return None
         may_meet_goal = self._obligation.must_last and point.goal_steps < MAX_GOAL_STEPS
         options = [
@@ -278,4 +287,4 @@ class Beyond:
         refusals = Counter(point.refusals) + Counter(strong)
         del refusals[key]
         goal_steps = point.goal_steps + 1 if may_meet_goal and self._obligation.is_met(step[1]) else 0
-        return _FairPoint(step, point.rounds, point.round_steps + 1, goal_steps, owed - {key}, refusals)
+        return _FairPoint(step, point.rounds, point.steps_left - 1, goal_steps, owed - {key}, refusals)

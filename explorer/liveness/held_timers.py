@@ -19,7 +19,9 @@ from everyway.language.semantics.due_timeouts import timer_of
 from everyway.language.semantics.livelocks import BottomComponent
 from everyway.language.semantics.timeout_steps import TIMEOUT_HELD
 from everyway.language.system import System
+from everyway.language.transition_system import TransitionSystem
 from everyway.language.world import Timer, World
+from everyway.support.errors import ModelError
 
 
 def doubt_if_held(verdict: Verdict, system: System, search: Explored) -> Verdict:
@@ -42,6 +44,28 @@ def doubt_if_held(verdict: Verdict, system: System, search: Explored) -> Verdict
         is_pruned = search.statistics.pruned > 0
         return Verdict(verdict.property, Outcome.UNKNOWN, why=why, rests_on_boundary=is_pruned)
     return verdict
+
+
+def timer_that_never_fires(run: Path, system: TransitionSystem) -> Timer | None:
+    """Return a late timer that runs throughout some steps and does not fire, as other steps are always possible."""
+    if not (isinstance(system, System) and system.has_late_timeouts):
+        return None
+    fired = {timer_of(visit.action) for visit in run if visit.action.kind is Kind.TIMEOUT}
+    waiting: set[Timer] | None = None
+    try:
+        for visit in run:
+            running = _running_timers(cast(World, visit.state), system)
+            waiting = running - fired if waiting is None else waiting & running
+            if not waiting:
+                return None
+    except ModelError:  # the run did not need that handler
+        return None
+    return min(waiting or (), key=str, default=None)
+
+
+def _running_timers(world: World, system: System) -> set[Timer]:
+    actions = (outcome.action for node in system.roster.names for outcome in system.outcomes_of(world, node))
+    return {timer_of(action) for action in actions if action.kind is Kind.TIMEOUT}
 
 
 def _why_held(rules: Iterable[Finding]) -> str:

@@ -13,7 +13,7 @@ its attempts. So each state in which the goal is owed, and cannot be reached wit
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from itertools import chain, islice, zip_longest
 from typing import Any, cast
 
@@ -33,10 +33,11 @@ from everyway.support.naming import enumerated
 
 from .beyond import Beyond, Lockout, OutOfWorkError
 from .boundary import GOAL_SAMPLED, NOT_FOLLOWED
+from .held_timers import timer_that_never_fires
 from .pending import Obligation, PendingStates, StoredGraph
 
-MAX_FAIR_STARTS, MAX_DECODED_STATES = 16, 400
-"""Fair runs begin in so many states outside the boundary, which are chosen among this many."""
+MAX_FAIR_STARTS, MAX_DECODED_STATES = 64, 400
+"""Fair runs begin in at most so many states outside the boundary, which are chosen among this many."""
 SHOWN_FAIR_STEPS = 8
 MAX_SEARCH_WORK = 20.0
 """After this much work, only short random runs go on. Their work is proportional to the number of states."""
@@ -96,9 +97,15 @@ class _Examination:
                 return self._locked_out(pending.run_to(number, self._system), lockout)
         if not self._is_temporal:
             return Verdict(self._verdict.property, Outcome.HOLDS)
-        runs = [pending.run_to(number, self._system) for number in self._diverse(pending.outside())]
-        paths = [path for path in runs if path is not None]
-        if (found := self.beyond.find_fair_run(path[-1].state for path in paths)) is not None:
+        paths: list[Path] = []
+
+        def starts() -> Iterator[Any]:
+            for number in self._diverse(pending.outside()):
+                if (path := pending.run_to(number, self._system)) is not None:
+                    paths.append(path)
+                    yield path[-1].state
+
+        if (found := self.beyond.find_fair_run(starts())) is not None:
             position, steps = found
             # A run that ended while a node is down would look unfair.
             repairs = [number for number, (action, _) in enumerate(steps) if is_repair(action)]
@@ -108,6 +115,8 @@ class _Examination:
             ):  # a goal that must last may be true for a while
                 shown += 1
             why = f"no progress in the next {len(steps) - shown:,} steps of a fair run"
+            if (timer := timer_that_never_fires(as_path(steps[shown:]), self._system)) is not None:
+                why += f", in which timeout {timer.handler} of {timer.node} never fires"
             return self._stalled((*paths[position], *as_path(steps[:shown])), why, Stall())
         return Verdict(self._verdict.property, Outcome.HOLDS, why=GOAL_SAMPLED, rests_on_boundary=True)
 

@@ -5,6 +5,7 @@ from attrs import frozen
 
 from everyway import (
     Fairness,
+    Message,
     Node,
     Outcome,
     Protocol,
@@ -16,7 +17,9 @@ from everyway import (
     durable,
     eventually,
     eventually_always,
+    on,
     recoverable,
+    timeout,
 )
 from everyway.explorer import Check, explore
 from everyway.explorer.liveness import beyond
@@ -57,8 +60,8 @@ def is_done(now):
     return now.is_done
 
 
-def decide(model, promise):
-    verdict = check(model, promise, bound={"n": 2}, deadlock=False).verdicts[0]
+def decide(model, promise, bound="n=2"):
+    verdict = check(model, promise, bound=bound, deadlock=False).verdicts[0]
     return verdict.outcome, verdict.why
 
 
@@ -181,6 +184,85 @@ def test_fair_runs_begin_only_in_the_states_outside_the_bound(monkeypatch):
     monkeypatch.setattr(beyond.Beyond, "find_fair_run", lambda _, states: starts.extend(states))
     decide(MayFinish(), eventually(is_done))
     assert [(now.n, now.is_done) for now in starts] == [(3, False)]
+
+
+class Lottery(Shared):
+    """Only one of 30 tickets can avoid the goal for ever."""
+
+    def variables(self):
+        return {"ticket": None, "n": 0, "is_done": False}
+
+    @action(ticket=range(30))
+    def draw(self, now, ticket):
+        if now.ticket is None:
+            now.ticket = ticket
+
+    @action
+    def count(self, now):
+        if now.ticket is not None and not now.is_done:
+            now.n += 1
+            now.is_done = now.n > 3 and now.ticket != 29
+
+    @action
+    def finish(self, now):
+        if now.n % 2:
+            now.is_done = True
+
+
+def test_fair_runs_try_each_start_before_they_repeat_one():
+    outcome, why = decide(Lottery(), eventually(is_done))
+    assert (outcome, why.endswith("steps of a fair run")) == (Outcome.UNKNOWN, True)
+
+
+class Write(Message):
+    number: int
+
+
+@frozen
+class Writer(Node):
+    n: int = durable(0)
+    has_flushed: bool = durable(False)
+
+    @choice
+    def write(self):
+        return self.become(n=self.n + 1).send("store", Write(self.n))
+
+    @timeout
+    def flush(self):
+        if not self.has_flushed:
+            return self.become(has_flushed=True)
+
+
+@frozen
+class Store(Node):
+    @on(Write)
+    def store(self):
+        return self.stay()
+
+
+class Writing(Protocol):
+    fairness = Fairness(exempt="write")
+
+    def nodes(self):
+        return {"writer": Writer(), "store": Store()}
+
+
+FLUSHES = eventually(lambda world: world["writer"].has_flushed, name="flushes")
+
+
+@pytest.mark.slow
+def test_a_stall_names_the_late_timeout_that_never_fires():
+    outcome, why = decide(Writing(), FLUSHES, "writer.n=2")
+    assert outcome is Outcome.UNKNOWN
+    assert why.endswith("steps of a fair run, in which timeout flush of writer never fires")
+
+
+def test_a_round_that_refuses_a_fair_step_ends_although_messages_pile_up():
+    early = Check.of(Writing(), FLUSHES, bound="writer.n=2", timeouts="early")
+    search = explore(early)
+    verdict, work = examine(search.verdicts()[0], early.system, search, max_work=3.0)
+    assert (verdict.outcome, verdict.why) == SAMPLED
+    assert work < 1
 
 
 def test_runs_that_reach_the_goal_count_against_the_limit_too():
