@@ -109,9 +109,12 @@ class _Best:
         self._runs, self._patience, self._work_before = runs, patience, runs.work
         self._known = known
         self.point, self._idle_steps = _Point(None, {}), 0
+        self._steps_for_record = 0
+        """The steps that the last record has taken. In a greedy search, each may take more than the one before."""
 
     def offer(self, point: _Point) -> None:
         if point.count > self.point.count:
+            self._steps_for_record = self._idle_steps
             self.point, self._idle_steps = point, 0
 
     def should_go_on(self) -> bool:
@@ -133,7 +136,8 @@ class _Best:
         has_many = (
             self.point.count >= MANY_RECORDS and self._runs.work - self._work_before >= WORK_WITH_MANY_RECORDS
         )
-        is_rising = self.point.count >= MIN_RECORDS and self._idle_steps <= QUIET_STEPS + self.point.pause
+        expected_steps = self.point.pause if self._has_work else max(self.point.pause, self._steps_for_record)
+        is_rising = self.point.count >= MIN_RECORDS and self._idle_steps <= QUIET_STEPS + expected_steps
         return is_rising and (has_many or not self._has_work)
 
 

@@ -10,6 +10,7 @@ from everyway import (
     Envelope,
     Message,
     Node,
+    Process,
     Protocol,
     System,
     always,
@@ -20,7 +21,7 @@ from everyway import (
     possible,
     timeout,
 )
-from everyway.explorer import growth_probe, time_limit
+from everyway.explorer import Check, growth_probe, time_limit
 from everyway.explorer.growth_probe import probe_growth
 from everyway.testing import CounterexampleFound, assert_holds
 
@@ -95,6 +96,54 @@ def test_a_counter_is_found_behind_dead_ends_and_beside_late_timeouts(client):
 def test_a_counter_that_only_messages_carry_is_found():
     growth = probe_growth(System(pair(Echo(), Echo(), [Envelope("A", "B", Order())])))
     assert (growth.component, growth.bound.argument) == ("Order.number", "Order.number=3")
+
+
+class Produce(Message):
+    epoch: int
+    number: int
+
+
+class Reply(Message):
+    is_accepted: bool
+
+
+@frozen
+class Producer(Process):
+    epoch: int = durable(0)
+    number: int = durable(0)
+
+    @choice
+    def produce(self):
+        if not self.calls:
+            return self.become(number=self.number + 1).call("B", Produce(self.epoch, self.number + 1))
+
+    @on(Reply)
+    def note(self, reply):
+        return self.stay() if reply.is_accepted else self.become(epoch=self.epoch + 1, number=0)
+
+    @timeout(awaiting="calls")
+    def give_up(self):
+        return self.stay()
+
+
+@frozen
+class Broker(Process):
+    epoch: int = durable(0)
+    number: int = durable(0)
+
+    @on(Produce)
+    def append(self, batch):
+        expected = self.number + 1 if batch.epoch == self.epoch else 1
+        if batch.epoch >= self.epoch and batch.number == expected:
+            return self.become(epoch=batch.epoch, number=batch.number).answer(Reply(True))
+        return self.answer(Reply(False))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", [1, 2])
+def test_a_counter_is_found_although_each_increase_takes_the_probe_longer(seed):
+    system = Check.of(pair(Producer(), Broker()), ANYTHING, timeouts="early", bound="A.number=3").system
+    assert probe_growth(system, seed, patience=1 + seed).bound.argument == "A.epoch=3"
 
 
 def test_counters_that_wrap_around_do_not_grow():
