@@ -116,7 +116,7 @@ class _Examination:
                 shown += 1
             why = f"no progress in the next {len(steps) - shown:,} steps of a fair run"
             if (timer := timer_that_never_fires(as_path(steps[shown:]), self._system)) is not None:
-                why += f", in which timeout {timer.handler} of {timer.node} never fires"
+                why += f", in which the late timeout {timer.handler} of {timer.node} never fires"
             return self._stalled((*paths[position], *as_path(steps[:shown])), why, Stall())
         return Verdict(self._verdict.property, Outcome.HOLDS, why=GOAL_SAMPLED, rests_on_boundary=True)
 

@@ -254,7 +254,7 @@ FLUSHES = eventually(lambda world: world["writer"].has_flushed, name="flushes")
 def test_a_stall_names_the_late_timeout_that_never_fires():
     outcome, why = decide(Writing(), FLUSHES, "writer.n=2")
     assert outcome is Outcome.UNKNOWN
-    assert why.endswith("steps of a fair run, in which timeout flush of writer never fires")
+    assert why.endswith("steps of a fair run, in which the late timeout flush of writer never fires")
 
 
 def test_a_round_that_refuses_a_fair_step_ends_although_messages_pile_up():
