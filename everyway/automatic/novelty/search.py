@@ -16,6 +16,7 @@ from typing import Any, Self
 import numpy as np
 from attrs import frozen
 
+from everyway.automatic.link_work import LinkWork
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.searching import BoundedSearch, add_schedule_to_error
 from everyway.explorer.shrinking.violations import SAFETY, explain_violation
@@ -23,7 +24,6 @@ from everyway.explorer.tables import kernel
 from everyway.explorer.tables.arrays import NONE, GrowingArray
 from everyway.explorer.tables.kernel import Mask, Numbers
 from everyway.explorer.tables.layout import RowOverflowError
-from everyway.explorer.tables.link_work import LinkWork
 from everyway.explorer.tables.properties import FOUND, PropertyTables
 from everyway.explorer.tables.steps import Steps
 from everyway.explorer.tables.worker import Worker
@@ -174,7 +174,7 @@ class NoveltySearch(BoundedSearch):
         self._seen, self._queue = self._model.row_set(), _BucketQueue()
         _, first = self._seen.add(self._model.layout.packed(numbers))
         seen = self._seen  # a closure of ``self`` would be a cycle, which keeps the search in memory
-        self._link_work = LinkWork(self._model, self._tables.link_lengths, lambda some: seen.rows[some])
+        self._link_work = LinkWork(self._model, self._tables.channels, lambda some: seen.rows[some])
         self._origins = GrowingArray(np.int64, 2)
         """For each state its parent and the move from there; for an initial state ``NONE`` and its position."""
         self._origins.add(np.stack([np.full(len(first), NONE), first], 1))

@@ -6,13 +6,13 @@ import pytest
 from attrs import frozen
 
 from everyway import Faults, Message, Network, Node, Protocol, System, always, choice, durable, on
+from everyway.automatic import link_work
 from everyway.automatic.frontier.checks.cached_checker import CachedChecker
 from everyway.automatic.frontier.checks.shared_tables import SharedTableSearch
 from everyway.automatic.novelty.search import NoveltySearch
 from everyway.explorer import Check
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.reduction.search import ReducedSearch
-from everyway.explorer.tables import link_work
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 

@@ -12,6 +12,7 @@ from typing import Any
 import numpy as np
 from attrs import evolve, frozen
 
+from everyway.automatic.link_work import LinkWork
 from everyway.explorer.check import Check
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.dead_messages.search import DeadMessageSearch
@@ -20,7 +21,6 @@ from everyway.explorer.growth import FREE_ELEMENTS, Growth, extra_work_per_call,
 from everyway.explorer.growth_probe import GrowthProbe, KnownParts
 from everyway.explorer.statistics import Statistics
 from everyway.explorer.tables.arrays import slices
-from everyway.explorer.tables.link_work import LinkWork
 from everyway.explorer.tables.order import Beam
 from everyway.explorer.tables.search import FIRST_SCOUTED_LEVEL, NARROW_LEVEL, TableSearch
 from everyway.explorer.tables.symmetry.symmetry import MAX_FULL_PROPERTY_GROUP, interchangeable
@@ -69,7 +69,7 @@ class SharedTableSearch(TableSearch):
 
     def _reset(self) -> None:
         super()._reset()
-        self._link_work = LinkWork(self.model, self.tables.link_lengths, partial(self.store.read, "rows"))
+        self._link_work = LinkWork(self.model, self.tables.channels, partial(self.store.read, "rows"))
 
     @property
     def effort(self) -> Effort:

@@ -9,14 +9,14 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
+from weakref import WeakKeyDictionary
 
 import numpy as np
 
+from everyway.explorer.tables.arrays import GrowingArray, slices
+from everyway.explorer.tables.kernel import Numbers, Rows
+from everyway.explorer.tables.transitions import Part, TransitionTables
 from everyway.language.network import Link
-
-from .arrays import GrowingArray, slices
-from .kernel import Numbers, Rows
-from .transitions import TransitionTables
 
 WORK_PER_MESSAGE = 1.5e-5
 """The work for each message in each distinct value of a link, in units of about a second."""
@@ -24,8 +24,8 @@ FREE_MESSAGES = 100_000
 """So many messages in the values of one link are not counted. The work of a move allows for them."""
 
 
-class LinkLengths:
-    """The number of messages in each value of one link. All searches on the same tables share this."""
+class _Lengths:
+    """The number of messages in each value of one link."""
 
     def __init__(self, values: Sequence[Link]) -> None:
         self._values, self._lengths = values, GrowingArray(np.int64)
@@ -43,6 +43,18 @@ class LinkLengths:
         return int(self._lengths.read(numbers).sum())
 
 
+_known_lengths: WeakKeyDictionary[Part, _Lengths] = WeakKeyDictionary()
+"""Hundreds of searches share the same tables, and would otherwise measure the same values."""
+
+
+def _lengths_of(part: Part) -> _Lengths:
+    """Return the lengths of all present values of a link."""
+    if (lengths := _known_lengths.get(part)) is None:
+        lengths = _known_lengths[part] = _Lengths(part.values)
+    lengths.update()
+    return lengths
+
+
 class _Occurrences:
     """The values that one link has in the first states of a search."""
 
@@ -57,27 +69,30 @@ class LinkWork:
 
     Args:
         model: the tables.
-        lengths: the lengths of each link's values, by its part. The tables may add further links.
+        channels: the part of each link, by its ends. The tables may add further links.
         read_rows: returns some states of the search.
     """
 
     def __init__(
-        self, model: TransitionTables, lengths: Mapping[int, LinkLengths], read_rows: Callable[[slice], Rows]
+        self,
+        model: TransitionTables,
+        channels: Mapping[tuple[int, int], int],
+        read_rows: Callable[[slice], Rows],
     ) -> None:
-        self._model, self._lengths, self._read_rows = model, lengths, read_rows
+        self._model, self._channels, self._read_rows = model, channels, read_rows
         self._occurrences: defaultdict[int, _Occurrences] = defaultdict(_Occurrences)
 
     def up_to(self, states: int) -> float:
         """Return the work for the first ``states`` states. That number must not be less than in an earlier call."""
         messages = 0
-        for part, lengths in self._lengths.items():
-            lengths.update()
+        for part in self._channels.values():
+            lengths = _lengths_of(self._model.parts[part])
             # The states have only values from the tables. If all of those are free, no state needs to be read.
             if lengths.total > FREE_MESSAGES:
-                messages += max(0, self._count_messages(part, states) - FREE_MESSAGES)
+                messages += max(0, self._count_messages(part, lengths, states) - FREE_MESSAGES)
         return WORK_PER_MESSAGE * messages
 
-    def _count_messages(self, part: int, states: int) -> int:
+    def _count_messages(self, part: int, lengths: _Lengths, states: int) -> int:
         """Return the number of messages in the distinct values that a link has in the first states."""
         known = self._occurrences[part]
         has_occurred = known.has_occurred
@@ -86,6 +101,6 @@ class LinkWork:
             numbers = self._model.layout.column(self._read_rows(block), part)
             new = np.unique(numbers[~has_occurred.read(numbers)])
             has_occurred.write(new, True)
-            known.messages += self._lengths[part].sum_of(new)
+            known.messages += lengths.sum_of(new)
             known.states = block.stop
         return known.messages
