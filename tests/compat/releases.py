@@ -23,6 +23,7 @@ COMMITS = {
     "0.7": "ee5b30e",
     "0.8": "bd70248",
     "0.9": "9e4deb8",
+    "0.10": "afba690",
 }
 """The commit of each version, oldest first."""
 RELEASES = [version for version in COMMITS if not version.endswith(".dev")]
