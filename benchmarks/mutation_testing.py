@@ -107,15 +107,15 @@ AREAS = {
     "bounds": Area(
         [
             "language/semantics/bound.py",
-            "explorer/liveness/beyond.py",
             "explorer/liveness/pending.py",
-            "explorer/liveness/stalls.py",
+            "explorer/stalls/*.py",
+            "explorer/regions/*.py",
             "explorer/conclusion/early_timeouts.py",
             "everyway/automatic/frontier/knowledge/bounding.py",
         ],
         [
             "tests/explorer/liveness/test_pending.py",
-            "tests/explorer/liveness/test_stalls.py",
+            "tests/explorer/stalls",
             "tests/automatic/frontier/test_bounding.py",
         ],
     ),

@@ -77,7 +77,7 @@ EXPLAINED_ELSEWHERE = {
 
 LISTED_MEMBERS = {
     "Envelope": "sender to message",
-    "Verdict": "property outcome length is_shortest path broken why loop times trapped has_run unconfirmed",
+    "Verdict": "property outcome length is_shortest path broken why loop times trapped has_run unconfirmed waits",
     "CheckOptions": "faults copies timing limits stop_when_decided",
     "Step": "send call answer hang_up named because weighted sending_first",
     "Protocol": "name variant fairness promises configured variants network links timeouts timing merges_copies "

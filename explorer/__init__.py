@@ -18,6 +18,7 @@ every copy of a message sent. ``conclusion/`` turns the searches of any command 
 Other kinds of search:
 
 - ``recoverability.py``, ``liveness/``, ``timed/``, ``mdp/``: AG EF, temporal properties, time bounds, probabilities.
+- ``stalls/``: follows the waits that a bound has cut off, through the ``regions/`` beyond it.
 - ``simulation/``: random walks. ``shrinking/``: shortens a counterexample that was found by sampling.
 
 Analyses around a search:
@@ -45,7 +46,7 @@ from .recoverability import Edge, trapped_states
 from .reference import Exploration
 from .statistics import CountedAction, Statistics
 from .time_limit import ProgressCallback
-from .verdict import Outcome, Path, Verdict, Visit
+from .verdict import Outcome, Path, Verdict, Visit, Waits
 
 __all__ = [
     "DEFAULT_MAX_STATES",
@@ -67,6 +68,7 @@ __all__ = [
     "TransitionSystem",
     "Verdict",
     "Visit",
+    "Waits",
     "explore",
     "fastest_growing",
     "trapped_states",

@@ -50,5 +50,5 @@ def reported(verdicts: Iterable[Verdict]) -> tuple[Verdict, ...]:
     return tuple(
         verdict
         for verdict in verdicts
-        if verdict.outcome is Outcome.VIOLATED or verdict.unconfirmed or not is_implicit(verdict.property)
+        if verdict.outcome is Outcome.VIOLATED or verdict.is_doubted or not is_implicit(verdict.property)
     )

@@ -116,7 +116,8 @@ class Exploration(ReferenceGraph, Visitor):
             and system.has_late_timeouts
         ):
             with self.time_limit:
-                self.statistics.waiting_timers = self._waiting_timers(system)
+                self.cut_waits = self._cut_waits(system)
+            self.statistics.waiting_timers = frozenset(timeout.timer for timeout in self.cut_waits)
 
     @property
     def _undecided_timer(self) -> Timer | None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import chain, compress
+from itertools import compress
 from typing import TYPE_CHECKING, Any
 
 from everyway.invariants.machinery.property import Property, PropertyKind
@@ -15,7 +15,7 @@ from everyway.language.semantics.retry_cycles import HeldTimeout
 from everyway.language.semantics.timeout_steps import TimeoutRule, progress_and_timers
 from everyway.language.system import System
 from everyway.language.transition_system import SearchedSystem, TransitionSystem
-from everyway.language.world import Timer
+from everyway.language.world import World
 
 from .engine import Explored, Recalled
 from .growth import Growth, fastest_growing
@@ -61,11 +61,14 @@ class ReferenceGraph(BoundedSearch):
         with self.time_limit:
             return self._searched.steps(state)
 
-    def _waiting_timers(self, system: System) -> frozenset[Timer]:
-        """Return the late timers that the boundary keeps waiting in a complete search."""
-        from .liveness.wait_graph import WaitGraph
+    def _cut_waits(self, system: System) -> dict[HeldTimeout, list[World]]:
+        """Return the ``cut_waits`` of a complete search."""
+        import numpy as np
 
-        worlds = list(dict.fromkeys(map(without_due, self.states)))
+        from .liveness.wait_graph import TimerSteps, WaitGraph
+
+        stored = {without_due(state): state for state in self.states}
+        worlds = list(stored)
         numbers = {world: number for number, world in enumerate(worlds)}
         is_within = [not self._searched.is_pruned(world) for world in worlds]
         labels: dict[Action, int] = {}
@@ -81,10 +84,13 @@ class ReferenceGraph(BoundedSearch):
                 running[timeout].append(number)
                 if fires:
                     firing[timeout].append(number)
-        all_steps = chain.from_iterable(map(self._steps, self.states))
-        within = (action for action, after in all_steps if not self._searched.is_pruned(after))
-        graph = WaitGraph(system, is_within, edges, list(labels), within, self.time_limit)
-        return graph.waiting_late_timers(running, firing)
+        block = TimerSteps(
+            np.array(edges, np.int64).reshape(-1, 3),
+            {timeout: np.array(states) for timeout, states in running.items()},
+            {timeout: np.array(states) for timeout, states in firing.items()},
+        )
+        waits = WaitGraph(system, np.array(is_within), [block], list(labels)).cut_waits()
+        return {timeout: [stored[worlds[number]] for number in last] for timeout, last in waits.items()}
 
     def _fair_graph(self) -> StateGraph:
         """Return the explored graph, with the fairness class of each step; self-loops are left out."""

@@ -9,7 +9,7 @@ from everyway.counterexamples.replay import replayed, replayed_unfinished
 from everyway.counterexamples.story import capitalized
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check, Verdict
-from everyway.invariants.machinery.property import Property, PropertyKind
+from everyway.invariants.machinery.property import Broken, Property, PropertyKind, claim_of
 from everyway.invariants.machinery.state_constraint import apply_boundary, without_boundary
 from everyway.language import System
 from everyway.language.semantics.bound import NO_BOUND
@@ -44,8 +44,8 @@ def trace_for(check: Check, verdict: Verdict, *, remark: str = "") -> Trace:
 
 def _stalled_trace(check: Check, verdict: Verdict) -> Trace:
     """Replay a run that has stalled. If no continuation reaches the goal, that is confirmed as for a trap."""
-    from everyway.explorer.liveness.beyond import NO_BOUNDARY
     from everyway.explorer.liveness.pending import Obligation
+    from everyway.explorer.stalls.beyond import NO_BOUNDARY
 
     assert verdict.stall is not None
     prop, region = without_boundary(verdict.property), verdict.stall.region
@@ -53,17 +53,21 @@ def _stalled_trace(check: Check, verdict: Verdict) -> Trace:
     system = check.system
     if has_parts(system):
         system = with_bound(system, NO_BOUNDARY if region is None else region)
+    if (timer := verdict.stall.timer) is not None:
+        waiting = Broken(f"timeout {timer.handler} of {timer.node} has not fired", (timer.node,))
+        prop = Property(claim_of(prop), PropertyKind.RECOVERABLE, lambda _: waiting, prop.promise)
     if prop.kind is PropertyKind.TEMPORAL:
-        obligation = Obligation.of(prop)
-        assert obligation is not None
+        obligations = Obligation.all_of(prop)
+        assert obligations is not None
+        obligation = obligations[verdict.stall.obligation]
         prop = Property(
             prop.name, PropertyKind.RECOVERABLE, obligation.predicate, prop.promise, repairs=False
         )
     if region is None:
-        trace = replayed_unfinished(system, prop, schedule)
+        trace = replayed_unfinished(system, prop, schedule, check.timing, verdict.times)
     else:
         trace = replayed(system, prop, schedule, is_shortest=False)
-    headline = f"{capitalized(trace.property)}: {verdict.why}"
+    headline = f"{capitalized(trace.property)}: {verdict.why.partition(';')[0]}"  # without any advice
     if isinstance(system, System) and (states := verdict.loop_states):
         trace = evolve(trace, lasting=str(LastingFaults.of(system, states).repairable(system, states[-1])))
     return evolve(trace, stall=verdict.why, headline=headline, sentence=without_trap(trace.sentence))

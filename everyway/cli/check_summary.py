@@ -26,6 +26,7 @@ from everyway.reports.notices import describe_notices
 from everyway.reports.scope import describe_heading, describe_restrictions, other_assumptions
 from everyway.reports.unreached import describe_unreached
 from everyway.reports.wording import (
+    PARTIAL_MARK,
     describe_action,
     describe_coverage,
     describe_faults,
@@ -100,6 +101,7 @@ def printing_report(
         },
         verdict=_conclusion(report) + (f"; {caveat}" if caveat else ""),
         outcome=report.outcome,
+        is_partial=any(verdict.is_partial for verdict in report.verdicts),
         is_verbose=options.verbose,
     )
     if sample is not None and sample.breaks:
@@ -186,6 +188,8 @@ def _result(report: Report, verdict: Verdict, out: Console, *, is_verbose: bool)
         text = verdict.why if verdict.rests_on_boundary else qualifier_of(verdict.property)
     elif verdict.outcome is Outcome.UNKNOWN and verdict.why == report.stopped:
         text = _established(report, verdict)
+    if verdict.is_partial:
+        return ResultLine(PARTIAL_MARK, STYLES[Outcome.UNKNOWN], claim_of(verdict.property), text)
     return ResultLine(MARKS[verdict.outcome], STYLES[verdict.outcome], claim_of(verdict.property), text)
 
 
@@ -247,13 +251,14 @@ def _details(report: Report) -> Sections:
 
 def _conclusion(report: Report) -> str:
     """Return the last line, e.g. "1 violated, 4 hold with crashes ≤ 1 (all 190 states, 0.4 s)"."""
-    counts = Counter(verdict.outcome for verdict in report.verdicts)
-    verbs = {
-        Outcome.VIOLATED: "violated",
-        Outcome.UNKNOWN: "undecided",
-        Outcome.HOLDS: "holds" if counts[Outcome.HOLDS] == 1 else "hold",
+    outcomes = Counter(verdict.outcome for verdict in report.verdicts if not verdict.is_partial)
+    counts = {
+        "violated": outcomes[Outcome.VIOLATED],
+        "undecided": outcomes[Outcome.UNKNOWN],
+        "partly decided": len(report.verdicts) - outcomes.total(),
+        "holds" if outcomes[Outcome.HOLDS] == 1 else "hold": outcomes[Outcome.HOLDS],
     }
-    text = ", ".join(f"{counts[outcome]} {verb}" for outcome, verb in verbs.items() if counts[outcome])
+    text = ", ".join(f"{count} {verb}" for verb, count in counts.items() if count)
     if not text:
         text = "The model promises nothing, so there was nothing to decide"
     elif faults := describe_faults(report.system):

@@ -10,7 +10,8 @@ from everyway.automatic.frontier.frontier import Frontier, Standing
 from everyway.explorer import Outcome
 from everyway.invariants.machinery.property import claim_of
 from everyway.reports.frontier_table import cell, columns, footnotes, heading
-from everyway.reports.frontier_wording import PARTIAL_MARK, LineKind, describe_beyond_table
+from everyway.reports.frontier_wording import LineKind, describe_beyond_table
+from everyway.reports.wording import PARTIAL_MARK
 from everyway.support.glyphs import for_encoding
 from everyway.support.printable import printable
 
@@ -43,7 +44,7 @@ def mark_of(frontier: Frontier, standing: Standing) -> tuple[str, str]:
     """Return the mark of a promise, and its style."""
     if standing.outcome is Outcome.HOLDS and standing.known_limits:
         return KNOWN_LIMIT_MARK, f"bold {KNOWN_LIMIT_STYLE}"
-    if frontier.scope_of(standing).undecided:
+    if standing.is_partial or frontier.scope_of(standing).undecided:
         return PARTIAL_MARK, STYLES[Outcome.UNKNOWN]
     return MARKS[standing.outcome], STYLES[standing.outcome]
 

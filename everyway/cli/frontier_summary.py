@@ -142,7 +142,10 @@ def printing_frontier(
             "strength": {"noticed": len(noticed), "unnoticed": len(unnoticed)} if has_passed else None,
             "timing": timing and {"property": timing[0], "holds": timing[1]},
         }
-        print_json({**values, **(base or {})}, ascii_only=options.ascii)
+        values |= base or {}
+        if any(standing.is_partial for standing in frontier.standings):
+            values["is_complete"] = False  # the base check has no faults
+        print_json(values, ascii_only=options.ascii)
         yield
         return
     out = console(ascii_only=options.ascii)
@@ -206,6 +209,8 @@ def printing_frontier(
         if frontier.standings
         else "The model has no promises, so nothing was checked.",
         outcome=frontier.outcome,
+        is_partial=bool(frontier.scope.undecided)
+        or any(standing.is_partial for standing in frontier.standings),
     )
     with printing(summary, out):
         yield

@@ -69,6 +69,8 @@ class Summary:
     verdict: str = ""
     outcome: Outcome = Outcome.UNKNOWN
     is_verbose: bool = False
+    is_partial: bool = False
+    """Whether something is undecided that does not change the outcome."""
 
 
 @contextmanager
@@ -78,7 +80,8 @@ def printing(summary: Summary, out: Console) -> Iterator[None]:
     try:
         yield
     finally:
-        say(out, summary.verdict, f"bold {STYLES[summary.outcome]}")
+        is_open = summary.is_partial and summary.outcome is Outcome.HOLDS
+        say(out, summary.verdict, f"bold {STYLES[Outcome.UNKNOWN if is_open else summary.outcome]}")
 
 
 def print_body(summary: Summary, out: Console) -> None:

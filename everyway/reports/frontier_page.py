@@ -23,7 +23,6 @@ from everyway.support.naming import counted, enumerated
 
 from .frontier_verdict import describe_outcome
 from .frontier_wording import (
-    PARTIAL_MARK,
     LineKind,
     cause,
     describe_goal,
@@ -38,6 +37,7 @@ from .frontier_wording import (
     untried_faults,
 )
 from .run_page import framed
+from .wording import PARTIAL_MARK
 
 MAX_FAULTS = 3
 """The table has a column for each number of faults up to this one, and one for any number."""
@@ -172,6 +172,8 @@ def _article(frontier: Frontier, standings: Sequence[Standing], runs: Runs) -> I
     label = ' <span class="limit">! known limit</span>' if has_limit else ""
     if limited := frontier.scope_of(first).without_undecided:
         label += f' <span class="soft">{PARTIAL_MARK} {escaped(limited)}</span>'
+    elif first.is_partial:
+        label += f' <span class="soft">{PARTIAL_MARK} undecided beyond the bound</span>'
     yield f"<article><h2>{escaped(enumerated(names).capitalize())}{label}</h2>"
     for standing in standings:
         if standing.property.promise:

@@ -8,6 +8,7 @@ from typing import NamedTuple
 from everyway.automatic.frontier.frontier import Frontier, Standing, plural
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.inference import REPAIRABLE
+from everyway.explorer import Waits
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import Network, System, Timeouts
 from everyway.language.faults import FAULTS
@@ -107,7 +108,10 @@ def footnotes(standing: Standing, kinds: list[str]) -> Iterator[tuple[str, LineK
         if not any(cell(standing, fault).kind is kind for fault in kinds):
             yield f"but broken {needs(first)}", kind
     if standing.boundary_note and standing.survived and not (standing.breaks or standing.unconfirmed):
-        yield f"but {standing.boundary_note}", LineKind.UNDECIDED
+        if standing.waits is Waits.LEVEL:
+            yield standing.boundary_note, LineKind.PLAIN
+        else:
+            yield f"but {standing.boundary_note}", LineKind.UNDECIDED
     for fault in ("partitions", "cuts"):
         is_broken = fault in kinds and cell(standing, fault).kind in (LineKind.BUG, LineKind.KNOWN_LIMIT)
         if (is_broken or fault in standing.stalls) and standing.with_repairs is not None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from everyway.automatic.frontier.frontier import Break, Combination, Ending, Frontier, Standing, plural
-from everyway.explorer import Outcome
+from everyway.explorer import Outcome, Waits
 from everyway.explorer.audit import AUDIT_FAILED
 from everyway.invariants.machinery.property import claim_of
 from everyway.support.naming import counted, enumerated
@@ -18,8 +18,9 @@ MAX_NAMED = 3
 
 
 def describe_outcome(frontier: Frontier) -> str:
-    """Return the verdict in one or two sentences. If a run breaks a promise, even as declared, it begins with that."""
+    """Return the verdict in one or two sentences. It begins with a bug, or else with what is undecided."""
     first, *clauses = _bugs(frontier) if frontier.mistakes else _without_bug(frontier)
+    first = first[0].upper() + first[1:]
     clauses += _safety_limits(frontier)
     if not clauses:
         return f"{first}."
@@ -41,6 +42,8 @@ def what_breaks(breaks: Sequence[Break], subject: str) -> str:
 def describe_stall(found: Break, subject: str = "") -> str:
     """Return a clause on a run that has stalled, with the faults that it needs."""
     subject = subject or quoted(claim_of(found.verdict.property))
+    if found.verdict.waits is Waits.STARVED:
+        return f"{subject} is undecided {needs(found).replace('by', 'after', 1)}: {found.verdict.why}"
     if not found.combination.faults:
         return f"{subject} may be broken {needs(found)}, with {found.verdict.why}"
     return f"{_describe_cause(found.combination)} may break {subject}, with {found.verdict.why}"
@@ -81,7 +84,7 @@ def _despite_repairs(standing: Standing) -> Iterator[str]:
 
 def _without_bug(frontier: Frontier) -> Iterator[str]:
     """Yield the first sentence, and the clauses of the second."""
-    stall = next((found for found in frontier.unconfirmed if found.verdict.stall), None)
+    stall = next((found for found in frontier.unconfirmed if found.verdict.waits is Waits.GROWING), None)
     if stall is not None:
         standing = frontier[stall.verdict.property.name]
         if lasting_in(stall):
@@ -97,6 +100,12 @@ def _without_bug(frontier: Frontier) -> Iterator[str]:
     scope += f", assuming that {enumerated(exemptions, 'and that')}" if exemptions else ""
     limits = _known_limits(frontier)
     unrepaired = [standing for standing in frontier.standings if standing.despite_repairs is not None]
+    open_clauses = [f"undecided: {_describe_undecided(frontier, undecided)}"] if undecided else []
+    if not frontier.is_interrupted:
+        yield from open_clauses
+        yield from _undecided_faults(frontier)
+        if partial := [standing for standing in frontier.standings if standing.is_partial]:
+            yield f"undecided beyond the bound: {_names(partial)}"
     if limits:
         yield f"{limits}, as the model declares"
     if unrepaired:
@@ -111,24 +120,22 @@ def _without_bug(frontier: Frontier) -> Iterator[str]:
         yield f"{_names(unrepaired)} also {verb} if {'the nodes restart' if has_crash else 'the network heals'}"
     if frontier.is_interrupted:
         yield f"{'interrupted: no other violation' if limits else 'Interrupted: no bug'} found so far{scope}"
+        yield from open_clauses
     elif not undecided and not (unrepaired and not scope):
-        yield f"{'no other violation' if limits else 'No bug'} found{scope}"
-    if undecided:
-        is_first = not (limits or frontier.is_interrupted)
-        yield f"{'Undecided' if is_first else 'undecided'}: {_describe_undecided(frontier, undecided)}"
-    if not frontier.is_interrupted:
-        yield from _undecided_faults(frontier)
+        yield f"{'no other violation' if limits else 'no bug'} found{scope}"
     if frontier.fails_on_notices:
         yield "with --strict, the notices fail the check"
     elif frontier.fails_on_scope:
-        yield "with --strict, that fails the check"
+        yield "with --strict, undecided faults fail the check"
 
 
 def _describe_undecided(frontier: Frontier, undecided: Sequence[Standing]) -> str:
     if frontier.ended_by is Ending.AUDIT:
         return AUDIT_FAILED
-    if frontier.unconfirmed:
-        found = frontier.unconfirmed[0]
+    if runs := [standing.unconfirmed for standing in undecided if standing.unconfirmed]:
+        found = runs[0]
+        if found.verdict.stall is not None and (timer := found.verdict.stall.timer) is not None:
+            return f"{_names(undecided)} may depend on timeout {timer.handler} of {timer.node}, which does not fire"
         return f"{what_breaks([found], quoted(claim_of(found.verdict.property)))} in an unconfirmed run"
     if frontier.too_wide_bound:
         return f"no search finished for {_names(undecided)}, even while {frontier.too_wide_bound}"

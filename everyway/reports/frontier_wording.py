@@ -22,7 +22,7 @@ from everyway.automatic.frontier.frontier import (
 from everyway.automatic.frontier.space.axes import ANY, is_single
 from everyway.automatic.frontier.space.budgets import Counts, only
 from everyway.automatic.frontier.space.inference import is_about_dead_nodes
-from everyway.explorer import Check, Outcome
+from everyway.explorer import Check, Outcome, Waits
 from everyway.explorer.audit import AUDIT_FAILED
 from everyway.explorer.control.memory import limiting_setting
 from everyway.explorer.copies import MAX_COPIES
@@ -49,9 +49,6 @@ MAX_BEYOND = 2
 """How many survived combinations are listed in addition to "any N faults"."""
 MAX_MIXED = 2
 """How many combinations of several faults or sizes are listed as covered, and as not covered."""
-
-PARTIAL_MARK = "~"
-"""The mark of a promise that holds only without some kinds of faults, because these are undecided."""
 
 _FAULTS_ON_REQUEST = {"cuts": "one-way link failures", "wipes": "lost disks"}
 """What these are, for a reader who has not asked for them."""
@@ -316,7 +313,7 @@ def describe_standing(
     if is_undecided and standing.unconfirmed not in drawn:
         yield _why_undecided(frontier, standing), LineKind.UNDECIDED
     if standing.outcome is Outcome.HOLDS and standing.boundary_note and not is_beside_table:
-        yield standing.boundary_note, LineKind.UNDECIDED
+        yield standing.boundary_note, LineKind.PLAIN if standing.waits is Waits.LEVEL else LineKind.UNDECIDED
     is_final = frontier.ended_by is not None
     if is_final and not is_beside_table and (limited := frontier.scope_of(standing).without_undecided):
         yield f"known to hold {limited}", LineKind.UNDECIDED

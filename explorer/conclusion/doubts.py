@@ -52,7 +52,7 @@ class Doubts(Generic[Setting]):
         ``rises`` is the level of the search's bound on growing parts. A pass at a lower level does not outweigh a
         stall, because it may have pruned the state in which the stall begins.
         """
-        if verdict.unconfirmed is not None:
+        if verdict.unconfirmed is not None and verdict.is_doubted:
             needed_rises = 0 if verdict.unconfirmed.verdict.stall is None else rises
             self._doubts[verdict.property.name].setdefault((setting, copies, needed_rises), verdict)
             self._reasons[setting][verdict.property.name] = verdict.why

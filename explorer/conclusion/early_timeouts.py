@@ -29,9 +29,7 @@ def waiting_promises(system: TransitionSystem, verdicts: Iterable[Verdict]) -> l
     waiting = [
         verdict.property
         for verdict in verdicts
-        if verdict.outcome is Outcome.UNKNOWN
-        and verdict.rests_on_boundary
-        and verdict.property.kind in SAFETY
+        if verdict.rests_on_boundary and verdict.property.kind in SAFETY
     ]
     if not (waiting and isinstance(system, System) and system.has_late_timeouts) or system.clocked:
         return []

@@ -120,6 +120,6 @@ def _undecided_implicit_promises(verdicts: Sequence[Verdict]) -> Iterator[Findin
     asked = [one for one in verdicts if not is_implicit(one.property)]
     if asked and all(one.outcome is Outcome.HOLDS for one in asked):
         for one in verdicts:
-            if one.outcome is Outcome.UNKNOWN and not one.unconfirmed:
+            if one.outcome is Outcome.UNKNOWN and not one.is_doubted:
                 text = f"'{one.property.name}' was checked only in the states that were visited"
                 yield Finding("implicit-promise-undecided", text, is_assumption=True)

@@ -10,14 +10,13 @@ from collections.abc import Callable, Iterable
 
 from attrs import evolve
 
-from everyway.explorer.verdict import Outcome, Verdict
+from everyway.explorer.verdict import Outcome, Verdict, Waits
 from everyway.invariants.machinery.property import Property, PropertyKind, Role
 from everyway.invariants.machinery.state_constraint import judged_at_boundary, stated_formula
-from everyway.invariants.machinery.temporal import Atom, Both, Constant, Either, Formula, Release, Until
+from everyway.invariants.machinery.temporal import Atom, Both, Either, Formula, Release, Until
 
 GOAL_UNREACHED = "its goal is true in no state within the boundary"
 GOAL_UNMET = "some runs leave the boundary with the goal unmet"
-GOAL_SAMPLED = "beyond the bound, only random runs were checked for progress"
 NOT_FOLLOWED = "some runs leave the bound with the goal unmet, and could not be followed beyond it"
 
 Marked = Callable[[Property], Iterable[bool]]
@@ -35,16 +34,20 @@ def qualify(verdict: Verdict, is_violated: Callable[[Property], bool], marked: M
         return verdict
     goal = stated_formula(prop) if prop.kind is PropertyKind.TEMPORAL else Atom(strict)
     if _is_ever_met(goal, marked):
-        return evolve(verdict, why=GOAL_UNMET, rests_on_boundary=True)
+        return evolve(verdict, why=GOAL_UNMET, rests_on_boundary=True, waits=Waits.UNFOLLOWED)
     return Verdict(prop, Outcome.UNKNOWN, why=GOAL_UNREACHED, rests_on_boundary=True)
 
 
 def must_last(prop: Property) -> bool:
-    """Return whether a promise is an ``eventually_always``, which no run has fulfilled when it leaves the boundary."""
-    match stated_formula(prop) if prop.kind is PropertyKind.TEMPORAL else None:
-        case Until(Constant(True), Release(Constant(False), _)):
+    """Return whether a promise says that something is eventually always true. No run has shown that at the boundary."""
+
+    def has_lasting_goal(formula: Formula, *, is_goal: bool) -> bool:
+        if is_goal and isinstance(formula, Release):
             return True
-    return False
+        is_goal = is_goal or isinstance(formula, Until)
+        return any(has_lasting_goal(part, is_goal=is_goal) for part in formula.parts())
+
+    return prop.kind is PropertyKind.TEMPORAL and has_lasting_goal(stated_formula(prop), is_goal=False)
 
 
 def _is_ever_met(formula: Formula, marked: Marked) -> bool:

@@ -7,21 +7,18 @@ from typing import Any, Protocol
 
 import numpy as np
 from attrs import evolve, frozen
-from numpy.typing import NDArray
 
 from everyway.explorer.verdict import Path, as_path
 from everyway.invariants.machinery.fair_runs import premises_of
 from everyway.invariants.machinery.property import Predicate, Property, PropertyKind
 from everyway.invariants.machinery.state_constraint import judged_at_boundary, without_boundary
 from everyway.invariants.machinery.temporal import Atom, Both, Constant, Either, Formula, Release, Until
+from everyway.language.action import Kind
 from everyway.language.semantics.runs import Transition, follow
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.errors import ModelError
 
-Mask = NDArray[np.bool_]
-Numbers = NDArray[np.int64]
-UNREACHED, SEED = -2, -1
-"""The entries of ``_predecessors`` that are no state numbers."""
+from .reachability import UNREACHED, Mask, Numbers, Reachability, trace_back
 
 
 class StoredGraph(Protocol):
@@ -44,15 +41,39 @@ class Obligation:
     """The states from which the goal is owed; None for the initial states."""
     must_last: bool = False
     """Whether the goal must also stay true, as for ``eventually_always``."""
+    excuses: tuple[Formula, ...] = ()
+    """The goal is not owed on a run on which one of these is true from some point on."""
 
     @classmethod
-    def of(cls, prop: Property) -> Obligation | None:
-        """Return the obligation of a ``recoverable`` or temporal promise; None for a formula of another form."""
+    def all_of(cls, prop: Property) -> list[Obligation] | None:
+        """Return the obligations of a ``recoverable`` or temporal promise; None if some part has another form."""
         if prop.kind is PropertyKind.RECOVERABLE:
             premise = next((Atom(atom) for atom in premises_of(prop)), Constant(True))
             unbounded = judged_at_boundary(prop)
-            return cls(Atom(prop if unbounded is None else unbounded), premise)
-        match without_boundary(prop).formula:
+            return [cls(Atom(prop if unbounded is None else unbounded), premise)]
+        return cls._split(without_boundary(prop).formula)
+
+    @classmethod
+    def _split(cls, formula: Formula) -> list[Obligation] | None:
+        if not _has_goal(formula):
+            return []
+        if not isinstance(formula, Both | Either):
+            return None if (single := cls._single(formula)) is None else [single]
+        left, right = cls._split(formula.left), cls._split(formula.right)
+        if left is None or right is None:
+            return None
+        if isinstance(formula, Both):
+            return left + right
+        if not _has_only_goals(formula):
+            return None  # one side may have failed within the boundary, so that the other is owed
+        for side, other in ((formula.left, right), (formula.right, left)):
+            if excuses := _lasting_alternatives(side):
+                return [evolve(one, excuses=(*one.excuses, *excuses)) for one in other]
+        return None
+
+    @classmethod
+    def _single(cls, formula: Formula) -> Obligation | None:
+        match formula:
             case Until(Constant(True), Release(Constant(False), goal)) if _is_about_states(goal):
                 return cls(goal, Constant(True), must_last=True)
             case Until(before, goal) if _is_about_states(before) and _is_about_states(goal):
@@ -76,6 +97,27 @@ class Obligation:
             return bool(_truth(self.goal, lambda atom: np.bool_(atom.judge(state) is None)))
         except ModelError:
             return False
+
+
+def _has_goal(formula: Formula) -> bool:
+    return isinstance(formula, Until) or any(map(_has_goal, formula.parts()))
+
+
+def _has_only_goals(formula: Formula) -> bool:
+    if isinstance(formula, Both | Either):
+        return all(map(_has_only_goals, formula.parts()))
+    return formula.left == Constant(True) if isinstance(formula, Until) else _has_goal(formula)
+
+
+def _lasting_alternatives(formula: Formula) -> list[Formula]:
+    """For "eventually always a, or eventually always b, ...", return a, b, ...; otherwise nothing."""
+    match formula:
+        case Until(Constant(True), Release(Constant(False), goal)) if _is_about_states(goal):
+            return [goal]
+        case Either(left, right):
+            first, second = _lasting_alternatives(left), _lasting_alternatives(right)
+            return first + second if first and second else []
+    return []
 
 
 def _is_about_states(formula: Formula) -> bool:
@@ -127,13 +169,14 @@ class PendingStates:
     def _arrivals(self) -> Numbers:
         """For each pending state, the pending state before it, or ``SEED``."""
         is_followed = ~self._is_goal[self._targets] & self._is_temporal
-        return _predecessors(self._is_seed, self._sources[is_followed], self._targets[is_followed])
+        forwards = Reachability(len(self._is_seed), self._sources[is_followed], self._targets[is_followed])
+        return forwards.predecessors(self._is_seed)
 
     def stuck(self, *, repairs: bool) -> list[int]:
         """Return the pending states within the boundary that reach no goal there without a fault."""
         is_followed = ~self._is_fault & (repairs | ~self._is_repair)
-        ways = _predecessors(self._is_goal, self._targets[is_followed], self._sources[is_followed])
-        is_stuck = (self._arrivals != UNREACHED) & self._is_inside & (ways == UNREACHED)
+        backwards = Reachability(len(self._is_goal), self._targets[is_followed], self._sources[is_followed])
+        is_stuck = (self._arrivals != UNREACHED) & self._is_inside & ~backwards.closure(self._is_goal)
         numbers: list[int] = np.flatnonzero(is_stuck).tolist()
         return numbers
 
@@ -144,25 +187,21 @@ class PendingStates:
 
     def run_to(self, number: int, system: TransitionSystem) -> Path | None:
         """Return a run after which the goal is owed in a pending state; None if a reduction has hidden its steps."""
-        numbers = [number]
-        while self._arrivals[numbers[-1]] != SEED:
-            numbers.append(int(self._arrivals[numbers[-1]]))
-        path = self._graph.path_to(numbers.pop())
+        current, *numbers = trace_back(self._arrivals, number)
+        path = list(self._graph.path_to(current))
 
         def leads_to(step: Transition, wanted: int) -> bool:
             return self._graph.numbers_of([step[1]]) == [wanted]
 
-        run = follow(system, path[-1].state, reversed(numbers), leads_to)
-        return (*path, *as_path(run[1:])) if len(run) > len(numbers) else None
+        def removes_dead_message(step: Transition, wanted: int) -> bool:
+            is_new = all(visit.state != step[1] for visit in path)
+            return is_new and step[0].kind in (Kind.DELIVERY, Kind.DROP) and leads_to(step, wanted)
 
-
-def _predecessors(is_seed: Mask, sources: Numbers, targets: Numbers) -> Numbers:
-    """Search some edges breadth-first; return for each state its predecessor, ``SEED`` or ``UNREACHED``."""
-    found = np.where(is_seed, SEED, UNREACHED)
-    while True:
-        is_open = found[targets] == UNREACHED
-        sources, targets = sources[is_open], targets[is_open]
-        is_next = found[sources] != UNREACHED
-        if not is_next.any():
-            return found
-        found[targets[is_next]] = sources[is_next]
+        for wanted in numbers:
+            while not (steps := follow(system, path[-1].state, [wanted], leads_to)[1:]):
+                if not (steps := follow(system, path[-1].state, [current], removes_dead_message)[1:]):
+                    return None
+                path += as_path(steps)
+            path += as_path(steps)
+            current = wanted
+        return tuple(path)

@@ -8,11 +8,12 @@ from collections.abc import Sequence
 from typing import Any
 
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.engine import Explored, Recalled
+from everyway.explorer.engine import Explored, Recalled, TimerRun
 from everyway.explorer.growth import Growth
 from everyway.explorer.statistics import describe_limit
 from everyway.explorer.verdict import Verdict
 from everyway.invariants.machinery.property import Property
+from everyway.language.world import Timer
 
 from .history import History
 
@@ -37,6 +38,7 @@ class CombinedSearch(Explored):
         self.statistics = self._main.statistics
         self.statistics.seconds = seconds
         self.statistics.engine_note = "; ".join(history.notes)
+        self.cut_waits = self._main.cut_waits
         for other in self._others:
             self._add_occurrences(other)
 
@@ -53,6 +55,7 @@ class CombinedSearch(Explored):
             statistics.sent |= other.statistics.sent
         if other.is_complete:
             statistics.waiting_timers |= other.statistics.waiting_timers
+            self.cut_waits = {**other.cut_waits, **self.cut_waits}
             statistics.is_reduced |= other.statistics.is_reduced
             statistics.sample = statistics.sample or other.statistics.sample
 
@@ -86,6 +89,11 @@ class CombinedSearch(Explored):
                 is_covered = [so_far and is_own for so_far, is_own in zip(is_covered, own, strict=True)]
                 truths |= own_truths
         return is_covered, truths
+
+    def run_while_waiting(self, timer: Timer) -> TimerRun | None:
+        return next(
+            filter(None, (search.run_while_waiting(timer) for search in (self._main, *self._others))), None
+        )
 
     @property
     def with_graph(self) -> Explored | None:

@@ -114,7 +114,7 @@ class RetryTable:
         while done < min(ahead.count, max_states) and len(edges) < max_blocks:
             self._tables.time_limit.check()
             numbers = np.arange(done, min(done + BLOCK_SIZE, ahead.count))
-            steps, held = self._expand(ahead.rows[numbers])
+            steps, held = self.expand(ahead.rows[numbers])
             edges.append((numbers[steps.at], ahead.add(steps.rows)[0], steps.moves))
             held.at = numbers[held.at]
             held_blocks.append(held)
@@ -131,7 +131,7 @@ class RetryTable:
             self._add_confirmed(ahead.rows, cycle_of, held.only(~is_reset))
         return ahead.rows
 
-    def _expand(self, rows: Rows) -> tuple[Steps, Steps]:
+    def expand(self, rows: Rows) -> tuple[Steps, Steps]:
         """Return the steps out of some states that make progress, and the held timeouts.
 
         A state in which nothing is held gets no timeouts, because nothing starves in a cycle through it.

@@ -360,7 +360,7 @@ def test_too_many_nodes_for_partitions_leave_only_that_column_undecided(everyway
     assert everyway("check", *options, "up").stdout.endswith('Bug found: 1 crash breaks "up".\n')
     text = " ".join(everyway("check", *options, "true").stdout.split())
     assert "undecided partitions: 17 nodes of crowd may be cut off, but the limit is 16." in text
-    assert text.endswith('No bug found. Undecided under partitions: "true".')
+    assert text.endswith('Undecided under partitions: "true". No bug found.')
 
 
 class Forbidding(accounts.Transfer):

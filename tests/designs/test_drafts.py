@@ -182,6 +182,14 @@ def test_compare_states_the_bound_within_which_the_other_draft_holds(monkeypatch
     assert (first.breaker, first.bound.argument) == (1, "consumer.position=6")
 
 
+def test_compare_reports_a_pass_against_a_stall(monkeypatch):
+    monkeypatch.setattr("everyway.api.compare.climb", lambda model, *_, **__: search(model, 1))
+    names = [f"{FILES['newest_first']}:{version}" for version in ("Right", "Wrong")]
+    result = CliRunner().invoke(app, ["compare", *names, "--json", "--within=10m"], catch_exceptions=False)
+    [difference] = json.loads(result.stdout)["differences"]
+    assert (result.exit_code, difference["breaker"], difference["is_stall"]) == (1, 1, True)
+
+
 def test_a_bound_leaves_room_for_the_numbers_that_a_restart_skips():
     [stall] = search(DRAFTS["skipped_numbers"]["Wrong"], 2).unconfirmed
     assert stall.combination.faults == {"crashes": 1, "restarts": 1}

@@ -26,7 +26,7 @@ from everyway import (
     recoverable,
     simulate,
 )
-from everyway.explorer.liveness.boundary import GOAL_SAMPLED, GOAL_UNMET, GOAL_UNREACHED
+from everyway.explorer.liveness.boundary import GOAL_UNMET, GOAL_UNREACHED
 
 ENGINES = ["auto", "reference"]
 
@@ -136,7 +136,7 @@ UNQUALIFIED, UNMET, UNREACHED = (
     (Outcome.UNKNOWN, GOAL_UNREACHED),
 )
 SAMPLED, STALLED = (
-    (Outcome.HOLDS, GOAL_SAMPLED),
+    (Outcome.HOLDS, ""),
     (Outcome.UNKNOWN, "no progress in the next 16 increases of A.n"),
 )
 GOALS = {

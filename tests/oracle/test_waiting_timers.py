@@ -3,7 +3,6 @@
 No handler reads the count. So the same system without counting shows what the boundary has hidden.
 """
 
-import math
 import random
 from functools import cache
 
@@ -15,6 +14,7 @@ from everyway import Faults, Kind, Message, Node, Protocol, System, choice, dura
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.dead_messages.search import DeadMessageSearch
 from everyway.explorer.reference import Exploration
+from everyway.explorer.stalls.held_timers import find_waiting_timers
 from everyway.explorer.tables.search import TableSearch
 from everyway.language.action import is_fault, is_repair
 from everyway.language.semantics.due_timeouts import timer_of, without_due
@@ -119,12 +119,6 @@ class Definition:
         self.steps = {state: self.fault_free_steps(state) for state in self.states}
         self.timers = {state: self.running_timers(state) for state in self.states}
         self.futures = {state: self.future(state) for state in self.states}
-        self.kinds_within = {
-            self.kind(action)
-            for state in filter(self.is_within, states)
-            for action, after in self.fault_free_steps(state)
-            if self.is_within(after)
-        }
 
     def fault_free_steps(self, state):
         steps = self.system.steps(state)
@@ -150,26 +144,10 @@ class Definition:
             waiting += new
         return found
 
-    def handler(self, action):
-        return action.node.replace("D", "C"), action.handler
-
-    def kind(self, action):
-        return self.handler(action), action.envelope and action.envelope.sender.replace("D", "C")
-
-    def exits_and_full_round(self, start):
-        def likeness(action):
-            return action.node, action.handler, action.envelope and action.envelope.sender
-
-        steps = [step for state in self.futures[start] for step in self.steps[state]]
-        exits = [action for action, after in steps if not self.is_within(after)]
-        staying = {likeness(action) for action, after in steps if self.is_within(after)}
-        required = {likeness(action) for action in exits if self.kind(action) in self.kinds_within}
-        return bool(exits), required <= staying
-
     def fired(self, state):
         return {timer_of(action) for action, _ in self.steps[state] if action.kind is Kind.TIMEOUT}
 
-    def ends_wait(self, state, timer, awaited, has_full_round):
+    def ends_wait(self, state, timer, awaited):
         future, fired = self.futures[state], self.fired(state)
         if timer in fired or (fired and timer not in self.timers[state]):
             return True
@@ -179,61 +157,16 @@ class Definition:
                 action.is_sign_of_life or (action.is_mere_reply and any(map(self.fired, future)))
             ):
                 return True
-        return has_full_round and not any(timer in self.timers[later] for later in future)
+        return all(self.is_within(after) for later in future for _, after in self.steps[later])
 
     def waiting_timers(self):
-        rounds = {state: self.exits_and_full_round(state) for state in self.states}
-        found = set()
-        for timer, awaited in {pair for timers in self.timers.values() for pair in timers.items()}:
-            ends = {state for state in self.states if self.ends_wait(state, timer, awaited, rounds[state][1])}
-            if any(all(rounds[state]) and ends.isdisjoint(self.futures[state]) for state in self.states):
-                found.add(timer)
-        return found | self.waiting_in_last_round(rounds)
-
-    def exits(self, states):
-        steps = [step for state in states for step in self.steps[state]]
-        return {self.handler(action) for action, after in steps if not self.is_within(after)}
-
-    def helping_steps(self, ends, stuck):
-        counted = self.exits(stuck)
-        steps = [
-            (state, self.handler(action), after)
-            for state in self.states
-            for action, after in self.steps[state]
-        ]
-        distance, previous = dict.fromkeys(ends, 0), None
-        while distance != previous:
-            previous = dict(distance)
-            for state, handler, after in steps:
-                if after in distance:
-                    distance[state] = min(
-                        distance.get(state, math.inf), distance[after] + (handler in counted)
-                    )
+        ends_wait = cache(self.ends_wait)
         return {
-            (state, handler)
-            for state, handler, after in steps
-            if after in distance and distance[after] < distance[state]
+            timer
+            for state in self.states
+            for timer, awaited in self.timers[state].items()
+            if not any(ends_wait(later, timer, awaited) for later in self.futures[state])
         }
-
-    def waiting_in_last_round(self, rounds):
-        pauses = {state for state in self.states if self.fired(state) or not self.steps[state]}
-        busy = {state for state in self.states if pauses.isdisjoint(self.futures[state])}
-        endless = self.exits({later for state in busy if rounds[state][1] for later in self.futures[state]})
-        found = set()
-        for timer, awaited in {pair for timers in self.timers.values() for pair in timers.items()}:
-            ends = {
-                state
-                for state in self.states
-                if timer not in self.timers[state] or self.ends_wait(state, timer, awaited, False)
-            }
-            stuck = {state for state in self.states if ends.isdisjoint(self.futures[state])}
-            steps = self.helping_steps(ends, stuck)
-            for state in stuck:
-                exits = self.exits(self.futures[state])
-                helping = {handler for source, handler in steps if source in busy or state not in busy}
-                if exits and exits.isdisjoint(helping) and (state not in busy or exits & endless):
-                    found.add(timer)
-        return found
 
 
 def up_to_symmetry(timers):
@@ -260,6 +193,7 @@ def test_every_engine_finds_the_timers_of_the_definition(seed):
     tables, reference = complete_search(system), Exploration(system).run()
     expected = Definition(system, reference.states).waiting_timers()
     assert tables.statistics.waiting_timers == reference.statistics.waiting_timers == expected
+    assert tables.cut_waits.keys() == reference.cut_waits.keys()
     reduced = DeadMessageSearch(system.again(), symmetry=True).run()
     assert up_to_symmetry(reduced.statistics.waiting_timers) == up_to_symmetry(expected)
 
@@ -269,4 +203,5 @@ def test_every_engine_finds_the_timers_of_the_definition(seed):
 def test_counting_hides_no_timeout_unless_a_timer_is_reported(seed):
     counting = complete_search(system_of(seed, bound=1 + seed // 3 % 3), 10 * MAX_STATES)
     cyclic = complete_search(system_of(seed, bound=3, counts=False), 10 * MAX_STATES)
-    assert counting.statistics.waiting_timers or expiries(cyclic) <= expiries(counting)
+    timers = find_waiting_timers(counting.system, counting, max_work=1.0)
+    assert timers.starved or expiries(cyclic) <= expiries(counting)

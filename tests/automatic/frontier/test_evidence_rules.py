@@ -10,12 +10,16 @@ from everyway.automatic.frontier.checks.result import CheckResult
 from everyway.automatic.frontier.checks.tasks import CheckTemplate, TaskFailure
 from everyway.automatic.frontier.knowledge.evidence import MANY_STATES, Evidence
 from everyway.automatic.frontier.knowledge.extent import Extent
+from everyway.automatic.frontier.results.undecided import weakest_at_boundary
 from everyway.automatic.frontier.space.axes import ANY
+from everyway.automatic.frontier.storage.stored_results import from_stored, to_stored
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.growth import GrowingPart
 from everyway.explorer.implicit import ImplicitPromise
 from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED, SEARCH_PRUNED
-from everyway.explorer.verdict import Stall, Unconfirmed, Verdict, Visit
+from everyway.explorer.verdict import Stall, Unconfirmed, Verdict, Visit, Waits
 from everyway.language.finding import COPY_WITHHELD, Finding
+from everyway.language.semantics.bound import Bound
 
 SAFE = always(lambda world: True, name="safe")
 LIVE = recoverable(lambda world: True, name="live")
@@ -508,3 +512,73 @@ def test_an_aborted_check_decides_nothing_and_has_a_positive_size(evidence):
     evidence.add_result(at(), CheckResult.aborted(StopReason.MAX_MEMORY))
     assert evidence.open_promises(at()) == evidence.properties.keys()
     assert (evidence.sizes, evidence.cut) == ({at(): 1}, {at()})
+
+
+# Bounds, and the waits beyond them.
+
+
+def add_within(evidence, config, rises, verdict):
+    evidence.bounding.parts = (GrowingPart("n", (0, 1, 2, 3, 4)),)
+    coverage = Coverage((), (), (), (), (), (), [Finding(SEARCH_PRUNED, "")], ())
+    evidence.add_result(config, CheckResult(9, True, False, "", [verdict], coverage), rises)
+
+
+def level(limit):
+    return holds(LIVE, rests_on_boundary=True, waits=Waits.LEVEL, followed_to=Bound.parse({"n": limit}))
+
+
+PARTIAL = holds(LIVE, rests_on_boundary=True)
+
+
+def test_a_fault_that_is_unused_within_the_bound_is_not_unlimited_if_it_harms_beyond_it(evidence):
+    add_within(evidence, at(losses=1), 2, holds(SAFE))
+    evidence.add_violation("safe", at(losses=3), violated(SAFE))
+    assert not Extent(evidence, ()).holds("safe", at(losses=3))
+
+
+def test_the_report_states_the_lowest_bound_of_its_passes(evidence):
+    add_within(evidence, at(), 4, holds(SAFE))
+    add_within(evidence, at(losses=1), 2, holds(SAFE))
+    assert evidence.stated_level == 2
+
+
+@pytest.mark.parametrize(
+    ("better", "worse"), [(holds(LIVE), level(64)), (level(64), level(16)), (level(8), PARTIAL)]
+)
+def test_the_weakest_pass_stands_for_a_promise(evidence, better, worse):
+    for config, verdict in [(at(), better), (at(losses=1), worse), (at(crashes=1), better)]:
+        add_within(evidence, config, 2, verdict)
+    weakest = weakest_at_boundary(evidence, "live")
+    assert (weakest.waits, weakest.followed_to) == (worse.waits, worse.followed_to)
+
+
+def test_a_partial_pass_does_not_raise_the_bound_of_a_full_one(evidence):
+    add_within(evidence, at(), 2, level(64))
+    add_within(evidence, at(), 4, PARTIAL)
+    assert (evidence.stated_level, weakest_at_boundary(evidence, "live").waits) == (2, Waits.LEVEL)
+
+
+@pytest.mark.parametrize(("count", "is_held"), [(1, True), (2, False)])
+def test_a_partial_pass_counts_only_for_a_single_fault(count, is_held):
+    evidence = evidence_of(axes=None)
+    config = evidence.space.alone(next(axis for axis in evidence.axes if axis.name == "crashes"), count)
+    add_within(evidence, config, 2, PARTIAL)
+    assert evidence.is_held("live", config) is is_held
+
+
+def test_the_run_of_a_starved_timer_is_no_doubt(evidence):
+    run = Unconfirmed(violated(SAFE, stall=Stall()), 1)
+    add(evidence, at(), Verdict(SAFE, Outcome.UNKNOWN, unconfirmed=run, waits=Waits.STARVED))
+    assert evidence.open_doubts("safe") == {}
+
+
+@pytest.mark.parametrize("verdict", [holds(LIVE), level(64), PARTIAL])
+def test_a_journal_keeps_what_is_known_of_the_waits(verdict):
+    result = CheckResult(9, True, False, "", [verdict])
+    assert from_stored(to_stored(result)).verdicts == result.verdicts
+
+
+def test_a_line_of_an_earlier_format_has_no_full_pass_that_rests_on_the_boundary():
+    stored = to_stored(CheckResult(9, True, False, "", [level(64)]))
+    del stored["waits"]
+    assert from_stored(stored).verdicts[0].is_partial

@@ -108,8 +108,8 @@ def test_a_promise_with_undecided_faults_is_marked_and_fails_a_strict_search(cap
     limited = "only without losses, duplicates, crashes, partitions and early timeouts"
     assert (exit_code(found), describe_outcome(found)) == (
         0,
-        "No bug found. Undecided under losses, duplicates, crashes, restarts, partitions and early timeouts: "
-        '"bounded".',
+        "Undecided under losses, duplicates, crashes, restarts, partitions and early timeouts: "
+        '"bounded". No bug found.',
     )
     assert as_json(found)["promises"][0]["undecided_faults"] == list(found.kinds)
     assert f"~ {limited}" in frontier_page(found)

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from everyway import Outcome, recoverable
-from everyway.explorer.liveness.held_timers import doubt_if_held
+from everyway.explorer.stalls.held_timers import doubt_if_held
 from everyway.explorer.statistics import Statistics
 from everyway.explorer.verdict import Verdict, Visit
 from everyway.language.finding import Finding

@@ -26,5 +26,5 @@ def test_the_way_to_a_goal_within_the_boundary_has_no_fault_and_only_allowed_rep
         expanded_numbers=lambda: range(OUTSIDE),
         edges=lambda _: [list(zip(*EDGES, strict=True))],
     )
-    obligation = Obligation.of(recoverable(lambda state: state == GOAL))
+    [obligation] = Obligation.all_of(recoverable(lambda state: state == GOAL))
     assert PendingStates(graph, 1, obligation, is_temporal=False).stuck(repairs=repairs) == stuck

@@ -101,8 +101,8 @@ class Evidence:
         """For each promise, the configurations in which it is violated."""
         self.lowered: dict[tuple[str, Configuration], LoweredViolation] = {}
         """For a promise and a configuration in which it is violated: the run without the faults it does not need."""
-        self.boundary_notes: dict[str, dict[Configuration, str]] = {}
-        """For each promise, the checks in which its verdict rests on the boundary, with ``Verdict.why``."""
+        self.boundary_notes: dict[str, dict[Configuration, Verdict]] = {}
+        """For each promise, its verdicts that rest on the boundary."""
         self.shrunk: list[Verdict] = []
         """The violations that need not be shrunk again."""
         self.remarks: dict[tuple[str, Configuration], str] = {}
@@ -184,6 +184,8 @@ class Evidence:
     ) -> bool:
         name = verdict.property.name
         verdict = evolve(verdict, property=self.properties[name])
+        if verdict.is_partial and not self._needs_partial_pass(name, config):
+            verdict = evolve(verdict, outcome=Outcome.UNKNOWN)
         is_news = False
         if verdict.outcome is Outcome.VIOLATED:
             is_news = self.add_violation(name, config, verdict)
@@ -203,6 +205,17 @@ class Evidence:
         self._withdraw_bounded_passes(name)
         return is_news
 
+    def _needs_partial_pass(self, name: str, config: Configuration) -> bool:
+        """Return whether to count a pass whose waits could not be followed. It marks the whole promise as partial.
+
+        The search grows until something is too large, so it would otherwise end with such a pass for most promises.
+        """
+        notes = self.boundary_notes.get(name, {})
+        if any(note.is_partial for note in notes.values()):
+            return True
+        is_asked_for = self._has_given_axes or self.space.has_at_most_one_fault(config)
+        return is_asked_for and not self.is_held(name, config)
+
     def _add_extent(self, config: Configuration, verdict: Verdict, rises: float) -> None:
         """Record how far a pass is valid, or a verdict that a complete search has left to the boundary."""
         name, is_pass = verdict.property.name, verdict.outcome is Outcome.HOLDS
@@ -212,7 +225,7 @@ class Evidence:
             return  # the pass within a smaller bound stands
         notes = self.boundary_notes.setdefault(name, {})
         if verdict.rests_on_boundary:
-            notes[config] = verdict.why
+            notes[config] = verdict
         elif is_pass:
             notes.pop(config, None)
         if is_pass or verdict.rests_on_boundary:

@@ -111,7 +111,7 @@ def add_lowered_stall(
 
     Return the configuration with these budgets; None if the verdict has no such run.
     """
-    doubt = verdict.unconfirmed
+    doubt = verdict.unconfirmed if verdict.is_doubted else None
     if doubt is None or doubt.verdict.stall is None or doubt.verdict.path is None:
         return None
     if verdict.property.name in evidence.reading_budgets:

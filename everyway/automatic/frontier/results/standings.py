@@ -19,16 +19,15 @@ from everyway.automatic.frontier.space.inference import REPAIRABLE
 from everyway.explorer.check import Check
 from everyway.explorer.conclusion.rules import conclude
 from everyway.explorer.copies import needs_copies
-from everyway.explorer.liveness.boundary import GOAL_SAMPLED
 from everyway.explorer.shrinking.violations import explain_violation
-from everyway.explorer.verdict import Outcome, Verdict
+from everyway.explorer.verdict import Outcome, Verdict, Waits
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import System
 from everyway.language.boundary import parts_of
 from everyway.language.finding import Finding
 from everyway.language.semantics.runs import follow
 
-from .undecided import boundary_note
+from .undecided import weakest_at_boundary
 
 _REPAIRED = frozenset({"crashes", "partitions", "cuts"})
 """The faults that a restart or a heal repairs."""
@@ -44,7 +43,7 @@ def standing_of(evidence: Evidence, extent: Extent, prop: Property, breaks: tupl
         fewest = min((combination(evidence, config) for config in used), key=lambda faults: faults.size)
         needs = fewest if fewest.size else None
         outcome, budgets = Outcome.HOLDS, evolve(budgets, checked=())
-    note = boundary_note(evidence, prop.name) if evidence.rests_on_boundary(prop.name) else ""
+    weakest = weakest_at_boundary(evidence, prop.name)
     is_goal_unreached = evidence.space.default in evidence.boundary_notes.get(prop.name, {}).keys() - held
     if is_goal_unreached:  # even if a fault leads to the goal
         outcome, budgets = Outcome.UNKNOWN, evolve(budgets, checked=())
@@ -74,7 +73,8 @@ def standing_of(evidence: Evidence, extent: Extent, prop: Property, breaks: tupl
         evidence.doubts.reasons(evidence.space.default).get(prop.name, "")
         if outcome is Outcome.UNKNOWN
         else "",
-        boundary_note=note,
+        boundary_note="" if weakest is None else weakest.why,
+        waits=Waits.ENDED if weakest is None else weakest.waits,
         stalls=_stalls(evidence, prop.name),
     )
 
@@ -121,20 +121,21 @@ def conclude_standings(
     for standing in standings:
         prop = standing.property
         is_broken_as_given = any(not found.combination.size for found in standing.breaks)
-        has_note = standing.boundary_note not in ("", GOAL_SAMPLED) and not is_broken_as_given
-        verdicts.append(Verdict(prop, standing.outcome, why=standing.why, rests_on_boundary=has_note))
+        waits = Waits.ENDED if is_broken_as_given else standing.waits
+        verdicts.append(Verdict(prop, standing.outcome, why=standing.why, waits=waits))
         if (config := first_doubt(evidence, prop.name)) is not None:
             doubts[prop.name] = evidence.open_doubts(prop.name)[config]
     goal_needs_more = any(standing.needs is not None for standing in standings)
     conclusion = conclude(
         evidence.check, verdicts, findings, doubts=doubts, probe=probe, goal_needs_more=goal_needs_more
     )
-    concluded = (
-        evolve(
-            standing, outcome=verdict.outcome, why=verdict.why, unconfirmed=_unconfirmed(evidence, verdict)
+    concluded = []
+    for standing, verdict in zip(standings, conclusion.verdicts, strict=True):
+        run = _unconfirmed(evidence, verdict) if verdict.unconfirmed else _starved_timer(evidence, standing)
+        waits = max(standing.waits, verdict.waits, Waits.ENDED if run is None else run.verdict.waits)
+        concluded.append(
+            evolve(standing, outcome=verdict.outcome, why=verdict.why, unconfirmed=run, waits=waits)
         )
-        for standing, verdict in zip(standings, conclusion.verdicts, strict=True)
-    )
     return tuple(concluded), conclusion.findings
 
 
@@ -151,7 +152,26 @@ def first_doubt(evidence: Evidence, name: str) -> Configuration | None:
 
 
 def _unconfirmed(evidence: Evidence, undecided: Verdict) -> Break | None:
-    config, found = first_doubt(evidence, undecided.property.name), undecided.unconfirmed
+    return _undecided_run(evidence, first_doubt(evidence, undecided.property.name), undecided)
+
+
+def _starved_timer(evidence: Evidence, standing: Standing) -> Break | None:
+    """Return the run of a timer that leaves a promise undecided without faults, or under a single one."""
+    name, space = standing.property.name, evidence.space
+    notes = evidence.boundary_notes.get(name, {})
+    for config in sorted(filter(space.has_at_most_one_fault, notes), key=lambda one: (sum(one), one[::-1])):
+        is_decided = evidence.is_held(name, config) or evidence.is_broken(name, config)
+        if (
+            notes[config].waits is Waits.STARVED
+            and space.is_within_assumptions(name, config)
+            and not is_decided
+        ):
+            return _undecided_run(evidence, config, notes[config])
+    return None
+
+
+def _undecided_run(evidence: Evidence, config: Configuration | None, undecided: Verdict) -> Break | None:
+    found = undecided.unconfirmed
     if config is None or found is None or found.verdict.path is None:  # a journal stores no runs
         return None
     check, verdict = _as_single_check(evidence, config, found.verdict)
@@ -243,7 +263,8 @@ def _as_single_check(evidence: Evidence, config: Configuration, violation: Verdi
         # Only a search that ends is sure to find a loop or a trap again.
         check = check.with_added_bound(evidence.bounding.around(path, parts_of(check.system)))
         prop = next(prop for prop in check.properties if prop.name == violation.property.name)
-    broken = None if path is None or prop.kind is PropertyKind.TEMPORAL else explain_violation(prop, path)
+    ends_in_violation = prop.kind is not PropertyKind.TEMPORAL and violation.waits is not Waits.STARVED
+    broken = explain_violation(prop, path) if path is not None and ends_in_violation else None
     return evolve(check, properties=[prop]), evolve(violation, property=prop, path=path, broken=broken)
 
 

@@ -9,6 +9,7 @@ from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.configurations import Configuration, is_below, moved
 from everyway.explorer.growth import Growth
 from everyway.explorer.growth_probe import MAX_SECONDS, is_library_model, probe_growth, with_room_for_jumps
+from everyway.explorer.verdict import Verdict, weakest
 from everyway.invariants.machinery.property import PropertyKind
 
 HURRIED_PROBE_SECONDS = 1.0
@@ -32,7 +33,7 @@ def why_undecided(climb: Climb, config: Configuration) -> str:
 def _limit_reached(climb: Climb, config: Configuration) -> str:
     for name, notes in climb.evidence.boundary_notes.items():
         if config in notes and config not in climb.evidence.held[name]:
-            return f"for '{name}', {notes[config]}"
+            return f"for '{name}', {notes[config].why}"
     for name in climb.evidence.properties:
         if climb.evidence.has_stalled(name, config) and not climb.evidence.is_held(name, config):
             return f"not searched for '{name}', which may already be broken"
@@ -91,13 +92,16 @@ def skipped_faults(evidence: Evidence) -> tuple[str, ...]:
     return tuple(skipped)
 
 
-def boundary_note(evidence: Evidence, name: str) -> str:
-    """Return how the result for a promise rests on runs that leave the boundary; empty if it does not."""
-    notes = evidence.boundary_notes.get(name, {})
-    if evidence.space.default in notes:
-        return notes[evidence.space.default]
+def weakest_at_boundary(evidence: Evidence, name: str) -> Verdict | None:
+    """Return the verdict on a promise that knows least about the waits beyond the boundary; None if all waits end."""
+    if not evidence.rests_on_boundary(name):
+        return None
+    notes, held, default = evidence.boundary_notes[name], evidence.held[name], evidence.space.default
+    if default in notes and default not in held:
+        return notes[default]
     # Other checks count only if they have passed. ``why_undecided`` reports the rest.
-    return min((why for config, why in notes.items() if config in evidence.held[name]), default="")
+    passes = [notes[config] for config in sorted(held & notes.keys())]
+    return weakest(passes) if passes else None
 
 
 def find_growth(climb: Climb, config: Configuration) -> Growth | None:

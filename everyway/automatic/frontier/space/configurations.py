@@ -97,6 +97,11 @@ class ConfigurationSpace:
         at = self._levels(self.default if config is None else config)
         return tuple(ANY if axis.is_fault and axis.name in kinds else level for axis, level in at)
 
+    def has_at_most_one_fault(self, config: Configuration) -> bool:
+        """Return whether a configuration is the default, or only adds one fault. A crash may come with its restart."""
+        singles = (self.alone(axis, axis.usual + 1) for axis in self.axes if axis.is_fault)
+        return config == self.default or config in singles
+
     def has_default_parameters(self, config: Configuration) -> bool:
         """Return whether a configuration differs from the default only in its faults and copies."""
         return self.is_same_model(config, self.default)

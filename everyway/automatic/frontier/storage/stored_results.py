@@ -11,7 +11,8 @@ from everyway.automatic.frontier.checks.coverage import Coverage
 from everyway.automatic.frontier.checks.result import AttemptResult, CheckResult, named
 from everyway.automatic.frontier.checks.work import Effort
 from everyway.explorer.growth import GrowingPart, Growth
-from everyway.explorer.verdict import Outcome, Unconfirmed, Verdict
+from everyway.explorer.verdict import Outcome, Unconfirmed, Verdict, Waits
+from everyway.language.semantics.bound import Bound
 
 _OMITTED_FIELDS = ("verdicts", "inputs", "stuck_call", "cpu_seconds", "difference")
 
@@ -32,6 +33,11 @@ def to_stored(result: CheckResult) -> dict[str, Any]:
         "needs_copies": {name: verdict.why for name, verdict in verdicts.items() if verdict.unconfirmed},
         "boundary_notes": {
             name: verdict.why for name, verdict in verdicts.items() if verdict.rests_on_boundary
+        },
+        "waits": {
+            name: [verdict.waits.value, dict(verdict.followed_to.limits)]
+            for name, verdict in verdicts.items()
+            if verdict.rests_on_boundary
         },
     }
 
@@ -65,4 +71,8 @@ def _verdicts(stored: Mapping[str, Any]) -> Iterator[Verdict]:
         # A line has neither the run of a doubt nor its bound. The search knows the bound from the configuration.
         doubt = Unconfirmed(Verdict(named(name), Outcome.UNKNOWN), copies=0) if name in doubts else None
         outcome = Outcome.HOLDS if name in held else Outcome.UNKNOWN
-        yield Verdict(named(name), outcome, why=why, unconfirmed=doubt, rests_on_boundary=name in notes)
+        verdict = Verdict(named(name), outcome, why=why, unconfirmed=doubt, rests_on_boundary=name in notes)
+        if name in stored.get("waits", {}):
+            waits, limits = stored["waits"][name]
+            verdict = evolve(verdict, waits=Waits(waits), followed_to=Bound.parse(limits))
+        yield verdict

@@ -11,6 +11,8 @@ from attrs import evolve
 
 from everyway.explorer.growth import GrowingPart, bound_after
 from everyway.explorer.growth_probe import GrowthProbe, KnownParts
+from everyway.explorer.liveness.pending import Obligation
+from everyway.explorer.regions.region import OutOfWorkError
 from everyway.explorer.weighted_runs import Chooser, WeightedRuns
 from everyway.language.action import is_fault, is_repair
 from everyway.language.boundary import bound_of, boundary_of
@@ -19,8 +21,6 @@ from everyway.language.semantics.bound import Bound
 from everyway.language.semantics.livelocks import LookaheadLimitError
 from everyway.language.semantics.runs import Transition
 from everyway.language.transition_system import TransitionSystem, has_parts, with_bound
-
-from .pending import Obligation
 
 NO_BOUNDARY = Bound(replaces_boundary=True)
 SHORT_RUNS, SHORT_RUN = 3, 40
@@ -40,10 +40,6 @@ MAX_IDLE_STEPS, MAX_ROUND_STEPS, MAX_GOAL_STEPS = 1_000, 40, 20
 """The limits on steps: since the longest run got a round, in one round, and while a goal that must last is true."""
 MAX_STRONG_REFUSALS = 3
 """A strongly fair step is taken once it has been enabled this often."""
-
-
-class OutOfWorkError(Exception):
-    """The work was used up before there was an answer."""
 
 
 class Lockout(NamedTuple):

@@ -13,6 +13,7 @@ from everyway import (
     Protocol,
     Timing,
     always,
+    assume,
     check,
     choice,
     climb,
@@ -22,9 +23,20 @@ from everyway import (
     possible,
     timeout,
 )
+from everyway.api.frontier import trace_of
+from everyway.explorer import Waits
+from everyway.explorer.regions.region import OutOfWorkError
+from everyway.explorer.regions.tables import TableRegion
+from everyway.reports.frontier_verdict import describe_outcome
 
 ENGINES = [{}, {"engine": "reference"}, {"reduce": True}, {"search": "dfs"}]
 REASON = "timeout ring of alarm does not fire in some runs"
+
+
+@pytest.fixture(autouse=True)
+def narrow_regions(monkeypatch):
+    """Four doublings of these small bounds are enough."""
+    monkeypatch.setattr("everyway.explorer.regions.doubling.MIN_LAST_RISE", 0)
 
 
 class Beat(Message): ...
@@ -74,6 +86,9 @@ def silent(world):
 def assert_undecided(report):
     [verdict] = report.verdicts
     assert (verdict.outcome, verdict.why.partition(",")[0]) == (Outcome.UNKNOWN, REASON)
+    assert verdict.waits is Waits.STARVED
+    last = report.unconfirmed_trace(verdict).states[-1]
+    assert (last["alarm"].has_rung, report.system.protocol.within_boundary(last)) == (False, False)
 
 
 @pytest.mark.parametrize("options", ENGINES, ids=str)
@@ -168,7 +183,7 @@ def test_a_boundary_on_an_observer_keeps_a_timer_waiting():
 @pytest.mark.slow
 def test_the_automatic_search_still_reaches_a_goal_with_a_fault():
     rings = possible(lambda world: world["alarm"].has_rung, name="rings")
-    assert climb(Bounded(), [rings], max_work=0.2)["rings"].outcome is Outcome.HOLDS
+    assert climb(Bounded(), [rings], max_work=2, quick=True)["rings"].outcome is Outcome.HOLDS
 
 
 @pytest.mark.slow
@@ -240,3 +255,125 @@ class StartedByAlarm(Bounded):
 @pytest.mark.parametrize("options", ENGINES, ids=str)
 def test_the_only_round_may_have_another_sender_than_the_exit(options):
     assert_undecided(check(StartedByAlarm((Echo(),), bound=1), silent, **options))
+
+
+# The waits that the boundary has cut off are followed beyond it.
+
+
+@frozen
+class Worker(Node):
+    """Its timer runs while the count is below ``busy``, modulo the period. It rests at ``last``."""
+
+    busy: int
+    period: int = 1_000
+    last: int = 1_000
+    count: int = durable(0)
+    gave_up: bool = durable(False)
+
+    @choice
+    def work(self):
+        if self.count < self.last:
+            return self.become(count=self.count + 1)
+
+    @timeout
+    def give_up(self):
+        if self.count % self.period < self.busy and not self.gave_up:
+            return self.become(gave_up=True)
+
+
+@frozen
+class Working(Protocol):
+    worker: Worker
+
+    def nodes(self):
+        return {"worker": self.worker}
+
+
+PATIENT = always(lambda world: not world["worker"].gave_up, name="patient")
+
+
+@pytest.mark.parametrize(
+    ("worker", "waits"),
+    [
+        pytest.param(Worker(100, last=20), Waits.ENDED, id="fires"),
+        pytest.param(Worker(1), Waits.ENDED, id="stops within the bound"),
+        pytest.param(Worker(20), Waits.ENDED, id="stops beyond it"),
+        pytest.param(Worker(1, period=2), Waits.STARVED, id="goes on and off"),
+        pytest.param(Worker(1, period=3), Waits.STARVED, id="is off at each bound"),
+        pytest.param(Worker(100), Waits.STARVED, id="runs on"),
+    ],
+)
+def test_a_timer_starves_unless_its_wait_can_end(worker, waits):
+    report = check(Working(worker), PATIENT, bound="worker.count=4")
+    assert report["patient"].waits is waits
+    assert len(report.statistics.waiting_timers) == (waits is Waits.STARVED)
+
+
+@pytest.mark.parametrize(("busy", "waits"), [(1, Waits.UNFOLLOWED), (6, Waits.STARVED)])
+def test_a_wait_that_cannot_be_followed_gets_no_tick(monkeypatch, busy, waits):
+    def fail(*_):
+        raise OutOfWorkError
+
+    monkeypatch.setattr(TableRegion, "set_bound", fail)
+    assert check(Working(Worker(busy)), PATIENT, bound="worker.count=4")["patient"].waits is waits
+
+
+def test_a_starved_timer_hides_no_stall():
+    stops = eventually(lambda world: world["N0"].count < 0, name="stops")
+    assert check(Bounded(), stops)["stops"].waits is Waits.GROWING
+
+
+@frozen
+class Lateness(Observer):
+    was_late: bool = False
+
+    def observe(self, event):
+        return Lateness(True) if event.action.is_late else self
+
+
+def test_early_timeouts_decide_nothing_if_an_observer_can_tell_them_from_late_ones():
+    class Watched(Bounded):
+        def observers(self):
+            return {"lateness": Lateness()}
+
+    assert_undecided(check(Watched(), always(lambda world: not world.observer("lateness").was_late)))
+
+
+@frozen
+class Chooser(Counter):
+    """Sends heartbeats to only one of two alarms."""
+
+    chosen: str | None = durable(None)
+
+    @choice
+    def tick(self):
+        for listener in [self.chosen] if self.chosen else ["A", "B"]:
+            yield self.become(count=self.count + 1, chosen=listener).send(listener, Beat())
+
+
+def test_under_symmetry_the_run_starves_the_timer_that_is_named():
+    class Symmetric(Bounded):
+        def nodes(self):
+            return {"A": Alarm(), "B": Alarm(), "N0": Chooser()}
+
+        def interchangeable(self):
+            return [["A", "B"]]
+
+    report = check(Symmetric(), always(lambda world: not any(one.has_rung for one in world.nodes(Alarm))))
+    run = report.verdicts[0].unconfirmed.verdict
+    assert report.statistics.alike
+    assert {run.stall.timer.node, run.path[-1].state["N0"].chosen} == {"A", "B"}
+
+
+@pytest.mark.slow
+def test_the_automatic_search_shows_the_run_of_a_timer_that_starves_after_a_fault():
+    class Punctual(Bounded):
+        assumes = (assume(premature=0),)
+
+    found = climb(
+        Punctual((Counter(("alarm",)), Counter()), bound=1), [silent], max_work=1, quick=True, workers=1
+    )
+    [run] = found.unconfirmed
+    assert (found.outcome, run.combination.faults) == (Outcome.HOLDS, {"crashes": 1})
+    assert trace_of(run).stall.startswith(REASON)
+    assert describe_outcome(found).startswith("Undecided under crashes")

@@ -21,14 +21,14 @@ from everyway import (
     recoverable,
     timeout,
 )
-from everyway.explorer import Check, explore
-from everyway.explorer.liveness import beyond
-from everyway.explorer.liveness.boundary import GOAL_SAMPLED, NOT_FOLLOWED
-from everyway.explorer.liveness.stalls import examine
+from everyway.explorer import Check, Waits, explore
+from everyway.explorer.liveness.boundary import NOT_FOLLOWED
+from everyway.explorer.stalls import beyond
+from everyway.explorer.stalls.examination import examine
 from everyway.language.semantics.livelocks import LookaheadLimitError
 
-SAMPLED = (Outcome.HOLDS, GOAL_SAMPLED)
-STALLED = (Outcome.UNKNOWN, "no progress in the next 92 steps of a fair run")
+LEVEL = (Outcome.HOLDS, "waits did not get longer with the bound, up to n ≤ 64")
+STALLED = (Outcome.UNKNOWN, "no progress in a fair run that gets longer with the bound, up to n ≤ 64")
 
 
 class Counter(Shared):
@@ -107,7 +107,7 @@ def test_a_search_beyond_the_bound_that_reaches_a_limit_decides_nothing(monkeypa
 
 
 def test_a_promise_is_undecided_if_the_work_runs_out_beyond_the_bound(monkeypatch):
-    monkeypatch.setattr("everyway.explorer.liveness.stalls.MAX_SEARCH_WORK", 0)
+    monkeypatch.setattr("everyway.explorer.stalls.examination.MAX_SEARCH_WORK", 0)
     assert decide(Counter(), recoverable(is_done)) == (Outcome.UNKNOWN, NOT_FOLLOWED)
 
 
@@ -137,6 +137,17 @@ def test_the_way_to_the_goal_has_a_restart_only_if_the_promise_allows_it(repairs
     assert check(Pair(), runs, bound={"ticker.n": 1}, crashes=1, restarts=1)["runs"].outcome is outcome
 
 
+def test_an_unfair_restart_is_no_way_out_of_a_lockout():
+    serves = eventually(lambda world: world.is_up("server") and world["ticker"].n > 0, name="serves")
+    verdict = check(Pair(), serves, bound="ticker.n=2", crashes=1, restarts=1)["serves"]
+    assert verdict.why == "no progress in the next 16 increases of ticker.n"
+
+
+def test_a_fault_beyond_the_bound_is_no_way_to_the_goal():
+    stops = recoverable(lambda world: not world.is_up("server"), name="stops")
+    assert check(Pair(), stops, bound="ticker.n=2", crashes=1)["stops"].waits is Waits.GROWING
+
+
 # Whether a fair run can avoid it.
 
 
@@ -152,11 +163,11 @@ def test_a_run_that_refuses_a_strongly_fair_step_is_no_stall():
     class Strong(MayFinish):
         fairness = Fairness(choices="strong")
 
-    assert decide(Strong(), eventually(is_done)) == SAMPLED
+    assert decide(Strong(), eventually(is_done)) == LEVEL
 
 
 def test_a_run_that_refuses_a_weakly_fair_step_is_no_stall():
-    assert decide(MustFinish(), eventually(is_done)) == SAMPLED
+    assert decide(MustFinish(), eventually(is_done)) == LEVEL
 
 
 def test_a_run_that_refuses_an_exempt_step_is_a_stall():
@@ -170,19 +181,18 @@ def test_a_goal_that_recurs_is_progress_unless_it_must_last():
     def is_even(now):
         return now.n % 2 == 0
 
-    assert decide(Counter(), always_eventually(is_even)) == SAMPLED
-    outcome, why = decide(Counter(), eventually_always(is_even))
-    assert (outcome, why.endswith("steps of a fair run")) == (Outcome.UNKNOWN, True)
+    assert decide(Counter(), always_eventually(is_even)) == (Outcome.HOLDS, "")
+    assert decide(Counter(), eventually_always(is_even)) == STALLED
 
 
 def test_a_goal_that_lasts_beyond_the_bound_counts():
-    assert decide(Counter(), eventually_always(lambda now: now.n > 0)) == SAMPLED
+    assert decide(Counter(), eventually_always(lambda now: now.n > 0)) == LEVEL
 
 
 def test_fair_runs_begin_only_in_the_states_outside_the_bound(monkeypatch):
     starts = []
     monkeypatch.setattr(beyond.Beyond, "find_fair_run", lambda _, states: starts.extend(states))
-    decide(MayFinish(), eventually(is_done))
+    decide(MustFinish(), eventually(is_done))
     assert [(now.n, now.is_done) for now in starts] == [(3, False)]
 
 
@@ -209,9 +219,10 @@ class Lottery(Shared):
             now.is_done = True
 
 
-def test_fair_runs_try_each_start_before_they_repeat_one():
+def test_fair_runs_try_each_start_before_they_repeat_one(monkeypatch):
+    monkeypatch.setattr("everyway.explorer.decide.REGION_WORK", 0)
     outcome, why = decide(Lottery(), eventually(is_done))
-    assert (outcome, why.endswith("steps of a fair run")) == (Outcome.UNKNOWN, True)
+    assert (outcome, why.endswith("steps of a fair run beyond the bound")) == (Outcome.UNKNOWN, True)
 
 
 class Write(Message):
@@ -251,17 +262,18 @@ FLUSHES = eventually(lambda world: world["writer"].has_flushed, name="flushes")
 
 
 @pytest.mark.slow
-def test_a_stall_names_the_late_timeout_that_never_fires():
+def test_a_stall_names_the_late_timeout_that_never_fires(monkeypatch):
+    monkeypatch.setattr("everyway.explorer.decide.REGION_WORK", 0.3)
     outcome, why = decide(Writing(), FLUSHES, "writer.n=2")
     assert outcome is Outcome.UNKNOWN
-    assert why.endswith("steps of a fair run, in which the late timeout flush of writer never fires")
+    assert why.endswith(", in which the late timeout flush of writer never fires")
 
 
 def test_a_round_that_refuses_a_fair_step_ends_although_messages_pile_up():
     early = Check.of(Writing(), FLUSHES, bound="writer.n=2", timeouts="early")
     search = explore(early)
-    verdict, work = examine(search.verdicts()[0], early.system, search, max_work=3.0)
-    assert (verdict.outcome, verdict.why) == SAMPLED
+    verdict, work = examine(search.verdicts()[0], early.system, search, max_work=3.0, region_work=0)
+    assert (verdict.outcome, verdict.waits) == (Outcome.HOLDS, Waits.UNFOLLOWED)
     assert work < 1
 
 
@@ -269,4 +281,4 @@ def test_runs_that_reach_the_goal_count_against_the_limit_too():
     limited = Check.of(Counter(), recoverable(lambda now: now.n > 20), bound="n=3")
     for max_work, expected in [(1e-4, Outcome.UNKNOWN), (10.0, Outcome.HOLDS)]:
         search = explore(limited)
-        assert examine(search.verdicts()[0], limited.system, search, max_work)[0].outcome is expected
+        assert examine(search.verdicts()[0], limited.system, search, max_work, 0)[0].outcome is expected

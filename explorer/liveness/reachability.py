@@ -1,0 +1,53 @@
+"""Breadth-first search of a graph that is given as arrays of edges."""
+
+from __future__ import annotations
+
+import numpy as np
+from numpy.typing import ArrayLike, NDArray
+
+Mask = NDArray[np.bool_]
+Numbers = NDArray[np.int64]
+UNREACHED, SEED = -2, -1
+"""The predecessors that are no state numbers."""
+
+
+def mask_of(numbers: ArrayLike, count: int) -> Mask:
+    """Return for each of ``count`` states whether it is among some numbers."""
+    mask = np.zeros(count, np.bool_)
+    mask[np.asarray(numbers, np.int64)] = True
+    return mask
+
+
+class Reachability:
+    """Searches the edges between ``count`` states. To search backwards, swap the sources and the targets."""
+
+    def __init__(self, count: int, sources: Numbers, targets: Numbers) -> None:
+        order = np.argsort(sources, kind="stable")
+        self._targets = targets[order]
+        self._offsets = np.searchsorted(sources[order], np.arange(count + 1))
+
+    def predecessors(self, is_seed: Mask) -> Numbers:
+        """Return each state's predecessor on a shortest path from a seed, or ``SEED``, or ``UNREACHED``."""
+        found = np.where(is_seed, SEED, UNREACHED)
+        frontier = np.flatnonzero(is_seed)
+        while len(frontier):
+            counts = self._offsets[frontier + 1] - self._offsets[frontier]
+            shifts = self._offsets[frontier + 1] - np.cumsum(counts)
+            targets = self._targets[np.arange(counts.sum()) + np.repeat(shifts, counts)]
+            is_new = found[targets] == UNREACHED
+            found[targets[is_new]] = np.repeat(frontier, counts)[is_new]
+            frontier = np.unique(targets[is_new])
+        return found
+
+    def closure(self, is_seed: Mask) -> Mask:
+        """Return which states are reached from the seeds."""
+        is_reached: Mask = self.predecessors(is_seed) != UNREACHED
+        return is_reached
+
+
+def trace_back(predecessors: Numbers, end: int) -> list[int]:
+    """Return the states of the path from a seed to a state that was reached."""
+    path = [end]
+    while predecessors[path[-1]] != SEED:
+        path.append(int(predecessors[path[-1]]))
+    return path[::-1]

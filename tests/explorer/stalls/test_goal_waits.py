@@ -1,0 +1,354 @@
+"""The waits for a goal that leave the bound are searched, and no sample supports a pass."""
+
+import pytest
+from attrs import frozen
+
+from everyway import (
+    Fairness,
+    Kind,
+    Node,
+    Observer,
+    Outcome,
+    Protocol,
+    Shared,
+    action,
+    always,
+    always_eventually,
+    check,
+    choice,
+    durable,
+    eventually,
+    eventually_always,
+    leads_to,
+    timeout,
+)
+from everyway.cli.check_summary import printing_report
+from everyway.cli.options import ReportOptions
+from everyway.explorer import Waits
+from everyway.explorer.regions.region import OutOfWorkError
+from everyway.explorer.regions.tables import TableRegion
+from everyway.explorer.stalls.beyond import Beyond
+from everyway.reports.check_json import as_json
+
+SAMPLE = Beyond.find_fair_run
+
+
+@pytest.fixture(autouse=True)
+def without_random_runs(monkeypatch):
+    """The search alone must give these answers."""
+    monkeypatch.setattr(Beyond, "find_fair_run", lambda *_: None)
+    monkeypatch.setattr(Beyond, "find_lockout", lambda *_: None)
+
+
+class Steps:
+    """A plain system. A state is a count and a phase, and each action is its own fairness class."""
+
+    def __init__(self, steps, fairness="weak", limit=2):
+        self._steps, self.fairness, self._limit = steps, Fairness(choices=fairness), limit
+
+    def initial(self):
+        return [(0, "start")]
+
+    def steps(self, state):
+        return [] if state[1] == "done" else [step for step in self._steps(*state).items() if step[1]]
+
+    def fair(self, action):
+        return action
+
+    def within_boundary(self, state):
+        return state[0] <= self._limit
+
+
+DONE = (0, "done")
+ENDS = eventually(lambda state: state == DONE, name="ends")
+
+
+def waits_of(system, promise=ENDS, **options):
+    return check(system, promise, deadlock=False, **options).verdicts[0].waits
+
+
+def test_the_values_are_ordered_from_best_to_worst():
+    assert Waits.ENDED < Waits.LEVEL < Waits.UNFOLLOWED < Waits.STARVED < Waits.GROWING
+
+
+def test_a_wait_that_ends_within_a_wider_bound_needs_no_caveat():
+    verdict = check(Steps(lambda n, phase: {"count": (n + 1, phase) if n < 50 else DONE}), ENDS)["ends"]
+    assert (verdict.outcome, verdict.waits, verdict.why) == (Outcome.HOLDS, Waits.ENDED, "")
+
+
+@pytest.mark.parametrize("last", [None, (3, "start")], ids=["stops", "loops"])
+def test_a_run_that_stops_or_loops_beyond_the_bound_is_shown(last):
+    report = check(Steps(lambda n, phase: {"count": (n + 1, phase) if n < 20 else last}), ENDS)
+    assert report["ends"].why == "no progress in a fair run that loops or stops beyond the bound"
+    assert report.unconfirmed_trace(report["ends"]).states[-1] == (last or (20, "start"))
+
+
+def test_an_unfair_loop_beyond_the_bound_is_no_stall():
+    assert waits_of(Steps(lambda n, phase: {"count": ((n + 1) % 9, phase), "end": DONE})) is Waits.ENDED
+
+
+@pytest.mark.parametrize(("fairness", "waits"), [("weak", Waits.GROWING), ("strong", Waits.LEVEL)])
+def test_a_step_that_is_enabled_now_and_then_is_due_only_under_strong_fairness(fairness, waits):
+    assert (
+        waits_of(Steps(lambda n, phase: {"count": (n + 1, phase), "end": n % 3 == 0 and DONE}, fairness))
+        is waits
+    )
+
+
+def test_a_strongly_fair_step_that_is_taken_is_no_longer_due():
+    def steps(n, phase):
+        return {"count": n % 3 and (n + 1, phase), "rare": n % 3 == 0 and (n + 1, phase)}
+
+    assert waits_of(Steps(steps, "strong")) is Waits.GROWING
+
+
+def test_a_fair_run_may_refuse_ever_new_strong_classes():
+    assert (
+        waits_of(Steps(lambda n, phase: {"count": (n + 1, phase), f"end {n}": DONE}, "strong"))
+        is Waits.GROWING
+    )
+
+
+def test_a_round_of_many_clients_is_counted_and_shown_fairly():
+    report = check(Steps(lambda n, phase: dict.fromkeys(range(70), (n + 1, phase)), limit=1), ENDS)
+    beyond = [visit.action for visit in report["ends"].unconfirmed.verdict.path[3:]]
+    assert (report["ends"].waits, len(set(beyond))) == (Waits.GROWING, len(beyond))
+
+
+@pytest.mark.parametrize("period", [2, 30, 45])
+def test_a_goal_that_is_lost_in_long_intervals_does_not_last(period):
+    lasts = eventually_always(lambda state: state[0] % period > 0)
+    assert waits_of(Steps(lambda n, phase: {"count": (n + 1, phase)}), lasts) is Waits.GROWING
+
+
+def test_a_goal_that_is_lost_only_for_a_while_lasts():
+    lasts = eventually_always(lambda state: state[0] > 20)
+    assert waits_of(Steps(lambda n, phase: {"count": (n + 1, phase)}), lasts) is Waits.LEVEL
+
+
+def test_a_large_bound_is_doubled_four_times():
+    verdict = check(Steps(lambda n, phase: {"count": (n + 1, phase), "end": DONE}, limit=19), ENDS)["ends"]
+    assert verdict.followed_to.limits == (("position 0", 320),)
+
+
+def test_the_wider_bounds_follow_a_counter_that_jumps():
+    assert waits_of(Steps(lambda n, phase: {"count": (10 * n + 1, phase)})) is Waits.GROWING
+
+
+def long_wait_beside_a_livelock(last):
+    def steps(n, phase):
+        if phase == "start":
+            return {"retry": (n + 1, phase), "wait": n == 0 and (3, "a")}
+        if len(phase) < 150:
+            return {"wait": (n, phase + "a")}
+        return {"count": n < last and (n + 1, phase), "end": DONE}
+
+    return Steps(steps)
+
+
+def test_a_long_wait_that_has_ended_hides_no_livelock():
+    assert waits_of(long_wait_beside_a_livelock(last=60)) is Waits.GROWING
+
+
+def test_random_runs_find_a_livelock_that_a_longer_wait_hides(monkeypatch):
+    system = long_wait_beside_a_livelock(last=10**6)
+    assert waits_of(system) is Waits.LEVEL
+    monkeypatch.setattr(Beyond, "find_fair_run", SAMPLE)
+    assert waits_of(system) is Waits.GROWING
+
+
+def test_a_backlog_that_builds_up_during_the_wait_is_neither_a_stall_nor_a_full_pass():
+    def steps(n, phase):
+        if phase == "start":
+            return {"submit": (n + 1, phase), "mark": (n, "a" * (n // 8))}
+        return {"serve": (n + 1, phase[1:]) if phase else DONE}
+
+    verdict = check(Steps(steps), ENDS)["ends"]
+    assert (verdict.outcome, verdict.waits) == (Outcome.HOLDS, Waits.UNFOLLOWED)
+
+
+def test_an_error_beyond_the_boundary_allows_no_full_pass():
+    system = Steps(lambda n, phase: {"count": (range(1, 30)[n], phase), "end": DONE})
+    assert waits_of(system) is Waits.UNFOLLOWED
+
+
+EVEN = always_eventually(lambda state: state[0] % 2 == 0, name="even")
+SMALL = always_eventually(lambda state: state[0] < 2, name="small")
+STAYS_ODD = eventually_always(lambda state: state[0] % 2 == 1, name="stays odd")
+
+
+@pytest.mark.parametrize(
+    ("promise", "waits"),
+    [
+        (EVEN & always(lambda state: True), Waits.ENDED),
+        (EVEN & STAYS_ODD, Waits.GROWING),
+        (~EVEN | SMALL, Waits.GROWING),
+        (SMALL | ~EVEN, Waits.GROWING),
+        (~(EVEN & SMALL) | SMALL, Waits.LEVEL),
+        (STAYS_ODD | always(lambda state: state[0] == 0), Waits.UNFOLLOWED),
+        (leads_to(lambda state: True, STAYS_ODD), Waits.UNFOLLOWED),
+    ],
+)
+def test_a_combined_promise_is_not_judged_by_the_state_in_which_a_run_leaves_the_bound(promise, waits):
+    report = check(Steps(lambda n, phase: {"count": (n + 1, phase)}), promise)
+    [verdict] = report.verdicts
+    assert (verdict.waits, report.unconfirmed_trace(verdict) is not None) == (waits, waits is Waits.GROWING)
+
+
+# On the table engine.
+
+
+@frozen
+class Job(Shared):
+    first: int = 0
+
+    def variables(self):
+        return {"n": self.first, "is_done": False}
+
+    @action
+    def count(self, now):
+        now.n += 1
+
+    @action
+    def finish(self, now):
+        now.is_done = True
+
+    def promises(self):
+        return [eventually(lambda now: now.is_done, name="ends")]
+
+
+def test_doubling_a_bound_doubles_the_increase_since_the_start():
+    [verdict] = as_json(check(Job(1_000), bound="n=1004"))["verdicts"]
+    assert (verdict["waits"], verdict["followed_to"]) == ("level", {"n": 1_064})
+
+
+def allow_bounds_up_to(monkeypatch, limit):
+    set_bound = TableRegion.set_bound
+
+    def limited(region, bound):
+        if bound.limits[0][1] > limit:
+            raise OutOfWorkError
+        set_bound(region, bound)
+
+    monkeypatch.setattr(TableRegion, "set_bound", limited)
+
+
+def test_a_pass_states_the_last_bound_whose_search_has_finished(monkeypatch):
+    allow_bounds_up_to(monkeypatch, 16)
+    report = check(Job(), bound="n=4", strict=True)
+    assert (report.outcome, str(report["ends"].followed_to)) == (Outcome.HOLDS, "n ≤ 16")
+
+
+def test_one_wider_bound_allows_no_comparison(monkeypatch, capsys):
+    allow_bounds_up_to(monkeypatch, 8)
+    report = check(Job(), bound="n=4")
+    values = as_json(report)
+    assert (values["exit_code"], values["is_complete"]) == (0, False)
+    assert [notice.code for notice in report.notices] == ["progress-rests-on-boundary"]
+    assert check(Job(), bound="n=4", strict=True).outcome is Outcome.VIOLATED
+    with printing_report(report, ReportOptions()):
+        pass
+    lines = capsys.readouterr().out.splitlines()
+    assert "~ ends: the waits that leave the bound were too many to follow" in lines
+    assert lines[-1].startswith("1 partly decided")
+
+
+def test_the_audit_notices_a_step_that_the_tables_lack(monkeypatch):
+    steps = TableRegion.steps
+    monkeypatch.setattr(TableRegion, "steps", lambda region, numbers: steps(region, numbers)[1:])
+    assert check(Job(), bound="n=4")["ends"].is_partial
+
+
+@frozen
+class Poller(Node):
+    """Polls in a livelock, from which only its timeout leads on."""
+
+    last: int
+    n: int = durable(0)
+    is_polling: bool = durable(False)
+
+    @choice
+    def poll(self):
+        return self.become(is_polling=not self.is_polling)
+
+    @timeout
+    def retry(self):
+        if self.n < self.last:
+            return self.become(n=self.n + 1)
+
+
+@frozen
+class Polling(Protocol):
+    last: int
+
+    def nodes(self):
+        return {"poller": Poller(self.last)}
+
+
+@pytest.mark.parametrize(("last", "waits"), [(7, Waits.ENDED), (6, Waits.GROWING)])
+def test_late_timeouts_fire_in_the_livelocks_beyond_the_bound(last, waits):
+    assert (
+        waits_of(Polling(last), eventually(lambda world: world["poller"].n == 7), bound="poller.n=2") is waits
+    )
+
+
+def test_no_fault_strikes_beyond_the_bound():
+    ends = eventually(
+        lambda world: world["poller"].n == 7 or (world["poller"].n < 4 and not world.is_up("poller"))
+    )
+    assert waits_of(Polling(7), ends, bound="poller.n=2", crashes=1) is Waits.ENDED
+
+
+@frozen
+class Polls(Observer):
+    count: int = 0
+
+    def observe(self, event):
+        return Polls(self.count + (event.kind is Kind.CHOICE))
+
+
+class Observed(Polling):
+    def observers(self):
+        return {"polls": Polls()}
+
+
+@pytest.mark.parametrize(
+    ("kind", "waits"), [(always_eventually, Waits.ENDED), (eventually_always, Waits.GROWING)]
+)
+def test_the_bound_and_the_goal_may_read_an_observer(kind, waits):
+    assert (
+        waits_of(Observed(0), kind(lambda world: world.observer("polls").count % 7 == 0), bound="polls=2")
+        is waits
+    )
+
+
+@frozen
+class Rival(Node):
+    n: int = durable(0)
+    has_won: bool = durable(False)
+
+    @choice
+    def bid(self):
+        return self.become(n=self.n + 1)
+
+    @choice
+    def win(self):
+        if self.n % 2:
+            return self.become(has_won=True)
+
+
+class Rivals(Protocol):
+    def nodes(self):
+        return {"a": Rival(), "b": Rival()}
+
+    def interchangeable(self):
+        return [["a", "b"]]
+
+
+@pytest.mark.parametrize(("fairness", "waits"), [("weak", Waits.GROWING), ("strong", Waits.LEVEL)])
+def test_the_waits_of_a_symmetric_search_are_followed_for_each_node(monkeypatch, fairness, waits):
+    allow_bounds_up_to(monkeypatch, 8)
+    wins = eventually(lambda world: any(rival.has_won for rival in world), name="wins")
+    report = check(Rivals(), wins, bound="Rival.n=1", fairness=fairness, reduce=True)
+    assert (bool(report.statistics.alike), report["wins"].waits) == (True, waits)
+    assert (report.unconfirmed_trace(report["wins"]) is None) is (waits is Waits.LEVEL)
