@@ -54,7 +54,7 @@ def _stalled_trace(check: Check, verdict: Verdict) -> Trace:
     if has_parts(system):
         system = with_bound(system, NO_BOUNDARY if region is None else region)
     if (timer := verdict.stall.timer) is not None:
-        waiting = Broken(f"timeout {timer.handler} of {timer.node} has not fired", (timer.node,))
+        waiting = Broken("the timeout fires in no continuation that was searched", (timer.node,))
         prop = Property(claim_of(prop), PropertyKind.RECOVERABLE, lambda _: waiting, prop.promise)
     if prop.kind is PropertyKind.TEMPORAL:
         obligations = Obligation.all_of(prop)

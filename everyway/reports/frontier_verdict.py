@@ -104,7 +104,8 @@ def _without_bug(frontier: Frontier) -> Iterator[str]:
     if not frontier.is_interrupted:
         yield from open_clauses
         yield from _undecided_faults(frontier)
-        if partial := [standing for standing in frontier.standings if standing.is_partial]:
+        partial = [one for one in frontier.standings if one.is_partial and one.waits is Waits.UNFOLLOWED]
+        if partial:
             yield f"undecided beyond the bound: {_names(partial)}"
     if limits:
         yield f"{limits}, as the model declares"
@@ -135,7 +136,8 @@ def _describe_undecided(frontier: Frontier, undecided: Sequence[Standing]) -> st
     if runs := [standing.unconfirmed for standing in undecided if standing.unconfirmed]:
         found = runs[0]
         if found.verdict.stall is not None and (timer := found.verdict.stall.timer) is not None:
-            return f"{_names(undecided)} may depend on timeout {timer.handler} of {timer.node}, which does not fire"
+            starved = [standing for standing in undecided if standing.waits is Waits.STARVED]
+            return f"{_names(starved)} may depend on timeout {timer.handler} of {timer.node}, which does not fire"
         return f"{what_breaks([found], quoted(claim_of(found.verdict.property)))} in an unconfirmed run"
     if frontier.too_wide_bound:
         return f"no search finished for {_names(undecided)}, even while {frontier.too_wide_bound}"

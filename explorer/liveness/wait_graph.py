@@ -3,7 +3,7 @@
 A late timeout fires once the other steps end or cycle. Numbered pings or retries do neither: they go on until the
 boundary ends the run. The search then lacks the timeout, and all that follows it.
 
-Such a timeout fires only in a bottom SCC, so a single way out of the wait shows that nothing is missing. The way
+Such a timeout fires only in a bottom SCC, so a single way out of the wait shows that it is not yet due. The way
 consists of steps that make progress, without faults and repairs. It ends in a state in which
 
 - the timer fires, or a step resets it;

@@ -31,9 +31,12 @@ class Doubling:
     Args:
         system: a system with a bound or a boundary of its own.
         exits: some states just outside.
+        keeps_messages: whether a limit on the messages of a link stays as it is, if there is another to widen.
     """
 
-    def __init__(self, system: TransitionSystem, exits: Sequence[Any]) -> None:
+    def __init__(
+        self, system: TransitionSystem, exits: Sequence[Any], *, keeps_messages: bool = False
+    ) -> None:
         self._system = system
         self._start = next(iter(system.initial()))
         self._count = 0
@@ -41,6 +44,9 @@ class Doubling:
         if own_boundary(system) is not None:
             some = exits[:: 1 + len(exits) // MAX_COMPARED_STATES]
             self._limits = dict.fromkeys(self._grown_parts(some), 0) | self._limits
+        self._kept: dict[str, float] = {}
+        if keeps_messages and MESSAGES in self._limits and len(self._limits) > 1:
+            self._kept[MESSAGES] = max(self._limits[MESSAGES], *map(measure_of(system, MESSAGES), exits))
 
     def _grown_parts(self, exits: Sequence[Any]) -> Iterator[str]:
         """Yield the parts that may have crossed the model's boundary. If one is missed, no search of a region ends."""
@@ -79,7 +85,7 @@ class Doubling:
             size = measure_of(self._system, name)
             first, largest = size(self._start), max(map(size, exits), default=0)
             reached = largest if largest > limit + 1 else limit
-            limits.append((name, first + 2 * max(reached - first, 1)))
+            limits.append((name, self._kept.get(name, first + 2 * max(reached - first, 1))))
         return Bound(tuple(limits), replaces_boundary=True)
 
     def exceeded_by(self, exits: Sequence[Any]) -> Bound:

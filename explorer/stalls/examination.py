@@ -31,7 +31,7 @@ from everyway.invariants.machinery.property import PropertyKind
 from everyway.language.action import is_repair
 from everyway.language.boundary import bound_of, own_boundary
 from everyway.language.fairness import Strength, fairness_classes
-from everyway.language.semantics.runs import Transition, follow
+from everyway.language.semantics.runs import Transition, follow, trigger_of
 from everyway.language.shared import Shared
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
@@ -106,7 +106,8 @@ class _Examination:
     def run(self) -> Verdict:
         pending = PendingStates(self._graph, self._starts, self._obligation, is_temporal=self._is_temporal)
         if self._obligation.excuses:  # only the search of the waits knows them
-            return self._follow_waits(pending)
+            verdict = self._follow_waits(pending)
+            return evolve(verdict, outcome=self._verdict.outcome) if verdict.is_partial else verdict
         try:
             if (stall := self._find_lockout(pending)) is not None:
                 return stall
@@ -159,7 +160,7 @@ class _Examination:
         # The run may end in another state than the search has stored, because of symmetry or dead messages.
         actions = waits.endless_run(path[-1].state)
         steps = follow(self.region.system, path[-1].state, actions)[1:]
-        return self._stalled_fairly(path, steps, why, SHOWN_STEPS if found.bound else len(steps))
+        return self._stalled_fairly(path, steps, why, _steps_to_show(steps) if found.bound else len(steps))
 
     def _sample_fair_runs(self, pending: PendingStates) -> Verdict | None:
         paths: list[Path] = []
@@ -174,7 +175,7 @@ class _Examination:
             return None
         position, steps = found
         why = f"no progress in {len(steps):,} steps of a fair run beyond the bound"
-        return self._stalled_fairly(paths[position], steps, why, SHOWN_STEPS)
+        return self._stalled_fairly(paths[position], steps, why, _steps_to_show(steps))
 
     def _stalled_fairly(self, path: Path, steps: Sequence[Transition], why: str, shown: int) -> Verdict:
         """Return the stall of a run that leaves the boundary, with about ``shown`` of the steps after that."""
@@ -225,9 +226,15 @@ class _Examination:
         )
 
 
+def _steps_to_show(steps: Sequence[Transition]) -> int:
+    """Return how many steps of a long run show each kind of step in its first rounds."""
+    kinds = [trigger_of(action) for action, _ in steps[: 3 * SHOWN_STEPS]]
+    return max([SHOWN_STEPS, *(kinds.index(kind) + 1 for kind in kinds)])
+
+
 def _describe(found: Followed) -> str:
     if found.waits is Waits.LEVEL:
-        return f"waits did not get longer with the bound, up to {found.bound}"
+        return f"waits did not get longer when the bound was doubled to {found.bound}"
     if found.is_backlog:
         return "waits get longer with the bound, although the longest one does not go on"
     if found.waits is Waits.UNFOLLOWED:

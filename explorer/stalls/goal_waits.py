@@ -1,13 +1,13 @@
 """Follows the waits for the goal of a temporal promise beyond the boundary, within wider and wider bounds.
 
 Each search takes all steps other than faults after which the goal is still owed. If no run leaves its bound, and none
-loops or stops, every wait ends. Otherwise the longest waits that leave two successive bounds are compared, in
-``rounds.py``. Equal lengths are no proof: a livelock with very long rounds may not show yet.
+loops or stops, every wait ends. Otherwise the longest wait from each first state is compared under two successive
+bounds, in ``rounds.py``. Equal lengths are no proof: a livelock with very long rounds may not show yet.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import reduce
 from itertools import pairwise
@@ -18,7 +18,7 @@ import numpy as np
 from everyway.explorer.liveness.decision import find_lasso
 from everyway.explorer.liveness.graph import NO_CLASS, GraphBuilder
 from everyway.explorer.liveness.pending import Obligation
-from everyway.explorer.liveness.reachability import Mask, Numbers, Reachability, mask_of, trace_back
+from everyway.explorer.liveness.reachability import Mask, Numbers, Reachability, mask_of
 from everyway.explorer.regions.doubling import Doubling
 from everyway.explorer.regions.region import OutOfWorkError, Region
 from everyway.explorer.verdict import Waits
@@ -31,7 +31,7 @@ from everyway.language.semantics.runs import likely_steps
 from everyway.support.components import components_of
 from everyway.support.errors import ModelError
 
-from .rounds import RunEnd, longest_runs
+from .rounds import Rounds, Wait
 
 LEVEL_WORK = 0.6
 """If the waits did not get longer, further doublings get this much work."""
@@ -60,7 +60,7 @@ class WaitSearch:
         while region.finds_more_timeouts(self._reached):
             edges = self._expand_all()
         count, is_within = len(region), region.is_within(self._reached)
-        self.is_far = ~mask_of(self._inside, count)
+        self._is_far = ~mask_of(self._inside, count)
         """Which states were not within the previous bound."""
         self._inside, self.exits = self._reached[is_within], self._reached[~is_within]
         self._truths = {
@@ -124,21 +124,16 @@ class WaitSearch:
             self._action(*ends, number) for ends, number in zip(pairwise(states), classes, strict=True)
         ]
 
-    def longest_waits(self, *, pools: bool = True) -> list[RunEnd]:
-        """Return the longest wait up to each state from which a run leaves the bound. The longest of all is first."""
-        is_member = self.reaching(self.exits)
-        ends = longest_runs(
-            self._graph, is_member, list(self._truths.values()), self.is_far, self._region.spend, pools=pools
-        )
-        return sorted(ends.values(), key=lambda end: -end.rounds)
+    def longest_waits(self, *, pools: bool = True) -> dict[int, Wait]:
+        """Return the longest wait from each seed from which some run leaves the bound."""
+        rounds = Rounds(self._graph, list(self._truths.values()), self._is_far)
+        waits = rounds.longest_waits(self._region.spend, pools=pools)
+        return {seed: waits[seed] for seed in self.seeds[self.reaching(self.exits)[self.seeds]].tolist()}
 
-    def actions_to(self, end: RunEnd) -> list[Any]:
-        """Return the actions of a run from a seed that ends with a wait."""
-        graph, (first, *later) = self._graph, end.history()
-        forwards = Reachability(graph.states, self._sources, graph.targets)
-        stem = trace_back(forwards.predecessors(mask_of(self.seeds, graph.states)), first.state)
-        actions = [self._action(*ends, NO_CLASS) for ends in pairwise(stem)]
-        return actions + [self._region.actions[self._labels[one.step]] for one in later]
+    def actions_of(self, wait: Wait) -> list[Any]:
+        """Return the actions of a wait."""
+        steps = [suffix.step for suffix in wait.suffixes() if suffix.rest is not None]
+        return [self._region.actions[self._labels[step]] for step in steps]
 
     def _action(self, source: int, target: int, preferred_class: int) -> Any:
         graph = self._graph
@@ -155,9 +150,27 @@ class Followed(NamedTuple):
     bound: Bound = NO_BOUND
     """The limits that runs have left in the widest complete search; none if a run loops or stops."""
     seed: int = 0
-    """For ``GROWING``: the position of the first given state whose wait does not end."""
+    """The position of a given state whose wait does not end, or is the longest so far."""
+    rise: int = 0
+    """The rounds that the last doubling has added to that wait."""
     is_backlog: bool = False
     """For ``UNFOLLOWED``: whether the waits got longer, but the longest did not go on."""
+
+
+def _compare(before: Mapping[int, Wait], after: Mapping[int, Wait], seeds: Numbers, bound: Bound) -> Followed:
+    """Compare the longest waits under two bounds."""
+    rises = {seed: wait.rounds - before[seed].rounds for seed, wait in after.items() if seed in before}
+    most = max(rises.values(), default=0)
+    if most <= 0:
+        return Followed(Waits.LEVEL, bound)
+    # The first seeds have the shortest runs. A difference of one round depends only on where the bound cuts a run.
+    position = next(at for at, seed in enumerate(seeds.tolist()) if rises.get(seed, 0) >= max(1, most - 1))
+    return Followed(Waits.GROWING, bound, position, rises[seeds[position]])
+
+
+def _has_just_levelled(results: Sequence[Followed]) -> bool:
+    """Return whether only the last doubling has added no round. Under backoff, the next may add one again."""
+    return [result.waits for result in results[-2:]] == [Waits.GROWING, Waits.LEVEL]
 
 
 class GoalWaits:
@@ -178,53 +191,65 @@ class GoalWaits:
 
     def follow(self, exits: Sequence[Any]) -> Followed:
         """Return what becomes of the waits in some states just outside the boundary."""
-        region, doubling = self._region, Doubling(self._system, exits)
-        result, previous_rounds = Followed(Waits.UNFOLLOWED), None
-        with suppress(OutOfWorkError):
+        result = self._follow(exits, Doubling(self._system, exits))
+        if result.waits is not Waits.UNFOLLOWED or result.is_backlog or not self._bound:
+            return result
+        # Only the first search has finished. A part of the next ones can still show a stall, but nothing else.
+        self._region.max_work = self._region.work + self._max_work / 2
+        longest = [exits[result.seed]]
+        narrow = self._follow(longest, Doubling(self._system, longest, keeps_messages=True))
+        return narrow._replace(seed=result.seed) if narrow.waits is Waits.GROWING else result
+
+    def _follow(self, exits: Sequence[Any], doubling: Doubling) -> Followed:
+        region, max_work = self._region, self._region.max_work
+        results, previous = [Followed(Waits.UNFOLLOWED)], dict[int, Wait]()
+        try:
             seeds = region.add(exits)
             search = self._search_from(seeds)
-            while not doubling.is_last:
+            while not doubling.is_last or _has_just_levelled(results):
                 search.extend(bound := doubling.widen(exits))
                 if (lasso := search.fair_lasso()) is not None:
                     self._bound = bound
                     return Followed(Waits.GROWING, seed=seeds.tolist().index(lasso[0]))
                 if not len(search.exits):
                     return Followed(Waits.ENDED)
-                longest, *_ = ends = search.longest_waits()
+                waits = search.longest_waits()
                 exits, self._bound = region.states(search.exits), bound
-                if previous_rounds is not None:
-                    # A long wait that has ended since the previous bound must not hide one that grows.
-                    inner_rounds = next(end.rounds for end in ends if not search.is_far[end.state])
-                    rise = longest.rounds - min(previous_rounds, inner_rounds)
-                    early = next(end.state for end in longest.history() if end.rounds >= rise)
-                    seed = int(search.reaching([longest.state])[seeds].argmax())
-                    result = Followed(
-                        Waits.GROWING if rise > 0 else Waits.LEVEL, doubling.exceeded_by(exits), seed
-                    )
-                    region.max_work = (
-                        self._max_work if rise > 0 else min(region.max_work, region.work + LEVEL_WORK)
-                    )
-                previous_rounds = longest.rounds
-        if result.waits is Waits.GROWING and self._is_backlog(
-            early, rise, doubling.doubled(self._bound, exits)
-        ):
-            return Followed(Waits.UNFOLLOWED, result.bound, is_backlog=True)
+                if previous:
+                    results.append(_compare(previous, waits, seeds, doubling.exceeded_by(exits)))
+                    level_work = min(region.max_work, region.work + LEVEL_WORK)
+                    region.max_work = level_work if results[-1].waits is Waits.LEVEL else max_work
+                else:
+                    longest = max(waits, key=lambda seed: waits[seed].rounds)
+                    results = [Followed(Waits.UNFOLLOWED, seed=seeds.tolist().index(longest))]
+                previous = waits
+        except OutOfWorkError:
+            pass
+        except ModelError:
+            if results[-1].waits is not Waits.GROWING:
+                raise
+        result = results[-1]
+        if result.waits is Waits.GROWING:
+            wait = previous[seeds[result.seed]]
+            if self._is_backlog(wait, result.rise, doubling.doubled(self._bound, exits)):
+                return Followed(Waits.UNFOLLOWED, result.bound, is_backlog=True)
         return result
 
-    def _is_backlog(self, state: int, rise: int, wider: Bound) -> bool:
-        """Return whether the longest wait stops growing, once it has had as many rounds as the last doubling added.
+    def _is_backlog(self, wait: Wait, rise: int, wider: Bound) -> bool:
+        """Return whether a wait stops growing, once it has had as many rounds as the last doubling added.
 
         A wider bound lets a longer queue build up in the first rounds, but each queue is served. A livelock goes on
         from any of its states, so a further doubling adds at least as many rounds as the last.
         """
         self._region.max_work = self._region.work + self._max_work / 2
+        state = next(suffix.state for suffix in wait.suffixes() if suffix.rounds <= wait.rounds - rise)
         search, rounds = self._search_from(np.array([state])), []
         with suppress(OutOfWorkError, ModelError):
             for bound in (self._bound, wider):
                 search.extend(bound)
                 if search.fair_lasso() is not None:
                     return False
-                rounds.append(max((end.rounds for end in search.longest_waits()), default=0))
+                rounds.append(max((one.rounds for one in search.longest_waits().values()), default=0))
             return 2 * (rounds[1] - rounds[0]) < rise
         return False
 
@@ -236,6 +261,6 @@ class GoalWaits:
             search.extend(self._bound)
             if (lasso := search.fair_lasso()) is not None:
                 return lasso[1]
-            for longest in search.longest_waits(pools=False):
-                return search.actions_to(longest)
+            for longest in search.longest_waits(pools=False).values():
+                return search.actions_of(longest)
         return []

@@ -41,6 +41,8 @@ class WaitingTimers(NamedTuple):
     unfollowed: Sequence[Timer] = ()
     """The timers that stop, but may start again in states that were too many to search."""
     work: float = 0.0
+    is_unfinished: bool = False
+    """Whether no wider bound was searched, so that the ``starved`` timers are only suspected."""
 
 
 def find_waiting_timers(system: System, search: Explored, max_work: float) -> WaitingTimers:
@@ -56,12 +58,12 @@ def find_waiting_timers(system: System, search: Explored, max_work: float) -> Wa
     for timeout, wait in sorted(followed.open.items(), key=lambda item: str(item[0].timer)):
         if not wait.may_stay_off:
             build = partial(_starving_run, system, search, timeout.timer, wait.states, max_work)
-            starved[timeout.timer] = search.time_limit.try_call(build)
+            starved[timeout.timer] = search.time_limit.try_call(build) if followed.has_widened else None
     unfollowed = sorted(
         (timeout.timer for timeout, wait in followed.open.items() if wait.may_stay_off), key=str
     )
     search.statistics.waiting_timers = frozenset([*starved, *unfollowed])
-    return WaitingTimers(starved, unfollowed, followed.region.work)
+    return WaitingTimers(starved, unfollowed, followed.region.work, is_unfinished=not followed.has_widened)
 
 
 def _starving_run(
@@ -104,11 +106,10 @@ def doubt_if_held(verdict: Verdict, system: System, search: Explored, timers: Wa
     for timer, run in timers.starved.items():
         # A trap lacks no timeout, as no run leaves the boundary from there. An unconfirmed run keeps its own reason.
         if not verdict.unconfirmed and (verdict.path is None or _waits_in(_loop_of(verdict), timer, system)):
-            return _starved(verdict.property, system, timer if run is None else run.timer, run)
+            starved = _starved(verdict.property, system, timer if run is None else run.timer, run)
+            return _unfollowed(starved, timer) if timers.is_unfinished else starved
     if timers.unfollowed and verdict.outcome is Outcome.HOLDS and verdict.path is None:
-        timer = timers.unfollowed[0]
-        why = f"the waits of timeout {timer.handler} of {timer.node} could not be followed beyond the bound"
-        verdict = evolve(verdict, why=why, rests_on_boundary=True, waits=Waits.UNFOLLOWED)
+        verdict = _unfollowed(evolve(verdict, rests_on_boundary=True), timers.unfollowed[0])
     why = _why_held(system.applied_rules)
     # A complete search has seen the end of all retries.
     if not why or search.is_complete or verdict.outcome is Outcome.UNKNOWN:
@@ -117,6 +118,11 @@ def doubt_if_held(verdict: Verdict, system: System, search: Explored, timers: Wa
         is_pruned = search.statistics.pruned > 0
         return Verdict(verdict.property, Outcome.UNKNOWN, why=why, rests_on_boundary=is_pruned)
     return verdict
+
+
+def _unfollowed(verdict: Verdict, timer: Timer) -> Verdict:
+    why = f"the waits of timeout {timer.handler} of {timer.node} could not be followed beyond the bound"
+    return evolve(verdict, why=why, waits=Waits.UNFOLLOWED)
 
 
 def _starved(prop: Property, system: System, timer: Timer, run: TimerRun | None) -> Verdict:

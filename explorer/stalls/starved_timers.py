@@ -50,7 +50,7 @@ class TimerSearch:
         self.region = TableRegion(system, max_work, time_limit)
         self.open = {timeout: OpenWait(states) for timeout, states in waits.items()}
         """The waits that have no known end. This is valid even if ``run`` was aborted."""
-        self._has_widened = False
+        self.has_widened = False
         """Whether the search within a wider bound has finished, and so has shown that no open timer stays off."""
         self._starts: dict[HeldTimeout, Numbers] = {}
 
@@ -70,7 +70,7 @@ class TimerSearch:
                 for timeout in list(self.open):
                     is_off = mask_of(inner, len(graph.is_expanded)) & self._stays_off(graph, timeout)
                     self._close(timeout, graph.reaching(is_off))
-                self._has_widened = True
+                self.has_widened = True
                 region.max_work = min(region.max_work, region.work + FURTHER_WORK)
                 self.open = {timeout: OpenWait(wait.states) for timeout, wait in self.open.items()}
 
@@ -94,7 +94,7 @@ class TimerSearch:
             graph = WaitGraph(self._system, is_expanded, blocks, region.actions)
             for timeout in list(self.open):
                 self._close(timeout, graph.can_end(timeout, knows_cycles=False))
-            if not self._has_widened:
+            if not self.has_widened:
                 self._note_stopped_timers(graph)
             is_needed = self._future(graph)
             if len(frontier := self._within(is_needed & ~is_expanded)):
@@ -120,7 +120,7 @@ class TimerSearch:
         if len(left):
             self._starts[timeout] = self._starts[timeout][left]
             wait = self.open[timeout]
-            self.open[timeout] = wait._replace(states=[wait.states[position] for position in left])
+            self.open[timeout] = wait._replace(states=[wait.states[position] for position in left.tolist()])
         else:
             del self._starts[timeout], self.open[timeout]
 

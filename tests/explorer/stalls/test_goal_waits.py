@@ -30,8 +30,6 @@ from everyway.explorer.regions.tables import TableRegion
 from everyway.explorer.stalls.beyond import Beyond
 from everyway.reports.check_json import as_json
 
-SAMPLE = Beyond.find_fair_run
-
 
 @pytest.fixture(autouse=True)
 def without_random_runs(monkeypatch):
@@ -146,15 +144,38 @@ def long_wait_beside_a_livelock(last):
     return Steps(steps)
 
 
-def test_a_long_wait_that_has_ended_hides_no_livelock():
-    assert waits_of(long_wait_beside_a_livelock(last=60)) is Waits.GROWING
+@pytest.mark.parametrize("last", [60, 10**6])
+def test_a_long_wait_hides_no_livelock(last):
+    assert waits_of(long_wait_beside_a_livelock(last)) is Waits.GROWING
 
 
-def test_random_runs_find_a_livelock_that_a_longer_wait_hides(monkeypatch):
-    system = long_wait_beside_a_livelock(last=10**6)
-    assert waits_of(system) is Waits.LEVEL
-    monkeypatch.setattr(Beyond, "find_fair_run", SAMPLE)
+def test_a_doubling_without_a_further_round_is_repeated():
+    system = Steps(
+        lambda n, phase: {"count": (n + 1, phase), "end": n not in (9, 27, 81, 243) and DONE}, limit=3
+    )
     assert waits_of(system) is Waits.GROWING
+
+
+def test_a_cycle_does_not_keep_a_strong_class_due_that_is_never_enabled_again():
+    def steps(n, phase):
+        return {"count": (n + 1, phase), "toggle": (n, phase.swapcase()), (n, phase): DONE}
+
+    assert waits_of(Steps(steps, "strong")) is Waits.GROWING
+
+
+@pytest.mark.parametrize(("may_end", "waits"), [(False, Waits.GROWING), (True, Waits.UNFOLLOWED)])
+def test_one_of_too_many_waits_can_show_a_stall_but_no_pass(monkeypatch, may_end, waits):
+    def steps(n, phase):
+        if phase == "start":
+            return {length: (3, "a" * length) for length in range(1, 40)}
+        return {"count": (n + 1, phase), "end": (may_end or len(phase) != 20) and DONE}
+
+    monkeypatch.setattr("everyway.explorer.decide.REGION_WORK", 0.08)
+    assert waits_of(Steps(steps)) is waits
+
+
+def test_an_error_further_away_does_not_erase_a_stall():
+    assert waits_of(Steps(lambda n, phase: {"count": (range(1, 30)[n], phase)})) is Waits.GROWING
 
 
 def test_a_backlog_that_builds_up_during_the_wait_is_neither_a_stall_nor_a_full_pass():

@@ -27,7 +27,7 @@ from everyway.explorer.stalls import beyond
 from everyway.explorer.stalls.examination import examine
 from everyway.language.semantics.livelocks import LookaheadLimitError
 
-LEVEL = (Outcome.HOLDS, "waits did not get longer with the bound, up to n ≤ 64")
+LEVEL = (Outcome.HOLDS, "waits did not get longer when the bound was doubled to n ≤ 64")
 STALLED = (Outcome.UNKNOWN, "no progress in a fair run that gets longer with the bound, up to n ≤ 64")
 
 

@@ -309,13 +309,14 @@ def test_a_timer_starves_unless_its_wait_can_end(worker, waits):
     assert len(report.statistics.waiting_timers) == (waits is Waits.STARVED)
 
 
-@pytest.mark.parametrize(("busy", "waits"), [(1, Waits.UNFOLLOWED), (6, Waits.STARVED)])
-def test_a_wait_that_cannot_be_followed_gets_no_tick(monkeypatch, busy, waits):
+@pytest.mark.parametrize(("busy", "outcome"), [(1, Outcome.HOLDS), (6, Outcome.UNKNOWN)])
+def test_a_wait_that_cannot_be_followed_gets_no_tick(monkeypatch, busy, outcome):
     def fail(*_):
         raise OutOfWorkError
 
     monkeypatch.setattr(TableRegion, "set_bound", fail)
-    assert check(Working(Worker(busy)), PATIENT, bound="worker.count=4")["patient"].waits is waits
+    verdict = check(Working(Worker(busy)), PATIENT, bound="worker.count=4")["patient"]
+    assert (verdict.outcome, verdict.waits) == (outcome, Waits.UNFOLLOWED)
 
 
 def test_a_starved_timer_hides_no_stall():
