@@ -1,0 +1,138 @@
+"""Bounded checking: decides whether some run of at most N steps violates a promise.
+
+A search that ``max_depth`` has cut leaves its promises undecided. ``DepthBound`` tells the verdicts that are open only
+because of longer runs from all others, and adds the searches that a cut search omits.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+
+from attrs import evolve, frozen
+
+from everyway.explorer import Check, Finding, Outcome, Verdict
+from everyway.explorer.conclusion.more_copies import PROBE_STATES
+from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.copies import has_reached_bound
+from everyway.invariants.machinery.property import PropertyKind
+from everyway.language import System, UsageError
+from everyway.language.finding import Basis
+from everyway.language.semantics.timeout_steps import TIMEOUT_HELD
+from everyway.support.naming import counted, enumerated
+from everyway.support.quantity import Count, parse_count
+
+from .check import run
+from .report import Report
+
+_SAFETY_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.EVERY_STEP, PropertyKind.NO_DEADLOCK)
+_CYCLES_NOT_SEARCHED = Finding(
+    "cycles-beyond-depth",
+    "no late timeout is due in an endless exchange of messages that crosses the depth limit; "
+    "engine='reference' checks that",
+    is_assumption=True,
+)
+
+
+@frozen
+class DepthBound:
+    """The claim that no run of at most ``steps`` steps violates a promise."""
+
+    steps: int
+
+    @classmethod
+    def parse(cls, value: Count) -> DepthBound:
+        """Return the bound for a value of ``up_to_depth``. Raises ``UsageError`` unless it is a number of steps."""
+        steps = parse_count(value, "up_to_depth")
+        if type(steps) is not int or steps < 0:
+            raise UsageError(f"up_to_depth needs a whole number of steps, 0 or more, not {value!r}.")
+        return cls(steps)
+
+    def restrict(self, check: Check) -> Check:
+        """Return a check with this depth as its limit. Raises ``UsageError`` if that cannot decide the claim."""
+        if check.limits.max_depth is not None:
+            raise UsageError("up_to_depth sets the depth limit itself; leave out max_depth.")
+        if check.search == "walks":
+            raise UsageError("up_to_depth needs all runs up to that depth; leave out search='walks'.")
+        decidable = (*_SAFETY_KINDS, PropertyKind.POSSIBLE)
+        if refused := [f"'{prop.name}'" for prop in check.properties if prop.kind not in decidable]:
+            raise UsageError(
+                f"up_to_depth cannot decide {enumerated(refused)}: progress depends on runs of any length. "
+                f"Name only safety promises, or leave out up_to_depth."
+            )
+        return evolve(check, limits=evolve(check.limits, max_depth=self.steps))
+
+    def failures(self, report: Report) -> Iterator[tuple[Report, Verdict]]:
+        """Yield the verdicts that refute the claim or leave it open, each with the report of its search."""
+        failed = self._failed_verdicts(report)
+        yield from ((report, verdict) for verdict in failed)
+        if not failed and not report.is_complete:
+            yield from self._deadlocks_at_limit(report)
+            yield from self._violations_with_two_copies(report)
+
+    def findings(self, report: Report) -> Iterator[Finding]:
+        """Yield the caveats of a pass. What has not happened within the depth was not checked."""
+        for finding in report.findings:
+            if finding.rests_on is Basis.COMPLETE_SEARCH and not finding.is_assumption:
+                yield evolve(finding, text=f"within {counted(self.steps, 'step')}, {finding.text}")
+            else:
+                yield finding
+        if _may_miss_late_timeouts(report):
+            yield _CYCLES_NOT_SEARCHED
+
+    def _failed_verdicts(self, report: Report) -> list[Verdict]:
+        held_timers = [finding.text for finding in report.findings if finding.code == TIMEOUT_HELD]
+        failed = []
+        for verdict in report.verdicts:
+            if verdict.outcome is Outcome.HOLDS:
+                continue
+            if not self._needs_longer_run(report, verdict):
+                failed.append(verdict)
+            elif held_timers:  # the timeout may be due within the depth
+                failed.append(Verdict(verdict.property, Outcome.UNKNOWN, why=held_timers[0]))
+        return failed
+
+    def _needs_longer_run(self, report: Report, verdict: Verdict) -> bool:
+        """Return whether a search has shown that any violation of a safety promise lies beyond the depth."""
+        has_all_short_runs = report.is_complete or report.stopped_by == StopReason.MAX_DEPTH
+        if not has_all_short_runs or verdict.property.kind not in _SAFETY_KINDS:
+            return False
+        if (
+            verdict.outcome is Outcome.VIOLATED
+        ):  # a search also judges steps from its last level to known states
+            return verdict.is_shortest and (verdict.length or 0) > self.steps
+        return not report.is_complete and verdict.unconfirmed is None and verdict.why == report.stopped
+
+    def _deadlocks_at_limit(self, report: Report) -> Iterator[tuple[Report, Verdict]]:
+        """Search one level deeper: a deadlocked state at the limit is not judged if a fault leads out of it."""
+        promises = [prop for prop in report.check.properties if prop.kind is PropertyKind.NO_DEADLOCK]
+        if promises:
+            limits = evolve(report.check.limits, max_depth=self.steps + 1)
+            check = evolve(
+                report.check, properties=promises, limits=limits, search="bfs", stop_when_decided=False
+            )
+            deeper = run(check, spent_seconds=time.monotonic() - report.began)
+            yield from ((deeper, verdict) for verdict in self._failed_verdicts(deeper))
+
+    def _violations_with_two_copies(self, report: Report) -> Iterator[tuple[Report, Verdict]]:
+        """Run the small search with a retry beside its original that a promise gets if it holds at every depth."""
+        check, system = report.check, report.system
+        if not has_reached_bound(system, report.findings) or system.copies is not None:
+            return
+        limits = evolve(check.limits, max_states=min(PROBE_STATES, check.limits.max_states or PROBE_STATES))
+        check = evolve(check, system=system.replace(copies=2), limits=limits)
+        probe = run(check, spent_seconds=time.monotonic() - report.began)
+        for verdict in self._failed_verdicts(probe):
+            if verdict.outcome is Outcome.VIOLATED or verdict.unconfirmed is not None:
+                yield probe, verdict
+
+
+def _may_miss_late_timeouts(report: Report) -> bool:
+    """Return whether the table engine has cut off too many states to search them for livelocks."""
+    from everyway.explorer.tables.search import MAX_STATES_BEYOND_DEPTH
+
+    system, statistics = report.system, report.statistics
+    has_late_timeouts = isinstance(system, System) and system.has_late_timeouts
+    return (
+        has_late_timeouts and report.check.engine != "reference" and statistics.cut > MAX_STATES_BEYOND_DEPTH
+    )

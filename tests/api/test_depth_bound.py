@@ -1,0 +1,116 @@
+"""``assert_holds(up_to_depth=N)`` passes only if no run of at most N steps violates a promise."""
+
+import pytest
+from attrs import frozen
+from testkit.automata import REPLY, Automata, Automaton, automata, in_phase
+
+from everyway import Limits, Outcome, UsageError, eventually, every_step, never, possible, recoverable
+from everyway.testing import AssumptionWarning, CounterexampleFound, NoticeWarning, assert_holds
+
+pytestmark = pytest.mark.filterwarnings("ignore::everyway.testing.FindingWarning")
+each_engine = pytest.mark.parametrize("engine", ["auto", "reference"])
+
+CHAIN = tuple((phase, "choice", phase + 1) for phase in range(5))
+NEVER_FOUR = never(in_phase("A", 4), name="four")
+
+
+def assert_first_fails_at(depth, system, promise, **options):
+    assert_holds(system, promise, up_to_depth=depth - 1, **options)
+    with pytest.raises(CounterexampleFound, match=f"violated in {depth} steps"):
+        assert_holds(system, promise, up_to_depth=depth, **options)
+
+
+@each_engine
+@pytest.mark.parametrize("search", ["bfs", "dfs"])
+def test_an_invariant_fails_from_the_length_of_its_shortest_counterexample(engine, search):
+    system = automata([*CHAIN, (0, "choice", 2)])
+    assert_first_fails_at(3, system, NEVER_FOUR, engine=engine, search=search)
+
+
+@each_engine
+def test_a_step_back_to_a_known_state_counts_towards_the_depth(engine):
+    rises = every_step(lambda before, action, after: after["A"].phase > before["A"].phase, name="rises")
+    assert_first_fails_at(6, automata([*CHAIN, (5, "choice", 0)]), rises, engine=engine)
+
+
+class NeverFinal(Automata):
+    def is_final(self, world):
+        return not world.is_up("A")
+
+
+@each_engine
+def test_a_deadlock_at_the_limit_is_found_although_a_crash_leads_beyond_it(engine):
+    assert_first_fails_at(5, automata(CHAIN, protocol=NeverFinal, crashes=1), "no-deadlock", engine=engine)
+
+
+def test_a_retry_beside_its_original_is_tried():
+    sender = [(0, "timeout", REPLY, "B!x")]
+    system = automata(sender, [], CHAIN, timeouts="early")
+    assert_first_fails_at(
+        2,
+        system,
+        never(lambda world: len(list(world.in_flight())) == 2, name="two"),
+    )
+
+
+def test_the_report_claims_nothing_about_longer_runs():
+    assert assert_holds(automata(CHAIN), NEVER_FOUR, up_to_depth=0).outcome is Outcome.UNKNOWN
+    assert assert_holds(automata(CHAIN[:2]), NEVER_FOUR, up_to_depth="1k").outcome is Outcome.HOLDS
+
+
+@pytest.mark.parametrize("limits", [{"up_to_depth": 3, "max_states": 2}, {"max_depth": 3}])
+def test_any_other_limit_fails_the_assertion(limits):
+    with pytest.raises(CounterexampleFound, match="is undecided"):
+        assert_holds(automata(CHAIN), NEVER_FOUR, **limits)
+
+
+def test_a_goal_must_be_reached_within_the_depth():
+    goal = possible(in_phase("A", 3), name="three")
+    assert_holds(automata(CHAIN), goal, up_to_depth=3)
+    with pytest.raises(CounterexampleFound, match="three is undecided: cut at depth 2"):
+        assert_holds(automata(CHAIN), goal, up_to_depth=2)
+
+
+def test_what_needs_more_steps_gets_a_notice():
+    with pytest.warns(NoticeWarning, match="within 1 step, "):
+        assert_holds("2pc", "agreement", losses=1, up_to_depth=1)
+    with pytest.raises(CounterexampleFound, match="a strict check allows no notice"):
+        assert_holds("2pc", "agreement", losses=1, up_to_depth=1, strict=True)
+
+
+def test_cycles_that_were_not_searched_for_late_timeouts_are_an_assumption(monkeypatch):
+    monkeypatch.setattr("everyway.explorer.tables.search.MAX_STATES_BEYOND_DEPTH", 0)
+    with pytest.warns(AssumptionWarning, match="crosses the depth limit"):
+        assert_holds("2pc", "agreement", crashes=1, up_to_depth=6)
+
+
+@pytest.mark.parametrize("kind", [eventually, recoverable])
+def test_a_promise_of_progress_is_refused(kind):
+    with pytest.raises(UsageError, match="up_to_depth cannot decide 'ends'"):
+        assert_holds(automata(CHAIN), [NEVER_FOUR, kind(in_phase("A", 5), name="ends")], up_to_depth=9)
+
+
+@pytest.mark.parametrize("depth", [-1, 2.5, True, "deep", float("inf"), [3]])
+def test_the_depth_is_a_whole_number(depth):
+    with pytest.raises(UsageError, match="up_to_depth needs a whole number"):
+        assert_holds(automata(CHAIN), NEVER_FOUR, up_to_depth=depth)
+
+
+@pytest.mark.parametrize("options", [{"max_depth": 2}, {"limits": Limits(max_depth=2)}, {"search": "walks"}])
+def test_an_option_that_would_skip_short_runs_is_refused(options):
+    with pytest.raises(UsageError, match="leave out"):
+        assert_holds(automata(CHAIN), NEVER_FOUR, up_to_depth=3, **options)
+
+
+@frozen
+class Tree(Automata):
+    up_to_depth: int = 5
+
+    def nodes(self):
+        return {"A": Automaton(CHAIN[: self.up_to_depth])}
+
+
+def test_the_keyword_yields_to_a_parameter_of_the_model():
+    report = assert_holds(Tree, NEVER_FOUR, up_to_depth=2)
+    assert (report.system.protocol.up_to_depth, report.check.limits.max_depth) == (2, None)
+    assert assert_holds(Tree(), NEVER_FOUR, up_to_depth=2).check.limits.max_depth == 2
