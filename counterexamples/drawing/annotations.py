@@ -71,7 +71,7 @@ def frame_of(trace: Trace) -> Frame:
         else:
             ending = trace.sentence  # it describes the loop too
     if not headline.lstrip("“").startswith((name, f"Never {trace.property}")):
-        promise = f"{name}: {promise}" if promise else f"Promise: {trace.property}"
+        promise = _named_promise(trace)
     elif trace.is_violation:
         promise = trace.expectation
     noted = _refusal_notes(trace)
@@ -82,13 +82,22 @@ def frame_of(trace: Trace) -> Frame:
         notes += (f"This variant — {trace.variant}",)
     if trace.stall:
         ending = "Undecided: progress may still come later."
-        return Frame(trace.headline, trace.description, ending, notes, scope, is_violation=None)
+        return Frame(trace.headline, trace.expectation, ending, notes, scope, is_violation=None)
     if trace.is_unconfirmed:
         notes += ("The promise is undecided: this violation may depend on the bound on copies of a message.",)
         return Frame(f"Unconfirmed run: {headline}", promise, ending, notes, scope, is_violation=None)
     if not trace.is_violation:
         headline += ": an example"
     return Frame(headline, promise, ending, notes, scope, trace.is_violation)
+
+
+def _named_promise(trace: Trace) -> str:
+    """Return the promise with its name. Below a headline that states the opposite, it must not read as a fact."""
+    if not trace.description:
+        return f"Promise: {trace.property}"
+    if trace.is_violation and not trace.is_forbidden:
+        return f"{trace.expectation.removesuffix('.')} ({trace.property})."
+    return f"{capitalized(trace.property)}: {trace.description}"
 
 
 def describe_ending(trace: Trace) -> str:

@@ -9,7 +9,7 @@ from typing import Literal
 
 from everyway.support.printable import printable, with_ordered_arrows
 
-from .metrics import pinned_width, text_width
+from .metrics import helvetica_width, pinned_width, text_width
 from .theme import AUTO_CLASS, Theme, ThemeName, style_sheet
 
 MAX_PIXELS = 4000
@@ -69,7 +69,8 @@ class Canvas:
         style = (' font-weight="bold"' if bold else "") + (' font-style="italic"' if italic else "")
         rest = words[len(lead) :]
         style += pinned_width(
-            text_width(lead, size, bold=True) + text_width(" ".join(f".{rest}".split())[1:], size, bold=bold)
+            helvetica_width(lead, size, bold=True)
+            + helvetica_width(" ".join(f".{rest}".split())[1:], size, bold=bold)
         )
         bold_lead = f'<tspan font-weight="bold">{escaped(lead)}</tspan>' if lead else ""
         self.add(

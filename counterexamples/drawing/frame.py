@@ -10,12 +10,10 @@ from .canvas import Canvas
 from .metrics import MIN_WIDTH, PAD, clipped
 from .theme import ThemeName
 
-_MAX_TEXT_WIDTH = 1100
+_MAX_TEXT_WIDTH = 1260
 _HEADLINE_SIZE, _TEXT_SIZE, _SCOPE_SIZE = 19, 12.5, 10.5
 _LEADING, _GAP, _SYMBOL_WIDTH = 4.5, 10, 28
 _MAX_LINES = 8
-_FALLBACK_FONT_FACTOR = 1.22
-"""DejaVu Sans is up to this much wider than Helvetica. librsvg may fall back on it, and ignores the ``textLength``."""
 
 
 @frozen
@@ -43,7 +41,7 @@ class Frame:
             texts: Iterable[str], size: float, colour: str, *, bold: bool = False, x: float = PAD
         ) -> None:
             nonlocal y
-            room = min(width - PAD - x, (width - x) / _FALLBACK_FONT_FACTOR, _MAX_TEXT_WIDTH)
+            room = min(width - PAD - x, _MAX_TEXT_WIDTH)
             for text in filter(None, texts):
                 for line in clipped(text, size, room, _MAX_LINES, bold=bold):
                     y += size + _LEADING

@@ -34,7 +34,7 @@ from .metrics import PAD as PAD
 
 ROW_HEIGHT = 44.0
 """The height of a row, unless its text needs more."""
-STORY_WIDTH = 286.0
+STORY_WIDTH = 324.0
 """The width of the column of step descriptions."""
 CHIP_SIZE, LABEL_SIZE, STORY_SIZE, SMALL_SIZE = 12.0, 11.5, 12.5, 11.0
 CHIP_HEIGHT = 22.0
@@ -44,12 +44,12 @@ DOT_RADIUS = 5.0
 """The radius of the dot for a step that does not change its node's label."""
 TRACK_SPACING = 5.0
 """From one track to the next."""
-SPECIFICATION_WIDTH = 190.0
+SPECIFICATION_WIDTH = 216.0
 """The width of the column of the specification's states."""
-CHANGES_WIDTH = 470.0
+CHANGES_WIDTH = 550.0
 """The width of the column of changed fields, in systems without nodes."""
-MAX_CHIP_WIDTH, MAX_LABEL_WIDTH = 170.0, 250.0
-MAX_WRITES_WIDTH = 300.0
+MAX_CHIP_WIDTH, MAX_LABEL_WIDTH = 204.0, 290.0
+MAX_WRITES_WIDTH = 354.0
 WRITES_HEADING, EDITS_HEADING = "shared variables", "what changed"
 MIN_COLUMN_GAP = 104.0
 STOPPED_HEIGHT = 26.0
@@ -308,7 +308,6 @@ def lay_out_picture(trace: Trace) -> Layout:
     notes = step_notes(trace)
     whole = evolve(without_network_node(continued(trace)), marked=tuple(sorted(notes)))
     layout = lay_out(whole, dangling=dangling_messages(whole))
-    # Without nodes, leave room at the edge for a renderer that ignores textLength and substitutes a wider font.
     note_width = STORY_WIDTH - 56 if trace.lifelines else STORY_WIDTH + CHANGES_WIDTH / 2
     marks = (mark._replace(is_blamed=mark.row in notes) for mark in layout.marks)
     return evolve(

@@ -1,10 +1,14 @@
-"""Measures, wraps and shortens text, using the metrics of Helvetica."""
+"""Measures, wraps and shortens text.
+
+Pictures ask for Helvetica. A Linux machine without it substitutes DejaVu Sans, which is about 15 % wider, and librsvg
+ignores the ``textLength`` that would narrow it. So layouts leave room for both fonts.
+"""
 
 from __future__ import annotations
 
 import itertools
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 
 from everyway.support.printable import printable, printable_lines
 
@@ -30,21 +34,59 @@ _BOLD_WIDTHS = (
 )  # fmt: skip
 _SYMBOL_WIDTHS = {"…": 1000, "→": 1000, "·": 278, "’": 222, "\N{NO-BREAK SPACE}": 278}
 _DEFAULT_WIDTH = 600
+# The same for DejaVu Sans. Its default is the width of its mathematical signs.
+_DEJAVU_WIDTHS = (
+    318, 401, 460, 838, 636, 950, 780, 275, 390, 390, 500, 838, 318, 361, 318, 337, 636, 636, 636, 636, 636, 636,
+    636, 636, 636, 636, 337, 337, 838, 838, 838, 531, 1000, 684, 686, 698, 770, 632, 575, 775, 752, 295, 295, 656,
+    557, 863, 748, 787, 603, 787, 695, 635, 611, 732, 684, 989, 685, 611, 685, 390, 337, 390, 838, 500, 500, 613,
+    635, 550, 635, 615, 352, 635, 634, 278, 278, 579, 278, 974, 634, 612, 635, 635, 411, 521, 392, 634, 592, 818,
+    592, 592, 525, 636, 337, 636, 838,
+)  # fmt: skip
+_DEJAVU_BOLD_WIDTHS = (
+    348, 456, 521, 838, 696, 1002, 872, 306, 457, 457, 523, 838, 380, 415, 380, 365, 696, 696, 696, 696, 696, 696,
+    696, 696, 696, 696, 400, 400, 838, 838, 838, 580, 1000, 774, 762, 734, 830, 683, 683, 821, 837, 372, 372, 775,
+    637, 995, 837, 850, 733, 850, 770, 720, 682, 812, 774, 1103, 771, 724, 725, 457, 365, 457, 838, 500, 500, 675,
+    716, 593, 716, 678, 435, 716, 712, 343, 343, 665, 343, 1042, 712, 687, 716, 716, 493, 595, 478, 712, 652, 924,
+    645, 652, 582, 712, 365, 712, 838,
+)  # fmt: skip
+_DEJAVU_SYMBOL_WIDTHS = {
+    "…": 1000,
+    "—": 1000,
+    "·": 380,
+    "’": 380,
+    "“": 657,
+    "”": 657,
+    "\N{NO-BREAK SPACE}": 348,
+}
+_DEJAVU_DEFAULT_WIDTH = 838
 _EAST_ASIAN_WIDTH = 1000
 MAX_WORD_LINES = 3
 _MAX_LINE_CHARS = 600
 
 
 def text_width(text: str, size: float, *, bold: bool = False) -> float:
-    """Return the width of a line of text in pixels at a font size in pixels."""
+    """Return the room that a line of text needs in either font, in pixels, at a font size in pixels."""
+    widths = _DEJAVU_BOLD_WIDTHS if bold else _DEJAVU_WIDTHS
+    in_dejavu = size * _width_in_ems(text, widths, _DEJAVU_SYMBOL_WIDTHS, _DEJAVU_DEFAULT_WIDTH)
+    return max(in_dejavu, helvetica_width(text, size, bold=bold))
+
+
+def helvetica_width(text: str, size: float, *, bold: bool = False) -> float:
+    """Return the width of a line of text in pixels, as browsers, PNG and PDF show it."""
+    return size * _width_in_ems(text, _BOLD_WIDTHS if bold else _WIDTHS, _SYMBOL_WIDTHS, _DEFAULT_WIDTH)
+
+
+def _width_in_ems(
+    text: str, ascii_widths: Sequence[int], symbol_widths: Mapping[str, int], default: int
+) -> float:
     total = 0
     for character in printable(text):
         code = ord(character)
         if 32 <= code < 127:
-            total += (_BOLD_WIDTHS if bold else _WIDTHS)[code - 32]
+            total += ascii_widths[code - 32]
         else:
-            total += _SYMBOL_WIDTHS.get(character, _EAST_ASIAN_WIDTH if code >= 0x2E80 else _DEFAULT_WIDTH)
-    return total / 1000 * size
+            total += symbol_widths.get(character, _EAST_ASIAN_WIDTH if code >= 0x2E80 else default)
+    return total / 1000
 
 
 def pinned_width(width: float) -> str:

@@ -30,7 +30,7 @@ from .role_graph import (
 )
 from .theme import THEMES, Theme, ThemeName, in_page_colours
 
-_MAX_ROW_WIDTH, _MAX_CELL_WIDTH = 1300.0, 190.0
+_MAX_ROW_WIDTH, _MAX_CELL_WIDTH = 1450.0, 220.0
 _GAP, _HEADING_HEIGHT, _HEADING_SIZE = 16.0, 56.0, 15.0
 _COLUMNS = ("receives, or does", "only if", "changes", "sends")
 

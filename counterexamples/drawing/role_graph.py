@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 NAME_SIZE, TEXT_SIZE, LINE_HEIGHT, NAME_HEIGHT = 13.0, 11.5, 15.0, 28.0
 _START_DIAMETER, _POINTS_PER_INCH = 10.0, 72
-_MAX_GUARD_WIDTH = 165.0
+_MAX_GUARD_WIDTH = 190.0
 
 
 def lines_of(transition: Transition) -> list[str]:

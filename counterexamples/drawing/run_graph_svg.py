@@ -36,8 +36,8 @@ _SIZE, _SPACING = 12.5, 16
 _LEFT = PAD + 16
 """The left edge of the states. The arrow of a loop runs left of it."""
 _ARROW_X, _TEXT_X = _LEFT + 18, _LEFT + 34
-_CELL_PADDING, _MAX_CELL_WIDTH, _MAX_CELL_LINES = 12, 210, 4
-_MIN_STATE_WIDTH, _BRANCH_WIDTH, _BRANCH_GAP = 640, 220, 36
+_CELL_PADDING, _MAX_CELL_WIDTH, _MAX_CELL_LINES = 12, 250, 4
+_MIN_STATE_WIDTH, _BRANCH_WIDTH, _BRANCH_GAP = 680, 250, 36
 _MAX_STATES = 40
 _MAX_LISTED_STEPS = 18
 """Of more steps between two states, those in the middle are only counted."""

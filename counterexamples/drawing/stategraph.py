@@ -20,15 +20,19 @@ from .canvas import MAX_PIXELS, Canvas, size_of
 from .converters import graphviz_svg
 from .digraph import escaped
 from .frame import Frame
-from .metrics import clipped, text_width
+from .metrics import clipped, text_width, wrapped
 from .theme import THEMES, Theme, ThemeName
 
 if TYPE_CHECKING:
     import graphviz
 
 _FONT_POINTS = 10
-_STATE_POINTS, _STEP_POINTS, _NOTE_POINTS = 170, 100, 210
+_STATE_POINTS, _STEP_POINTS, _NOTE_POINTS = 200, 115, 240
 """The maximum widths of texts."""
+_NARROW_SHARE, _MIN_NARROW_POINTS = 0.52, 70
+"""The share of these widths to which a narrow graph wraps its texts, and the minimum of the result."""
+_PAGE_PIXELS = 900
+"""A document scales a wider picture down, and its text with it."""
 _MAX_LINES = 6
 """The maximum number of lines into which one text is wrapped."""
 _POINTS_PER_INCH, _PIXELS_PER_POINT = 72, 4 / 3
@@ -78,6 +82,8 @@ class StateGraph:
     edges: tuple[GraphEdge, ...]
     is_sideways: bool = False
     """Whether steps lead from left to right, which suits a broad and shallow graph."""
+    is_narrow: bool = False
+    """Whether texts are wrapped into more and shorter lines."""
 
 
 def to_graphviz(graph: StateGraph, theme: ThemeName = "light") -> graphviz.Digraph:
@@ -86,7 +92,9 @@ def to_graphviz(graph: StateGraph, theme: ThemeName = "light") -> graphviz.Digra
 
     colours = THEMES[theme]
     drawing = graphviz.Digraph(name="states")
-    drawing.attr(bgcolor=colours.background, nodesep="0.25", ranksep="0.36", pad="0.25")
+    drawing.attr(
+        bgcolor=colours.background, nodesep="0.18" if graph.is_narrow else "0.25", ranksep="0.36", pad="0.25"
+    )
     if graph.is_sideways:
         drawing.attr(rankdir="LR")
     drawing.attr("node", fontname="Helvetica", fontsize=str(_FONT_POINTS), shape="box", height="0")
@@ -96,15 +104,15 @@ def to_graphviz(graph: StateGraph, theme: ThemeName = "light") -> graphviz.Digra
     on_run = {end for edge in graph.edges if edge.is_on_run for end in (edge.source, edge.target)}
     for index, state in enumerate(graph.states):
         style = _state_style(state.status, colours, is_on_run=index in on_run)
-        body.node(f"s{index}", **_text(state.lines, _STATE_POINTS, "\\l"), **style)
+        body.node(f"s{index}", **_text(state.lines, _STATE_POINTS, "\\l", is_narrow=graph.is_narrow), **style)
     for index, edge in enumerate(graph.edges):
-        _add_step(body, f"a{index}", edge, colours, is_sideways=graph.is_sideways)
+        _add_step(body, f"a{index}", edge, colours, graph)
     drawing.subgraph(body)
     return drawing
 
 
 def _add_step(
-    drawing: graphviz.Digraph, name: str, edge: GraphEdge, colours: Theme, *, is_sideways: bool
+    drawing: graphviz.Digraph, name: str, edge: GraphEdge, colours: Theme, graph: StateGraph
 ) -> None:
     """Add a step as a text between two edges. All edges lead forwards, so that Graphviz makes room for them."""
     line = {"color": colours.tones["idle"].edge}
@@ -116,10 +124,13 @@ def _add_step(
     if edge.note:
         box["fillcolor"] = colours.glow
     text = _text(
-        [*edge.lines, edge.note], _NOTE_POINTS if edge.is_on_run and not is_sideways else _STEP_POINTS, "\\n"
+        [*edge.lines, edge.note],
+        _NOTE_POINTS if edge.is_on_run and not graph.is_sideways else _STEP_POINTS,
+        "\\n",
+        is_narrow=graph.is_narrow,
     )
     drawing.node(name, style="filled", margin="0.03,0.05", **text, **box)
-    inlet, outlet = ("w", "e") if is_sideways else ("n", "s")
+    inlet, outlet = ("w", "e") if graph.is_sideways else ("n", "s")
     if edge.source == edge.target:
         drawing.edge(before, name, dir="none", **line)
         drawing.edge(after, name, dir="back", **line)
@@ -148,9 +159,15 @@ def _state_style(status: Status, colours: Theme, *, is_on_run: bool) -> dict[str
     }
 
 
-def _text(texts: Sequence[str], max_points: float, line_end: str) -> dict[str, str]:
+def _text(texts: Sequence[str], max_points: float, line_end: str, *, is_narrow: bool) -> dict[str, str]:
     """Return the label and the width of a node."""
-    lines = [line for text in texts if text for line in clipped(text, _FONT_POINTS, max_points, _MAX_LINES)]
+    paragraphs = [clipped(text, _FONT_POINTS, max_points, _MAX_LINES) for text in texts if text]
+    if is_narrow:  # no further word is split or left out
+        joined = [" ".join(paragraph) for paragraph in paragraphs]
+        word_widths = [text_width(word, _FONT_POINTS) for text in joined for word in text.split()]
+        room = max([_NARROW_SHARE * max_points, _MIN_NARROW_POINTS, *word_widths])
+        paragraphs = [wrapped(text, _FONT_POINTS, room) for text in joined]
+    lines = [line for paragraph in paragraphs for line in paragraph]
     points = max((text_width(line, _FONT_POINTS) for line in lines), default=0) + 16
     # An empty line crashes the WebAssembly build.
     label = "".join(escaped(line) + line_end for line in lines if line) or " "
@@ -185,6 +202,10 @@ def save_graph(
 
     def as_svg(theme: ThemeName) -> str:
         upright = _graph_svg(graph, theme)
+        if _PAGE_PIXELS < size_of(upright)[0] <= 2 * _PAGE_PIXELS:  # a wider one needs zooming in any case
+            narrow = _graph_svg(evolve(graph, is_narrow=True), theme)
+            if max(size_of(narrow)) <= max_pixels:
+                return narrow
         if max(size_of(upright)) <= max_pixels:
             return upright
         if graph.frame.is_violation:

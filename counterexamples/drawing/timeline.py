@@ -14,7 +14,7 @@ from .frame import Frame
 from .metrics import PAD, shorten, text_width
 from .theme import THEMES, ThemeName
 
-_ROW_HEIGHT, _TICK_WIDTH, _FONT_SIZE, _MAX_LABEL_WIDTH = 28, 26, 12.5, 340
+_ROW_HEIGHT, _TICK_WIDTH, _FONT_SIZE, _MAX_LABEL_WIDTH = 28, 26, 12.5, 400
 _MAX_TICK_COLUMNS, _MAX_PROCESS_COLUMNS = 4, 10
 
 
@@ -76,7 +76,7 @@ def timeline_svg(
     canvas, ticks = Canvas(THEMES[theme]), _ticks(intervals)
     colours = canvas.theme
     labels = [shorten(one.label, _FONT_SIZE, _MAX_LABEL_WIDTH, bold=True) for one in intervals]
-    process_x, label_x, top = PAD + 56, PAD + 126, 20
+    process_x, label_x, top = PAD + 62, PAD + 148, 20
     axis_x = label_x + max(60, *(text_width(label, _FONT_SIZE, bold=True) for label in labels)) + 24
     width = max(axis_x + _TICK_WIDTH * ticks[None] + PAD, 640)
     step = (width - PAD - axis_x) / ticks[None]
@@ -89,7 +89,7 @@ def timeline_svg(
         canvas.line(PAD, y, width - PAD, y, colours.line, 0.6)
         for x, text in (
             (PAD, str(one.line)),
-            (process_x, shorten(one.process, _FONT_SIZE, 60)),
+            (process_x, shorten(one.process, _FONT_SIZE, 80, bold=True)),
             (label_x, label),
         ):
             canvas.text(x, y + 18, text, _FONT_SIZE, ink, "start", bold=one.is_unexplained)

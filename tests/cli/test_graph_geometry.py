@@ -11,6 +11,7 @@ from testkit.svg_boxes import SVG, rounded_boxes, words_of
 from everyway import System
 from everyway.counterexamples.drawing.canvas import MAX_PIXELS, size_of
 from everyway.counterexamples.drawing.converters import graphviz_svg
+from everyway.counterexamples.drawing.metrics import text_width
 from everyway.counterexamples.drawing.stategraph import to_graphviz
 from everyway.explorer import Check
 from everyway.models.two_phase_commit import TwoPhaseCommit
@@ -57,7 +58,7 @@ def find_flaws(svg):
             boxes[name] = (min(xs), min(ys), max(xs), max(ys))
             texts[name] = [bounds_of(text) for text in group.iter(f"{SVG}text") if name.startswith("a")]
             for text in group.iter(f"{SVG}text"):
-                if float(text.get("textLength", 0)) > max(xs) - min(xs):
+                if text_width(text.text or "", float(text.get("font-size"))) > max(xs) - min(xs):
                     flaws.append(f"{text.text!r} overflows {name}")
         elif group.get("class") == "edge":
             heads = [point for shape in shapes[1:] for point in points_of(shape)]

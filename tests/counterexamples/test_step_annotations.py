@@ -51,7 +51,7 @@ def test_only_the_cause_and_the_breaking_step_are_marked():
         10: "The violation occurs here.",
     }
     assert [mark.row for mark in layout.marks if mark.is_blamed] == [10]
-    assert frame_of(trace).promise == "Agreement: No two nodes decide differently."
+    assert frame_of(trace).promise == "Expected: No two nodes decide differently (agreement)."
 
 
 def test_the_message_that_a_timeout_overtook_is_drawn():

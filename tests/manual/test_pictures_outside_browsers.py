@@ -1,15 +1,18 @@
-"""Every kind of SVG has its light colours in renderers that know neither CSS variables nor dark pages."""
+"""Every kind of SVG is light and legible in renderers without CSS variables, dark pages or Helvetica."""
 
 import re
 import shutil
 import subprocess
 from pathlib import Path
+from xml.etree import ElementTree
 
 import pytest
+from testkit.svg_boxes import rounded_boxes, words_of
 from typer.testing import CliRunner
 
 from everyway.cli.program import app
-from everyway.counterexamples.drawing.canvas import FONTS
+from everyway.counterexamples.drawing.canvas import FONTS, escaped, size_of
+from everyway.counterexamples.drawing.metrics import text_width
 from everyway.counterexamples.drawing.raster import _scanlines, rasterize
 
 PICTURES = Path(__file__).parents[2] / "docs/pictures"
@@ -75,3 +78,50 @@ def test_the_picture_of_a_command_is_light(command, render, tmp_path):
     picture = tmp_path / "picture.svg"
     CliRunner().invoke(app, [*command.split(), "--diagram", str(picture)], input=STALE_READ)
     assert_is_light(picture.read_text(encoding="utf-8"), render)
+
+
+@pytest.mark.parametrize("weight", ["normal", "bold"])
+def test_text_in_dejavu_sans_stays_within_its_measured_width(weight):
+    if not shutil.which("fc-list") or not subprocess.check_output(["fc-list", "DejaVu Sans"]):
+        pytest.skip("DejaVu Sans is not installed")
+    lines = [
+        "Precommitted",
+        "P1: initial, vote=None",
+        "“log” → {1, 2} · n ≤ 3 — …",
+        bytes(range(33, 127)).decode(),
+    ]
+
+    def with_covered_share(share):
+        elements = ['<rect width="4000" height="400" fill="white"/>']
+        for row, line in enumerate(lines):
+            width = share * text_width(line, 48, bold=weight == "bold") + 8
+            elements.append(f'<text y="{100 * row + 60}">{escaped(line)}</text>')
+            elements.append(f'<rect y="{100 * row}" width="{width}" height="100" fill="white"/>')
+        font = f'font-family="DejaVu Sans" font-size="48" font-weight="{weight}"'
+        return librsvg(
+            f'<svg xmlns="http://www.w3.org/2000/svg" width="4000" height="400" {font}>{"".join(elements)}</svg>'
+        )
+
+    blank = with_covered_share(2)
+    assert with_covered_share(1) == blank
+    assert with_covered_share(0.9) != blank
+
+
+def test_no_text_of_a_run_crosses_the_edge_of_a_box_or_of_the_picture():
+    crossing = []
+    for path in PICTURES.glob("*.svg"):
+        if path.stem.endswith(("-roles", "2pc-states", "route")):  # Graphviz has coordinates of its own
+            continue
+        picture = ElementTree.parse(path).getroot()
+        boxes = [box for radius in range(5, 9) for box in rounded_boxes(picture, radius)]
+        for words, text in words_of(picture):
+            edges = [x for box in boxes if box.meets(text) for x in (box.left, box.right)]
+            if any(text.left < x < text.right for x in [0, *edges, float(picture.get("width"))]):
+                crossing.append((path.stem, words))
+    assert crossing == []
+
+
+@pytest.mark.parametrize("name", ["2pc-states", "3pc-states"])
+def test_a_state_graph_keeps_most_of_its_size_on_a_page_of_900_pixels(name):
+    width, _ = size_of((PICTURES / f"{name}.svg").read_text(encoding="utf-8"))
+    assert 900 / width >= 0.83

@@ -13,9 +13,9 @@ from everyway.support.duration import fitting_unit, format_time
 
 from .log import DataAccess, RequestLog, RequestStep, StepFold
 
-TEXT_WIDTH = 370.0
+TEXT_WIDTH = 420.0
 """The width of the column of statements."""
-MIN_ACTOR_WIDTH, MIN_BOX_WIDTH, MAX_BOX_WIDTH = 60.0, 90.0, 210.0
+MIN_ACTOR_WIDTH, MIN_BOX_WIDTH, MAX_BOX_WIDTH = 60.0, 90.0, 245.0
 ARROW_ROOM = 50.0
 """Between the actors and the servers, for the labels of arrows."""
 BRACKET_ROOM = 56.0
