@@ -13,17 +13,21 @@ import random
 import time
 from collections import Counter
 from collections.abc import Iterable
+from contextlib import ExitStack
 from itertools import pairwise
 
 from everyway.explorer.control.deadline import AbortedError, run_until
 from everyway.explorer.search import StateSearch, Visitor
 from everyway.language import Action, Node, System, World
-from everyway.language.transition_system import SearchedSystem
+from everyway.language.semantics.livelocks import LookaheadLimitError
+from everyway.language.transition_system import SearchedSystem, bounded_lookahead, short_lookahead
 
 MAX_DIVE_STEPS = 60
 """A run of an unbounded model never ends, so it is left after this many steps."""
 GRACE_CPU_SECONDS = 0.5
-"""An expansion is aborted this long after the limit. With a counter, the look-ahead for late timeouts takes minutes."""
+"""An expansion is aborted this long after the limit."""
+LOOKAHEAD_STATES = 1_000
+"""Limits each look-ahead for late timeouts, which a counter makes endless. A larger ``max_states`` raises it."""
 FAULT_CHANCE = 0.03
 """How often a run takes a fault if it has a choice. A uniform choice would spend the budgets in the first steps."""
 
@@ -52,8 +56,8 @@ class NodeStepSearch(Visitor):
     """Adds the steps of a system to ``found``."""
 
     def __init__(self, system: System, found: NodeSteps, max_states: float = math.inf) -> None:
-        self._system = SearchedSystem(system)
-        self._search = StateSearch(self._system.steps, self, max_states=max_states)
+        self._system, self._searched = system, SearchedSystem(system)
+        self._search = StateSearch(self._steps, self, max_states=max_states)
         self._found = found
         self._random = random.Random(0)
         self._follows_fault: list[bool] = []
@@ -63,6 +67,9 @@ class NodeStepSearch(Visitor):
         self._frequencies: Counter[object] = Counter()
         self._step_count = 0
         self._is_aborted = False
+        self._lookahead_states = max(LOOKAHEAD_STATES, max_states if max_states < math.inf else 0)
+        self._may_omit_timeouts = False
+        self._contexts = ExitStack()
 
     @property
     def state_count(self) -> int:
@@ -72,7 +79,8 @@ class NodeStepSearch(Visitor):
     @property
     def is_complete(self) -> bool:
         """Whether all reachable states were expanded."""
-        return not (self._search.is_full or self._is_aborted) and all(self._search.is_expanded)
+        is_cut = self._search.is_full or self._is_aborted or self._may_omit_timeouts
+        return not is_cut and all(self._search.is_expanded)
 
     def run(self, max_steps: float, max_cpu_seconds: float) -> None:
         """Search until all states are expanded, or a limit is reached."""
@@ -82,12 +90,24 @@ class NodeStepSearch(Visitor):
             return time.process_time() >= deadline + GRACE_CPU_SECONDS
 
         try:
-            run_until(math.inf, lambda: self._dive(max_steps, deadline), is_overdue)
+            with self._contexts:
+                run_until(math.inf, lambda: self._dive(max_steps, deadline), is_overdue)
         except (AbortedError, MemoryError):
             self._is_aborted = True
 
+    def _steps(self, world: World) -> list[tuple[Action, World]]:
+        """Return the steps from a world. Once a look-ahead is too long, the rest of the search shares a short one."""
+        if not self._may_omit_timeouts:
+            try:
+                with bounded_lookahead(self._system, self._lookahead_states):
+                    return self._searched.steps(world)
+            except LookaheadLimitError:
+                self._may_omit_timeouts = True
+                self._contexts.enter_context(short_lookahead(self._system))
+        return self._searched.steps(world)
+
     def _dive(self, max_steps: float, deadline: float) -> None:
-        self._search.add_initial(self._system.initial())
+        self._search.add_initial(self._searched.initial())
         while self._waiting:
             *_, number = heapq.heappop(self._waiting)
             if self._search.is_expanded[number]:
