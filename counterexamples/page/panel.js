@@ -69,6 +69,7 @@ function foldedRow(first, last, words) {
 
 function verdictOn(end) {
   const { kind, title, outcome, name } = promise()
+  if (!isOffTrace() && taken.length && outcome === 'unknown') return el('p', { class: 'end' }, icon('question'), title)
   if (!isOffTrace() && taken.length) return el('p', { class: outcome === 'violated' ? 'end bad' : 'end good' }, icon(outcome === 'violated' ? 'cross' : 'tick'), title)
   if (end.distance === 0) return el('p', { class: 'end bad' }, icon('cross'), end.reason || `“${name}” is violated.`)
   if (end.distance === NEVER && outcome === 'violated') return el('p', { class: 'end good' }, icon('tick'), `Avoided: from here “${name}” cannot be violated.`)

@@ -36,6 +36,7 @@ if TYPE_CHECKING:
     from everyway.counterexamples.explanation import Explanation
     from everyway.counterexamples.trace import Trace
     from everyway.explorer.distance import ViolationDistances
+    from everyway.explorer.verdict import Unconfirmed
 
 MAX_STAGE_SECONDS = 60.0
 """Ends a stage of an explanation if the model is far slower than usual, or never returns."""
@@ -133,7 +134,7 @@ class Report(OldReportAttributes):
         return trace
 
     @cached_property
-    def _traces(self) -> list[tuple[Verdict, Trace]]:
+    def _traces(self) -> list[tuple[Verdict | Unconfirmed, Trace]]:
         """The runs that have been replayed, which the text, the pictures and the page share."""
         return []
 
@@ -149,14 +150,18 @@ class Report(OldReportAttributes):
         seen = verdict.unconfirmed
         if seen is None or seen.verdict.path is None or seen.verdict.outcome is not Outcome.VIOLATED:
             return None
+        for known, trace in self._traces:
+            if known is seen:
+                return trace
         check = self.check
         if seen.verdict.stall is None:
             check = evolve(check, system=self.system.replace(copies=seen.copies))
-        trace = evolve(self, check=check).trace(seen.verdict)
-        return evolve(trace, is_unconfirmed=True)
+        trace = evolve(evolve(self, check=check).trace(seen.verdict), is_unconfirmed=True)
+        self._traces.append((seen, trace))
+        return trace
 
     def shown(self) -> Verdict | None:
-        """Return the verdict that ``draw`` shows; None if there is none.
+        """Return the verdict that ``draw`` shows, unless it shows an unconfirmed run; None if there is none.
 
         That is the shortest counterexample, safety first; else a goal that is never reached; else a witness.
         """
@@ -191,12 +196,10 @@ class Report(OldReportAttributes):
             return path
         from everyway.counterexamples.render import save
 
-        if (unconfirmed := unconfirmed_run_to_draw(self)) is not None:
-            return save(unconfirmed, path, theme)
-        verdict = self.shown()
-        if verdict is None:
+        trace = run_to_show(self)
+        if trace is None:
             raise UsageError("there is nothing to draw: no counterexample was found.")
-        return save(self.trace(verdict), path, theme)
+        return save(trace, path, theme)
 
     def draw_graph(self, path: str | Path, *, theme: ThemeName = "light") -> Path:
         """Save the state graph as ``--graph`` does, and return its path: all states if they are few, else one run.
@@ -207,10 +210,7 @@ class Report(OldReportAttributes):
         from everyway.counterexamples.drawing.stategraph import NotDrawable
         from everyway.reports.state_graph import save_state_graph
 
-        verdict = self.shown()
-        trace = None if verdict is None else self.trace(verdict)
-        if verdict is not None and trace is not None and trace.is_violation:
-            trace = evolve(trace, way_out=self.explanation(verdict, trace).last_way_out)
+        trace = run_to_show(self, with_way_out=True)
         try:
             save_state_graph(self.check, trace, Path(path), theme)
         except NotDrawable as reason:
@@ -306,8 +306,32 @@ class Report(OldReportAttributes):
 accept_old_report_arguments(Report)
 
 
-def unconfirmed_run_to_draw(report: Report) -> Trace | None:
-    """Return the first unconfirmed run, unless a promise is violated. A diagram prefers it to a witness."""
-    if any(verdict.outcome is Outcome.VIOLATED for verdict in report.verdicts):
+def run_of_verdict(report: Report, verdict: Verdict) -> Trace | None:
+    """Return a verdict's run, of whichever kind; None if it has none."""
+    if not verdict.has_run:
+        return report.unconfirmed_trace(verdict)
+    trace = report.trace(verdict)
+    # The automatic search keeps an unconfirmed run as the path of an undecided verdict.
+    return evolve(trace, is_unconfirmed=True) if verdict.outcome is Outcome.UNKNOWN else trace
+
+
+def verdict_to_show(report: Report) -> Verdict | None:
+    """Return the verdict whose run the diagram, the state graph and the page show; None if no verdict has a run.
+
+    A violation comes first, then a run that has stalled or is unconfirmed, and then the witness of a goal.
+    """
+    decided = report.shown()
+    if decided is not None and decided.outcome is Outcome.VIOLATED:
+        return decided
+    return next((verdict for verdict in report.verdicts if report.unconfirmed_trace(verdict)), decided)
+
+
+def run_to_show(report: Report, *, with_way_out: bool = False) -> Trace | None:
+    """Return the run of ``verdict_to_show``. Finding the last way out of a violation takes further checks."""
+    verdict = verdict_to_show(report)
+    if verdict is None:
         return None
-    return next(filter(None, map(report.unconfirmed_trace, report.verdicts)), None)
+    trace = run_of_verdict(report, verdict)
+    if with_way_out and trace is not None and verdict.outcome is Outcome.VIOLATED:
+        return evolve(trace, way_out=report.explanation(verdict, trace).last_way_out)
+    return trace

@@ -11,9 +11,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import typer
-from attrs import evolve
 
-from everyway.api.report import Report
+from everyway.api.report import Report, run_to_show
 from everyway.explorer import Check, Outcome, Statistics
 from everyway.invariants.machinery.property import claim_of
 from everyway.language import UsageError
@@ -110,17 +109,11 @@ def save_test(report: Report, paths: Sequence[Path], *, silent: bool) -> None:
 
 
 def save_pictures(report: Report, options: PictureOptions, *, silent: bool) -> None:
-    """Save the pictures of the shortest counterexample, or of a witness if nothing is violated."""
-    from everyway.api.report import unconfirmed_run_to_draw
-
+    """Save the pictures of the run that stands for a check."""
     if not (options.diagram or options.graph):
         return
-    verdict = report.shown()
-    trace = None if verdict is None else report.trace(verdict)
-    if verdict is not None and trace is not None and trace.is_violation and options.graph:
-        trace = evolve(trace, way_out=report.explanation(verdict, trace).last_way_out)
-    unconfirmed = unconfirmed_run_to_draw(report)
-    for line in save_trace_pictures(report.check, trace, options, report.statistics, unconfirmed=unconfirmed):
+    trace = run_to_show(report, with_way_out=bool(options.graph))
+    for line in save_trace_pictures(report.check, trace, options, report.statistics):
         if not silent:
             typer.echo(printable(line), file=results())
 
@@ -130,29 +123,27 @@ def save_trace_pictures(
     trace: Trace | None,
     options: PictureOptions,
     statistics: Statistics | None = None,
-    *,
-    unconfirmed: Trace | None = None,
 ) -> list[str]:
-    """Save the requested pictures of a check and its run, if it has one; return the lines that announce them.
-
-    An ``unconfirmed`` run takes the place of the other in the diagram.
-    """
+    """Save the requested pictures of a check and its run, if it has one; return the lines that announce them."""
     from everyway.counterexamples.render import save
 
     lines = []
     for path in options.diagram:
-        if unconfirmed is not None:
-            save(unconfirmed, path, _theme(options))
-            kind = "a run without progress" if unconfirmed.stall else "an unconfirmed run"
-            lines.append(f"saved {path}: {kind} for '{unconfirmed.property}'")
-        elif trace is not None:
+        if trace is not None:
             save(trace, path, _theme(options))
-            lines.append(f"saved {path}: {trace.headline}")
+            lines.append(f"saved {path}: {_describe_run(trace)}")
     if options.diagram and not lines:
         typer.echo(NOTHING_TO_DRAW, err=True)
     for path in options.graph:
         lines += _save_graph(check, trace, path, _theme(options), statistics)
     return lines
+
+
+def _describe_run(trace: Trace) -> str:
+    if not trace.is_unconfirmed:
+        return trace.headline
+    kind = "a run without progress" if trace.stall else "an unconfirmed run"
+    return f"{kind} for '{trace.property}'"
 
 
 def _save_graph(

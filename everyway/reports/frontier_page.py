@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any
 
-from everyway.api.frontier import report_of, trace_of
+from everyway.api.frontier import breaks_to_show, report_of, trace_of
 from everyway.automatic.frontier.frontier import Break, Combination, Frontier, Standing, plural
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.budgets import only
@@ -79,9 +79,12 @@ Runs = Mapping[int, str]
 
 
 def draw_runs(frontier: Frontier, must_abort: Callable[[], bool] | None = None) -> Runs:
-    """Draw the counterexamples, bugs first, until ``must_abort`` returns true. The first one gets its run page."""
+    """Draw the runs, bugs first, until ``must_abort`` returns true. The first one gets its run page."""
     runs = {}
-    for one in frontier.all_breaks:
+    leading = [one for one in breaks_to_show(frontier) if one.verdict.path is not None]
+    for one in (*leading, *frontier.all_breaks, *frontier.unconfirmed):
+        if id(one) in runs:
+            continue
         trace = trace_of(one, must_abort)
         if trace is not None and (svg := try_until(math.inf, partial(to_svg, trace, "auto"), must_abort)):
             # Embed it as an image, so that the ids and styles of different diagrams cannot collide.
@@ -90,7 +93,7 @@ def draw_runs(frontier: Frontier, must_abort: Callable[[], bool] | None = None) 
                 f'<div class="picture" tabindex="0"><img loading="lazy" '
                 f'alt="Diagram of the run: {escaped(trace.summary)}" src="data:image/svg+xml;base64,{data}"></div>'
             )
-    main = frontier.main_break
+    main = next(iter(leading), None)
     if main is not None and id(main) in runs and not frontier.is_interrupted:
         page = try_until(math.inf, partial(framed, report_of(main)), must_abort)
         if page is not None:
@@ -202,6 +205,9 @@ def _article(frontier: Frontier, standings: Sequence[Standing], runs: Runs) -> I
     despite = [] if first.despite_repairs is None else [first.despite_repairs]
     for number, found in enumerate([*first.breaks, *despite]):
         yield from _run(found, runs.get(id(found)), is_open=not number)
+    for standing in standings:
+        if standing.unconfirmed is not None:
+            yield from _run(standing.unconfirmed, runs.get(id(standing.unconfirmed)), is_open=True)
     yield "</article>"
 
 
@@ -240,6 +246,9 @@ def cell_state(standing: Standing, kind: str, count: int) -> str:
 def _run(found: Break, picture: str | None, *, is_open: bool) -> Iterator[str]:
     lead = "broken " if found.is_mistake else "known limit: broken "
     words = f'<span class="{"bad" if found.is_mistake else "limit"}">{lead}{escaped(cause(found))}</span>'
+    if found.verdict.outcome is Outcome.UNKNOWN:
+        kind = "a run without progress" if found.verdict.stall else "an unconfirmed run"
+        words = escaped(f"undecided: {kind}, with {found.combination.describe()}")
     if picture is None:
         yield f"<p>{words}</p>"
     else:
