@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from contextlib import suppress
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 from functools import lru_cache
 from typing import Any, Generic, TypeVar, overload
 
@@ -18,6 +19,18 @@ D = TypeVar("D")
 MAX_SCANNED_ENTRIES = 16
 """Up to this size, scanning the entries is faster than building a dict."""
 _ABSENT = object()
+_dropped_keys: ContextVar[list[object] | None] = ContextVar("dropped_keys", default=None)
+
+
+@contextmanager
+def recording_dropped_keys() -> Iterator[list[object]]:
+    """Yield a list of the new keys that ``put`` and ``merged`` do not store, because value and default are None."""
+    keys: list[object] = []
+    token = _dropped_keys.set(keys)
+    try:
+        yield keys
+    finally:
+        _dropped_keys.reset(token)
 
 
 def _entries(content: Any) -> frozenset[tuple[Any, Any]]:
@@ -104,13 +117,15 @@ class Map(Mapping[K, V], Generic[K, V]):
         return Map.get(untyped, key, _ABSENT) is not _ABSENT
 
     def put(self, key: K, value: V) -> Map[K, V]:
-        """Return a copy in which ``key`` has this value."""
+        """Return a copy in which ``key`` has this value. A value equal to the default, even None, is not stored."""
         return self.merged({key: value})
 
     def merged(self, other: Mapping[K, V]) -> Map[K, V]:
         """Return a copy updated with the entries of ``other``, which take precedence."""
         if not other:
             return self
+        if self.default is None and (dropped := _dropped_keys.get()) is not None:
+            dropped.extend(key for key in other if other[key] is None and key not in self)
         merged = {**dict(_unordered(self.entries)), **other}
         return Map(frozenset(merged.items()), default=self.default)
 
