@@ -43,8 +43,11 @@ _MAX_FIRST_COLUMN = 26
 """Maximum width of the first column. A longer entry gets a line of its own."""
 
 
-def print_list(console: Console) -> None:
-    """Print all models of the library in their groups, and the invariant modules."""
+def print_list(console: Console, *, repeats_classics: bool = False) -> None:
+    """Print all models of the library in their groups, and the invariant modules.
+
+    ``repeats_classics`` is for a terminal, in which the first group scrolls away.
+    """
     rows = [line.partition(": ")[::2] for line in SUMMARIES.read_text(encoding="utf-8").splitlines()]
     for heading, names in GROUPS.items():
         say(console, heading, "bold")
@@ -54,6 +57,11 @@ def print_list(console: Console) -> None:
     _print_rows(console, list(MODULES.items()))
     console.print()
     say(console, "Run `everyway show MODEL` for details, or `everyway check MODEL` to check one.", "dim")
+    if repeats_classics:
+        heading, names = next(iter(GROUPS.items()))
+        console.print()
+        say(console, f"{heading}: {', '.join(names)}", "bold")
+        say(console, "Start with `everyway check 2pc --crashes 1` or `everyway learn classics`.")
 
 
 def print_model(kind: type, word: str, console: Console, taken: Collection[str] = ()) -> None:

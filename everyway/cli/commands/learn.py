@@ -10,6 +10,18 @@ from everyway.cli.command import command
 from everyway.cli.manual import page, pages, wrap_prose
 from everyway.cli.terminal import console, results
 
+_FIRST_PAGES = """
+# Where to start
+
+The text above has all rules of the language. If you are new, read these pages first:
+
+- `everyway learn tutorial`: write and check your first model
+- `everyway learn results`: read a report
+- `everyway learn classics`: see how 2PC, 3PC, Paxos and Raft fail
+- `everyway learn testing`: keep a check as a test
+"""
+"""Ends the long default text in a terminal, where only the last screen stays visible."""
+
 
 def _pages(incomplete: str) -> list[str]:
     return [name for name in pages() if name.startswith(incomplete)]
@@ -34,5 +46,5 @@ def learn(
     """
     text = page(name)
     if results().isatty():
-        text = wrap_prose(text, console().width)
+        text = wrap_prose(text if name else text + _FIRST_PAGES, console().width)
     typer.echo(text, file=results())

@@ -13,7 +13,7 @@ from everyway.cli.model_command import WORDS, ModelCommand, options_of
 from everyway.cli.options import EnvironmentOptions, ModelOptions, PictureOptions, ThemeOption, option
 from everyway.cli.preparation import environment_of, subject_of
 from everyway.cli.target import find_target
-from everyway.cli.terminal import console, say
+from everyway.cli.terminal import console, results, say
 from everyway.language import UsageError, did_you_mean
 from everyway.support.naming import enumerated
 
@@ -26,7 +26,7 @@ def list_models(*, context: typer.Context) -> None:
             f"unexpected '{context.args[0]}': `everyway list` prints all models and invariant modules. "
             "For the promises and variants of one model, use `everyway show MODEL`."
         )
-    print_list(console())
+    print_list(console(), repeats_classics=results().isatty())
 
 
 @command(

@@ -1,0 +1,38 @@
+"""In a terminal, ``list`` and ``learn`` end with where to start. Piped output has no such ending."""
+
+import re
+
+import pytest
+
+from everyway.cli.manual import page, pages
+from everyway.cli.terminal import results
+
+
+@pytest.fixture
+def terminal(monkeypatch):
+    def results_in_terminal():
+        monkeypatch.setattr(results(), "isatty", lambda: True)
+        return results()
+
+    for module in ("learn", "models"):
+        monkeypatch.setattr(f"everyway.cli.commands.{module}.results", results_in_terminal)
+
+
+def last_lines(result):
+    return " ".join(result.stdout.splitlines()[-8:])
+
+
+def test_the_list_ends_with_the_classics(everyway, terminal):
+    assert "The classics: 2pc, 3pc, " in last_lines(everyway("list"))
+
+
+def test_the_language_ends_with_the_first_pages(everyway, terminal):
+    named = re.findall(r"`everyway learn (\w+)`", last_lines(everyway("learn")))
+    assert named == ["tutorial", "results", "classics", "testing"]
+    assert set(named) <= set(pages())
+    assert "Where to start" not in everyway("learn", "results").stdout
+
+
+def test_piped_output_has_no_such_ending(everyway):
+    assert everyway("learn").stdout == page() + "\n"
+    assert everyway("list").stdout.endswith("to check one.\n")
