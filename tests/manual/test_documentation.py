@@ -181,6 +181,16 @@ def test_the_failure_on_the_page_about_tests_is_real(tmp_path):
         assert " ".join(line.split()) in printed
 
 
+def test_symmetry_leaves_as_many_states_as_the_page_on_models_says():
+    with saved_as_module(MODELS) as module:
+
+        class Symmetric(module.TwoPhase):
+            def interchangeable(self):
+                return [["r1", "r2", "r3"]]
+
+        assert f"visits {check(Symmetric(managers=3)).statistics.states} states instead of 288" in MODELS
+
+
 def test_the_options_are_up_to_date():
     assert options_page() == read_page("reference/options.md"), "run `python docs/generate.py options`"
 
@@ -206,7 +216,14 @@ def test_the_translated_lessons_have_the_same_statements_commands_and_pictures(p
 
 def test_each_graph_of_the_readme_has_the_command_of_its_picture():
     shown = re.findall(r"launch.py (.*) --graph .*\n```\s+!\[.*/([\w-]+)\.svg\)", read_page("../README.md"))
-    assert {name: command for command, name in shown} == generator().GRAPHS
+    assert shown == [(generator().GRAPHS["3pc-states"], "3pc-states")]
+
+
+def test_the_assertions_of_the_readme_on_the_classics_pass():
+    # The language "py" keeps this block out of the file that the reader saves, whose lines the pictures cite.
+    [code] = re.findall(r"(?ms)^```py\n(.*?)^```", read_page("../README.md"))
+    exec(code, names := {})
+    names["test_3pc_trades_blocking_for_disagreement"]()
 
 
 def test_each_classic_of_the_readme_has_the_command_of_its_picture():
