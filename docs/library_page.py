@@ -46,7 +46,8 @@ def library_page() -> str:
 def _row(name: str) -> tuple[str, str, str]:
     kind = model(name)
     path = PLACES[name].removeprefix("everyway.models.").replace(":", ".")
-    variants = ", ".join(_variant_label(variant) for variant in kind.variants().values())
+    current = [one for one in kind.variants().values() if not (one.__doc__ or "").startswith("Deprecated")]
+    variants = ", ".join(map(_variant_label, current))
     return f"**{name}** `{path}`", first_sentence(kind), variants
 
 
