@@ -36,6 +36,7 @@ def step_notes(trace: Trace) -> dict[int, str]:
     if trace.is_violation and trace.loop is None and last and (trace.blamed or trace.is_stuck):
         effect = "Stuck from here on." if trace.is_stuck else "The violation occurs here."
         effect = "No progress from here on." if trace.stall else effect
+        effect = "The timeout keeps waiting." if trace.starves_timer else effect
         notes[last] = f"{notes[last]} {effect}" if last in notes else effect
     return notes
 
@@ -82,6 +83,8 @@ def frame_of(trace: Trace) -> Frame:
         notes += (f"This variant — {trace.variant}",)
     if trace.stall:
         ending = "Undecided: progress may still come later."
+        if trace.starves_timer:
+            ending = "Undecided: what follows the timeout was not checked."
         return Frame(trace.headline, trace.expectation, ending, notes, scope, is_violation=None)
     if trace.is_unconfirmed:
         notes += ("The promise is undecided: this violation may depend on the bound on copies of a message.",)

@@ -70,4 +70,10 @@ def _stalled_trace(check: Check, verdict: Verdict) -> Trace:
     headline = f"{capitalized(trace.property)}: {verdict.why.partition(';')[0]}"  # without any advice
     if isinstance(system, System) and (states := verdict.loop_states):
         trace = evolve(trace, lasting=str(LastingFaults.of(system, states).repairable(system, states[-1])))
-    return evolve(trace, stall=verdict.why, headline=headline, sentence=without_trap(trace.sentence))
+    return evolve(
+        trace,
+        stall=verdict.why,
+        starves_timer=timer is not None,
+        headline=headline,
+        sentence=without_trap(trace.sentence),
+    )

@@ -143,6 +143,7 @@ def _describe_run(trace: Trace) -> str:
     if not trace.is_unconfirmed:
         return trace.headline
     kind = "a run without progress" if trace.stall else "an unconfirmed run"
+    kind = "the run of a starved timer" if trace.starves_timer else kind
     return f"{kind} for '{trace.property}'"
 
 

@@ -236,7 +236,7 @@ def _describe(found: Followed) -> str:
     if found.waits is Waits.LEVEL:
         return f"waits did not get longer when the bound was doubled to {found.bound}"
     if found.is_backlog:
-        return "waits get longer with the bound, although the longest one does not go on"
+        return "a wider bound allows longer waits, as behind a longer queue, but no endless one was found"
     if found.waits is Waits.UNFOLLOWED:
         return "the waits that leave the bound were too many to follow"
     if found.bound:

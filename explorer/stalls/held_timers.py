@@ -104,6 +104,8 @@ def doubt_if_held(verdict: Verdict, system: System, search: Explored, timers: Wa
     The missing timeout may lead to further states, or out of a trap or a loop.
     """
     for timer, run in timers.starved.items():
+        if (named := _with_timer_of_lockout(verdict, timer, system)) is not None:
+            return named
         # A trap lacks no timeout, as no run leaves the boundary from there. An unconfirmed run keeps its own reason.
         if not verdict.unconfirmed and (verdict.path is None or _waits_in(_loop_of(verdict), timer, system)):
             starved = _starved(verdict.property, system, timer if run is None else run.timer, run)
@@ -118,6 +120,22 @@ def doubt_if_held(verdict: Verdict, system: System, search: Explored, timers: Wa
         is_pruned = search.statistics.pruned > 0
         return Verdict(verdict.property, Outcome.UNKNOWN, why=why, rests_on_boundary=is_pruned)
     return verdict
+
+
+def _with_timer_of_lockout(verdict: Verdict, timer: Timer, system: System) -> Verdict | None:
+    """Name a starved timer that runs where a lock-out begins, as its timeout may be the way out; else return None."""
+    doubt = verdict.unconfirmed
+    if (
+        doubt is None
+        or doubt.verdict.stall is None
+        or not doubt.verdict.stall.region
+        or not doubt.verdict.path
+    ):
+        return None
+    if timer not in _running_timers(cast(World, doubt.verdict.path[-1].state), system):
+        return None
+    why = f"{verdict.why}, and the late timeout {timer.handler} of {timer.node} does not fire in some runs"
+    return evolve(verdict, why=why, unconfirmed=evolve(doubt, verdict=evolve(doubt.verdict, why=why)))
 
 
 def _unfollowed(verdict: Verdict, timer: Timer) -> Verdict:

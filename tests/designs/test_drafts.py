@@ -190,6 +190,12 @@ def test_compare_reports_a_pass_against_a_stall(monkeypatch):
     assert (result.exit_code, difference["breaker"], difference["is_stall"]) == (1, 1, True)
 
 
+def test_a_node_that_stays_down_hides_no_stall_without_faults(monkeypatch):
+    monkeypatch.setattr(DRAFTS["newest_first"]["Scheduler"], "can_fail", True)
+    [standing] = search(DRAFTS["newest_first"]["Wrong"], 4).standings
+    assert (standing.outcome, standing.further_stall.combination.faults) == (Outcome.VIOLATED, {})
+
+
 def test_a_bound_leaves_room_for_the_numbers_that_a_restart_skips():
     [stall] = search(DRAFTS["skipped_numbers"]["Wrong"], 2).unconfirmed
     assert stall.combination.faults == {"crashes": 1, "restarts": 1}

@@ -149,6 +149,15 @@ def test_a_long_wait_hides_no_livelock(last):
     assert waits_of(long_wait_beside_a_livelock(last)) is Waits.GROWING
 
 
+def test_a_wait_whose_last_rounds_raise_the_counter_is_level():
+    def steps(n, phase):
+        if phase == "start":
+            return {"count": (n + 1, phase), "ask": (n, "a")}
+        return {"serve": (n + 1, phase + "a") if len(phase) < 4 else DONE}
+
+    assert waits_of(Steps(steps)) is Waits.LEVEL
+
+
 def test_a_doubling_without_a_further_round_is_repeated():
     system = Steps(
         lambda n, phase: {"count": (n + 1, phase), "end": n not in (9, 27, 81, 243) and DONE}, limit=3

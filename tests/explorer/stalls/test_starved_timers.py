@@ -321,7 +321,8 @@ def test_a_wait_that_cannot_be_followed_gets_no_tick(monkeypatch, busy, outcome)
 
 def test_a_starved_timer_hides_no_stall():
     stops = eventually(lambda world: world["N0"].count < 0, name="stops")
-    assert check(Bounded(), stops)["stops"].waits is Waits.GROWING
+    verdict = check(Bounded(), stops)["stops"]
+    assert (verdict.waits, verdict.why.endswith(REASON)) == (Waits.GROWING, True)
 
 
 @frozen

@@ -25,6 +25,7 @@ from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import System
 from everyway.language.boundary import parts_of
 from everyway.language.finding import Finding
+from everyway.language.semantics.lasting_faults import LastingFaults
 from everyway.language.semantics.runs import follow
 
 from .undecided import weakest_at_boundary
@@ -76,7 +77,17 @@ def standing_of(evidence: Evidence, extent: Extent, prop: Property, breaks: tupl
         boundary_note="" if weakest is None else weakest.why,
         waits=Waits.ENDED if weakest is None else weakest.waits,
         stalls=_stalls(evidence, prop.name),
+        further_stall=_further_stall(evidence, prop.name) if outcome is Outcome.VIOLATED else None,
     )
+
+
+def _further_stall(evidence: Evidence, name: str) -> Break | None:
+    if (config := first_doubt(evidence, name)) is None:
+        return None
+    doubt = evidence.open_doubts(name)[config]
+    if doubt.waits is not Waits.GROWING or LastingFaults.of(evidence.check.system, doubt.loop_states):
+        return None
+    return _undecided_run(evidence, config, doubt)
 
 
 def _stalls(evidence: Evidence, name: str) -> dict[str, int]:
