@@ -54,7 +54,7 @@ class Protocol(Model):
     """Whether every step that leaves its node unchanged withholds the messages that are still in flight.
 
     By default only polls and retries do. This saves states if a second copy of a reply never matters, but a gateway
-    then loses the second of two equal requests. The report says if a copy was withheld.
+    then loses the second of two equal requests. The report says if a copy was withheld. It does not apply to calls.
     """
     assumes: ClassVar[tuple[Assumption, ...]] = ()
     """The protocol's fault assumptions, e.g. ``(assume(losses=0),)``. A violation outside them is not a bug."""

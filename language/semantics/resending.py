@@ -1,6 +1,9 @@
 """Which copies of a message a step withholds, so that polls and retries need no counter.
 
 Only a step that leaves its node unchanged withholds anything (``HandlerOutcome.only_resends``).
+
+The request of a call is withheld only if the user has set ``copies``. A retry that overtakes its original is a common
+cause of bugs, and requests cannot pile up, because ``Calls`` merges the equal ones whose caller has hung up.
 """
 
 from __future__ import annotations
@@ -25,6 +28,8 @@ def copy_limit(system: Configuration, action: Action) -> int | None:
 def is_at_limit(system: Configuration, action: Action, envelope: Envelope, in_flight: int) -> bool:
     """Return whether a step withholds a message with this many copies in flight, if no time bounds apply."""
     if not in_flight or envelope.call is Call.ANSWER or system.is_kept(envelope):
+        return False
+    if envelope.call is Call.REQUEST and system.copies is None:
         return False
     limit = copy_limit(system, action)
     return limit is not None and in_flight >= limit

@@ -394,10 +394,13 @@ class Case:
     faults: Faults = field(factory=Faults)
     timeouts: Timeouts = Timeouts.LATE
     network: Network = Network.BAG
+    withholds_requests: bool = False
+    """Whether the check has ``copies=1``."""
 
     def system(self) -> System:
         """Return the case as a system."""
-        return System(self.protocol, self.faults, timeouts=self.timeouts, network=self.network)
+        copies = 1 if self.withholds_requests else None
+        return System(self.protocol, self.faults, timeouts=self.timeouts, network=self.network, copies=copies)
 
 
 # The strategies.

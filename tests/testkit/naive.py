@@ -694,7 +694,8 @@ class Model:
             return self.network_of(letter) == "set" or state.flight.count(letter) < room
 
         def is_new_call(to: str, note: Note) -> bool:
-            return room > 1 or Call(name, to, "asked", True, note) not in state.calls
+            is_limited = self.case.withholds_requests and room == 1
+            return not is_limited or Call(name, to, "asked", True, note) not in state.calls
 
         return evolve(reply, sends=fresh(reply.sends, is_new_message), calls=fresh(reply.calls, is_new_call))
 
