@@ -22,12 +22,13 @@ from everyway.invariants.machinery.needs import Observed, has_attribute, needs_o
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.invariants.machinery.state_constraint import without_boundary
 from everyway.language.action import Kind
+from everyway.language.boundary import boundary_of
 from everyway.language.faults import Faults
 from everyway.language.handler import Occasion, handlers_for, message_types
 from everyway.language.map import Map
 from everyway.language.message import Call
 from everyway.language.network import Network
-from everyway.language.node import Process, is_exempt, survives
+from everyway.language.node import Process, Server, is_exempt, survives
 from everyway.language.purity.model_code import ModelCode
 from everyway.language.semantics.resending import copy_limit
 from everyway.language.shared import Shared, layout_of
@@ -35,8 +36,10 @@ from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem, fault_budgets, time_bounds
 from everyway.support.naming import hyphenated
 
-REVISION = 8
-"""Stored with every search. ``everyway-checkpoint/6`` and ``everyway-climb/1`` have revision 1."""
+REVISION = 9
+"""Stored with every search. ``everyway-checkpoint/6`` and ``everyway-climb/1`` have revision 1.
+
+Releases 0.9 and 0.10 both wrote revision 8, so revision 9 also covers the corrections of 0.10."""
 MODELS_THAT_MERGED_COPIES = frozenset(
     f"everyway.models.{name}"
     for name in (
@@ -66,6 +69,8 @@ MODELS_THAT_MERGED_COPIES = frozenset(
     )
 )
 """The modules whose protocols declared ``merges_copies`` in revision 5, and followed that rule before."""
+MODULES_WITHOUT_RETRIED_CALLS = ("everyway.code.databases.", "everyway.models.abd")
+"""Prefixes of the modules whose processes never repeat a call without changing their state."""
 
 
 @frozen
@@ -77,6 +82,10 @@ class Subject:
     faults: Faults
     may_have_livelocks: bool = True
     """False if the stored search is known to have found none."""
+    has_added_bound: bool = False
+    """Whether the automatic search has chosen a bound for the result, which ``system`` lacks."""
+    has_further_promises: bool = False
+    """Whether the result has promises that ``properties`` lacks, because the model makes them only at other sizes."""
 
     @property
     def classes(self) -> list[type]:
@@ -358,6 +367,31 @@ def _may_observe_crashes(subject: Subject) -> bool:
     return bool(ModelCode([*observers, *map(type, observers)]).functions)
 
 
+def _may_retry_calls(subject: Subject) -> bool:
+    """Return whether a process may repeat a request. Those of production code were never withheld."""
+    system = subject.system
+    if not isinstance(system, System) or system.copies is not None:
+        return False
+    return any(
+        issubclass(kind, Process)
+        and not issubclass(kind, Server)
+        and not kind.__module__.startswith(MODULES_WITHOUT_RETRIED_CALLS)
+        for kind in system.node_classes
+    )
+
+
+def _may_be_pruned(subject: Subject) -> bool:
+    return subject.has_added_bound or boundary_of(subject.system) is not None
+
+
+def _has_progress_and_pruning(subject: Subject) -> bool:
+    return _may_be_pruned(subject) and (subject.has_further_promises or bool(_goals(subject)))
+
+
+def _has_late_timeouts_and_pruning(subject: Subject) -> bool:
+    return _may_be_pruned(subject) and isinstance(subject.system, System) and subject.system.has_late_timeouts
+
+
 CORRECTIONS = (
     Correction(2, "messages to a crashed node held back late timeouts", _has_late_timeouts_and_restarts),
     Correction(2, "the model's bound on its states was ignored", _has_boundary),
@@ -410,6 +444,9 @@ CORRECTIONS = (
     Correction(7, "a promise of an invariant module has been corrected", _has_corrected_clause, False),
     Correction(8, "the boundary could keep a timeout from firing", _has_boundary_and_timeouts, False),
     Correction(8, "observers could miss a crash in the middle of a step", _may_observe_crashes),
+    Correction(9, "a retried call could not overtake its original", _may_retry_calls),
+    Correction(9, "progress beyond a bound could pass without a search", _has_progress_and_pruning, False),
+    Correction(9, "late timeouts at a bound followed other rules", _has_late_timeouts_and_pruning, False),
 )
 
 
@@ -420,10 +457,12 @@ def corrections_since(
     faults: Faults | None = None,
     *,
     may_have_livelocks: bool = True,
+    has_added_bound: bool = False,
+    has_further_promises: bool = False,
 ) -> list[Correction]:
     """Return the corrections after ``revision`` that affect a stored result. ``faults`` overrides those of the
     system."""
     if faults is None:
         faults = fault_budgets(system)
-    subject = Subject(system, properties, faults, may_have_livelocks)
+    subject = Subject(system, properties, faults, may_have_livelocks, has_added_bound, has_further_promises)
     return [one for one in CORRECTIONS if one.revision > revision and one.applies(subject)]

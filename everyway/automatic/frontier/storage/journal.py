@@ -279,18 +279,26 @@ class Journal:
         return evolve(fault_budgets(system), **raised)
 
     def _drop_corrected(self, revision: int, levels: Mapping[str, Configuration]) -> None:
-        """Drop the results at the sizes and faults that a correction affects; the search repeats those checks."""
+        """Drop the results at the sizes, faults and bounds that a correction affects; the search repeats them."""
         if revision >= REVISION:
             return
         reasons = {}
         space = ConfigurationSpace(model_of(self.check.system), tuple(self._axes), None)
         systems = {space.parameters_of(space.default): self.check.system}
+        known_promises = {prop.name for prop in self.check.with_implicit_promises().properties}
         for key, level in levels.items():
             size = space.parameters_of(level)
             if size not in systems:
                 systems[size] = self._system_of(with_parameters(space.model, space.subject(level)[0]))
-            faults = self._faults_at(level)
-            for correction in corrections_since(revision, systems[size], self.check.properties, faults):
+            promises = {verdict.property.name for verdict in self._results[key].verdicts}
+            for correction in corrections_since(
+                revision,
+                systems[size],
+                self.check.properties,
+                self._faults_at(level),
+                has_added_bound=_has_bound(key) or bool(self.check.bound),
+                has_further_promises=not promises <= known_promises,
+            ):
                 reasons[key] = correction.reason
                 self._results.pop(key, None)
         if reasons:
