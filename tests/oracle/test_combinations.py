@@ -3,7 +3,7 @@
 import long_run
 import pytest
 from combinations import Combination, Indebted, combinations, compare
-from hypothesis import event
+from hypothesis import assume
 from testkit.random_cases import tried
 
 from everyway.explorer.tables.expansion import Expander
@@ -11,7 +11,7 @@ from everyway.explorer.tables.expansion import Expander
 
 @tried(3, 20, combination=combinations())
 def test_all_engines_agree_and_the_audit_finds_no_difference(combination):
-    event("compared" if compare(combination) else "too large")
+    assume(compare(combination))  # a case that is too large is replaced; the test fails if all are
 
 
 @pytest.mark.slow

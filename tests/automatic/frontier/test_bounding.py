@@ -101,7 +101,7 @@ def test_the_ending_and_the_json_state_the_bound_and_a_single_check_repeats_it()
 
 
 @pytest.mark.slow
-def test_a_bug_beyond_the_bound_withdraws_the_passes_within_it():
+def test_a_bug_beyond_the_first_bound_is_reported_without_a_bound():
     found = search(Orders(), below(14), 100, quick=False)
     assert (found.outcome, found["low"].survived, found.bound.limits) == (Outcome.VIOLATED, (), ())
     assert (found.mistakes[0].length, found.mistakes[0].check.bound.limits) == (28, ())

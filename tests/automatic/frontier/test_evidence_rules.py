@@ -114,6 +114,19 @@ def test_a_failed_audit_withdraws_all_results_without_a_run_also_later_ones(evid
     assert evidence.complete == {}
 
 
+@pytest.mark.parametrize("is_bug_first", [False, True])
+def test_a_bug_beyond_the_bound_withdraws_the_passes_within_it(evidence, is_bug_first):
+    pruned = Finding(SEARCH_BOUNDED, "", is_assumption=True)
+    coverage = Coverage((), (), (), (), (), (), (pruned,), ())
+    if is_bug_first:
+        add(evidence, at(losses=1), violated(SAFE))
+    for config in (at(), at(losses=1), at(losses=2), at(crashes=1)):
+        evidence.add_result(config, CheckResult(10, True, False, "", (holds(SAFE),), coverage), rises=2)
+    if not is_bug_first:
+        assert evidence.add_violation("safe", at(losses=1), violated(SAFE))
+    assert evidence.held["safe"] == {at(), at(crashes=1)}
+
+
 def test_a_promise_of_a_larger_instance_is_registered_with_its_result():
     class Growing(Cluster):
         def promises(self):
