@@ -107,5 +107,5 @@ def test_a_node_that_stays_down_hides_no_stall(monkeypatch):
     assert "In spite of repairs" not in describe_outcome(found[Right])
     assert "In spite of repairs, 1 lost message may break it" in describe_outcome(found[Wrong])
     monkeypatch.setattr("everyway.api.compare.climb", lambda model, *_, **__: found[type(model)])
-    comparison = compare(Right(), Wrong())
-    assert (comparison.alike, comparison.undecided) == ((), ("ends",))
+    comparison = compare(Right(), Wrong(), within="10m")
+    assert [(one.promise, one.breaker, one.is_stall) for one in comparison.differences] == [("ends", 1, True)]

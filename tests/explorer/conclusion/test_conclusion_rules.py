@@ -102,7 +102,7 @@ def test_a_promise_that_was_seen_broken_is_not_called_vacuous(outcome, is_doubte
         (eventually, VIOLATED, True, True),
         (eventually, UNKNOWN, True, False),
         (eventually, HOLDS, False, False),
-        (always, HOLDS, True, False),
+        (always, HOLDS, True, True),
     ],
 )
 def test_progress_that_rests_on_the_boundary_gets_a_notice(kind, outcome, rests_on_boundary, has_notice):

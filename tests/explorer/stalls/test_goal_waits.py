@@ -187,11 +187,12 @@ def test_an_error_further_away_does_not_erase_a_stall():
     assert waits_of(Steps(lambda n, phase: {"count": (range(1, 30)[n], phase)})) is Waits.GROWING
 
 
-def test_a_backlog_that_builds_up_during_the_wait_is_neither_a_stall_nor_a_full_pass():
+@pytest.mark.parametrize("ticks_on", [False, True])
+def test_a_backlog_that_builds_up_during_the_wait_is_neither_a_stall_nor_a_full_pass(ticks_on):
     def steps(n, phase):
         if phase == "start":
             return {"submit": (n + 1, phase), "mark": (n, "a" * (n // 8))}
-        return {"serve": (n + 1, phase[1:]) if phase else DONE}
+        return {"serve": (n + 1, phase[1:]) if phase else DONE, "tick": ticks_on and (n + 1, phase)}
 
     verdict = check(Steps(steps), ENDS)["ends"]
     assert (verdict.outcome, verdict.waits) == (Outcome.HOLDS, Waits.UNFOLLOWED)
