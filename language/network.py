@@ -16,6 +16,7 @@ duplicates requests (``RepeatableCalls``); it keeps its messages in a bag. All c
 
 from __future__ import annotations
 
+from bisect import insort
 from collections.abc import Iterable, Mapping
 from enum import Enum
 from functools import cache, cached_property
@@ -25,7 +26,7 @@ from attrs import evolve, frozen
 
 from everyway.support.naming import order_key
 
-from .message import Call, Envelope, NodeId, in_order
+from .message import Call, Envelope, NodeId, envelope_order, in_order
 
 T = TypeVar("T")
 
@@ -87,9 +88,26 @@ def _empty_link(network: Network) -> Link:
     assert_never(network)
 
 
+class _OrderCache:
+    """Gives a bag a slot that is not a field, and so is never compared, copied or pickled."""
+
+    __slots__ = ("_everyway_cached_order",)
+
+    def _known_order(self) -> tuple[Envelope, ...]:
+        """Return the sorted messages of this bag, or of a bag from which it was derived; empty if none was sorted."""
+        return getattr(self, "_everyway_cached_order", ())
+
+    def _cache_order(self, order: tuple[Envelope, ...]) -> None:
+        object.__setattr__(self, "_everyway_cached_order", order)
+
+
 @frozen(cache_hash=True)
-class Bag:
-    """A multiset of messages in flight."""
+class Bag(_OrderCache):
+    """A multiset of messages in flight.
+
+    Hashing or sorting an envelope runs Python code, and a bag may hold hundreds. So a derived bag reuses the hashes
+    and the order of the messages that it keeps.
+    """
 
     counts: frozenset[tuple[Envelope, int]] = frozenset()
 
@@ -110,18 +128,36 @@ class Bag:
         return (self.put(envelope),)
 
     def _with(self, envelope: Envelope, more: int) -> Bag:
-        counts = dict(self.counts)
-        counts[envelope] = counts.get(envelope, 0) + more
-        if not counts[envelope]:
-            del counts[envelope]
-        return Bag(frozenset(counts.items()))
+        is_single = (envelope, 1) in self.counts
+        if is_single and more == -1:
+            counts = self.counts - {(envelope, 1)}
+        else:
+            # A new message is compared only with those that have several copies, which are few.
+            entries = (entry for entry in self.counts if is_single or entry[1] != 1)
+            held, copies = next((entry for entry in entries if entry[0] == envelope), (envelope, 0))
+            others = self.counts - {(held, copies)} if copies else self.counts
+            counts = others | {(held, copies + more)}
+        bag = Bag(counts)
+        bag._cache_order(self._known_order())
+        return bag
 
     def deliverable(self) -> tuple[Envelope, ...]:
         """Return the messages that can be delivered next; equal copies count as one."""
-        return in_order([envelope for envelope, _ in self.counts])
+        unsorted = {id(envelope): envelope for envelope, _ in self.counts}
+        if len(unsorted) < 2:
+            return tuple(unsorted.values())
+        envelopes = [unsorted.pop(key) for key in map(id, self._known_order()) if key in unsorted]
+        if envelopes:
+            for envelope in unsorted.values():
+                insort(envelopes, envelope, key=envelope_order)
+        order = tuple(envelopes) or in_order(unsorted.values())
+        self._cache_order(order)
+        return order
 
     def content(self) -> tuple[Envelope, ...]:
         """Return all messages in flight, including copies."""
+        if self.count == len(self.counts):
+            return self.deliverable()
         copies: Mapping[Envelope, int] = dict(self.counts)
         return tuple(envelope for envelope in self.deliverable() for _ in range(copies[envelope]))
 

@@ -20,6 +20,7 @@ from everyway.explorer.tables.kernel import Array, Numbers, Rows
 from everyway.explorer.tables.parts import NodeValue
 from everyway.explorer.tables.protocol import ProtocolTables
 from everyway.language.faults import without_unused_kinds
+from everyway.language.message import Envelope
 from everyway.language.network import Link
 from everyway.language.shared import Shared, groups_of
 from everyway.language.system import System
@@ -102,6 +103,7 @@ class Facts:
         self._aliases = {name: min(group) for group in symmetric_groups(tables.system) for name in group}
         self._writers: dict[str | None, CachingSerializer] = {}
         self._parts: dict[int, _PartFacts] = {}
+        self._message_facts: dict[Envelope, int] = {}
 
     @property
     def value_count(self) -> int:
@@ -153,7 +155,12 @@ class Facts:
         return self._of_field(self._write(cell, None), value, None)
 
     def _of_link(self, link: Link) -> list[int]:
-        return list({digest(self._write(envelope, envelope.to)) for envelope in link.content()})
+        return list(set(map(self._of_message, link.content())))
+
+    def _of_message(self, envelope: Envelope) -> int:
+        if (fact := self._message_facts.get(envelope)) is None:
+            fact = self._message_facts[envelope] = digest(self._write(envelope, envelope.to))
+        return fact
 
     def _of_fields(self, owner: bytes, value: Any, first: Any, me: str | None) -> list[int]:
         facts = []
