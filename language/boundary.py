@@ -17,7 +17,7 @@ from everyway.support.address_space import raise_if_out_of_memory
 from everyway.support.errors import EverywayError, ModelError
 from everyway.support.truth_value import is_numpy_bool
 
-from .semantics.bound import NO_BOUND, Bound, Measure, StateParts
+from .semantics.bound import NO_BOUND, Bound, StateParts
 from .semantics.configuration import Configuration
 from .shared import Shared, layout_of
 
@@ -56,11 +56,11 @@ class BoundedBoundary:
 
     _own: Boundary | None
     _bound: Bound
-    _limits: tuple[tuple[Measure, float], ...] = field(eq=False)
+    _limits: tuple[Callable[[Any], bool], ...] = field(eq=False)
 
     def __call__(self, state: Any) -> bool:
         """Return whether a state is within the bound, and within the model's own boundary."""
-        is_small = all(measure(state) <= limit for measure, limit in self._limits)
+        is_small = all(is_within(state) for is_within in self._limits)
         return is_small and (self._own is None or self._own(state))
 
 
@@ -98,7 +98,7 @@ def boundary_of(system: Any) -> Callable[[Any], bool] | None:
     if not bound:
         return own
     parts = parts_of(system)
-    return BoundedBoundary(own, bound, tuple((parts.measure(name), limit) for name, limit in bound.limits))
+    return BoundedBoundary(own, bound, tuple(parts.limit_test(name, limit) for name, limit in bound.limits))
 
 
 def own_boundary(system: Any) -> Boundary | None:

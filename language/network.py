@@ -510,6 +510,11 @@ class Mailbox:
         return tuple(envelope for _, link in self.by_sender() for envelope in link.content())
 
 
+def has_longer_link(mailboxes: Iterable[Mailbox], limit: float) -> bool:
+    """Return whether more than ``limit`` messages are in flight on some link to these mailboxes."""
+    return any(link.count > limit for box in mailboxes for _, link in box.links)
+
+
 def in_flight(mailboxes: Iterable[Mailbox], message: type) -> tuple[Envelope, ...]:
     """Return the messages of one class in these mailboxes."""
     return tuple(one for box in mailboxes for one in box.content() if isinstance(one.message, message))

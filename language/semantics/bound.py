@@ -137,6 +137,14 @@ class StateParts:
         size = _length_of if length else size_of
         return lambda state: max((size(value) for read in readers for value in read(state)), default=0)
 
+    def limit_test(self, name: str, limit: float) -> Callable[[Any], bool]:
+        """Return a test of whether a part of a state is within a limit."""
+        is_about_links = name == MESSAGES and name not in (*self.layout.places, *self.observers)
+        if is_about_links and self.nodes:  # a result is then cached by one bit for each link
+            return lambda world: not world._has_longer_link(limit)
+        measure = self.measure(name)
+        return lambda state: measure(state) <= limit
+
     def inner_names(self, name: str, state: Any) -> list[str]:
         """Return the names of the fields and positions directly inside a part, as it is in some state."""
         values = [value for read in self._readers(name) for value in read(state)]
