@@ -22,7 +22,7 @@ from everyway.explorer.control.deadline import (
 )
 from everyway.explorer.control.interrupts import is_cancelled, raise_if_interrupted
 from everyway.explorer.control.limits import Limits
-from everyway.explorer.control.memory import release_freed_memory
+from everyway.explorer.control.memory import in_use, release_freed_memory
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import AuditLevel
 from everyway.explorer.engine import Allowance
@@ -46,6 +46,8 @@ MAX_CACHED_CHECKERS = 12
 """How many combinations of parameters keep their transition tables in each process."""
 LONG_CHECK_WORK = 4.0
 """A check with this work limit may need much memory, so the tables of other larger instances are freed before it."""
+MAX_GARBAGE_BYTES = 32 << 20
+"""If there are no such tables, garbage is collected only once the process has grown by this much."""
 ABORT_AFTER_SECONDS = 0.7
 """A check that is still running this long after its time limit is aborted, and its results are lost."""
 
@@ -280,11 +282,27 @@ def _checker(task: Task) -> CachedChecker:
     return checker
 
 
+class _Collector:
+    """Runs full garbage collections. Each scans the live tables too, which can take a second."""
+
+    def __init__(self) -> None:
+        self._bytes_after_last = 0
+
+    def collect(self, *, has_freed_tables: bool) -> None:
+        if has_freed_tables or in_use() > self._bytes_after_last + MAX_GARBAGE_BYTES:
+            gc.collect()  # tables have cycles
+            release_freed_memory()
+            self._bytes_after_last = in_use()
+
+
+_collector = _Collector()
+
+
 def _free_larger_instances() -> None:
-    for key in [key for key, cached in list(_checkers.items()) if not cached.is_default_model]:
+    larger = [key for key, cached in list(_checkers.items()) if not cached.is_default_model]
+    for key in larger:
         _checkers.pop(key, None)  # another thread may have cleared the cache
-    gc.collect()  # tables have cycles
-    release_freed_memory()
+    _collector.collect(has_freed_tables=bool(larger))
 
 
 def _without_counts(faults: Faults | None) -> Faults | None:

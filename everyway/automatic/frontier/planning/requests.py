@@ -20,7 +20,7 @@ from everyway.explorer.growth_jumps import longest_jump
 from everyway.explorer.implicit import is_implicit
 from everyway.explorer.portfolio.methods import Method, engine_for_method
 from everyway.invariants.machinery.property import PropertyKind
-from everyway.language import EverywayError
+from everyway.language import EverywayError, System
 from everyway.language.semantics.bound import NO_BOUND, Bound
 
 SAMPLE_WIDTH, SAMPLE_WORK = 250, 0.1
@@ -179,7 +179,7 @@ class History:
         evidence = self._evidence
         if request.attempt is not None:
             return set() if evidence.has_found_bug else set(request.attempt.bounds.properties)
-        if request in self.started or self.is_too_large(request):
+        if request in self.started or self.is_too_large(request) or self._adds_only_crashes(request):
             return set()
         has_counter = evidence.bounding.has_counter and evidence.bounding.is_endless(request.config)
         if request.method is not Method.EXPLICIT and has_counter and not request.is_deep:
@@ -194,6 +194,28 @@ class History:
         if all(map(is_implicit, properties)) and (request.method is Method.REDUCED or evidence.has_found_bug):
             return set()
         return set() if evidence.adds_only_impossible_fault(request.config, properties, rises) else names
+
+    def _adds_only_crashes(self, request: Request) -> bool:
+        """Return whether no node can crash, and a sample has been started without the crashes that this one allows.
+
+        This is for samples that can only find bugs. One that may be complete is needed for its passes.
+        """
+        evidence, space, config = self._evidence, self._evidence.space, request.config
+        if not request.is_sample or request.bound or evidence.reading_budgets:
+            return False
+        without = tuple(
+            axis.usual if axis.name in ("crashes", "restarts") else level
+            for axis, level in zip(space.axes, config, strict=True)
+        )
+        system = evidence.check.system
+        return (
+            evidence.bounding.is_endless(without)
+            and evolve(request, config=without) in self.started
+            and space.has_default_parameters(config)
+            and isinstance(system, System)
+            and not any(system.may_strike("crashes", name) for name in system.start)
+            and evidence.open_promises(config, UNBOUNDED) <= evidence.open_promises(without, UNBOUNDED)
+        )
 
     def _breaks_despite_restarts(self, name: str, config: Configuration) -> bool:
         """Return whether fewer faults break a promise although every crashed node may restart.

@@ -1,0 +1,50 @@
+"""The automatic search leaves out work that cannot change its result."""
+
+import pytest
+from attrs import frozen
+
+from everyway import Node, Protocol, always, choice, durable
+from everyway.automatic.frontier.checks import tasks
+from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.planning.requests import History, Request
+
+
+@frozen
+class Counter(Node):
+    count: int = durable(0)
+
+    @choice
+    def tick(self):
+        return self.become(count=self.count + 1)
+
+
+class SteadyCounter(Counter):
+    can_crash = False
+
+
+@pytest.mark.parametrize(("other", "is_sampled"), [(SteadyCounter, False), (Counter, True)])
+def test_an_endless_model_is_sampled_with_crashes_only_if_some_node_can_crash(other, is_sampled):
+    class Counters(Protocol):
+        def nodes(self):
+            return {"a": SteadyCounter(), "b": other()}
+
+        def promises(self):
+            return [always(lambda world: world["a"].count >= 0, name="natural")]
+
+    evidence = Evidence(Counters(), tasks.CheckTemplate(None, ()), None, None)
+    space, history = evidence.space, History(evidence)
+    [crash] = [space.alone(axis, 1) for axis in space.axes if axis.name == "crashes"]
+    evidence.bounding.endless.append(space.default)
+    assert "natural" in history.promises_for(Request.sample(crash))
+    history.started.add(Request.sample(space.default))
+    assert ("natural" in history.promises_for(Request.sample(crash))) == is_sampled
+    assert "natural" in history.promises_for(Request(crash, 1))
+
+
+def test_garbage_is_collected_only_after_tables_were_freed_or_the_process_has_grown(monkeypatch):
+    collector, collected_at = tasks._Collector(), []
+    monkeypatch.setattr(tasks, "in_use", lambda: megabytes << 20)
+    monkeypatch.setattr(tasks.gc, "collect", lambda: collected_at.append(megabytes))
+    for megabytes in (100, 110, 120, 150, 160):
+        collector.collect(has_freed_tables=megabytes == 120)
+    assert collected_at == [100, 120, 160]
