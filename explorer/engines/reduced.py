@@ -36,6 +36,8 @@ class ReducedEngine(SearchEngine["ReducedSearch"]):
             return obstacle
         if check.strict and check.system.has_late_timeouts:
             return "a strict check must know what never happens with late timeouts"
+        if check.strict and check.bound:
+            return "a strict check must know what never happens within the bound"
         return "" if prop is None else obstacle_for_property(prop)
 
     def search(self, check: Check, allowance: Allowance) -> ReducedSearch:

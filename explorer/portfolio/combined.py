@@ -53,6 +53,8 @@ class CombinedSearch(Explored):
         if not (is_exact and other.is_over_approximation):
             statistics.action_counts |= other.statistics.action_counts
             statistics.sent |= other.statistics.sent
+        if other.is_complete and not is_exact:  # its passes may rest on the bound
+            statistics.pruned = statistics.pruned or other.statistics.pruned
         if other.is_complete:
             statistics.waiting_timers |= other.statistics.waiting_timers
             self.cut_waits = {**other.cut_waits, **self.cut_waits}

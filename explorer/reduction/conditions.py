@@ -5,7 +5,7 @@ from __future__ import annotations
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.growth import Growth
 from everyway.invariants.machinery.property import Property, PropertyKind
-from everyway.language.boundary import boundary_of
+from everyway.language.boundary import own_boundary, parts_of
 from everyway.language.network import Network
 from everyway.language.node import Process
 from everyway.language.system import System
@@ -47,7 +47,10 @@ def obstacle_for_system(system: object, limits: Limits | None = None) -> str:
             isinstance(node, Process) for node in system.start.values()
         ),
         "the nodes share variables": bool(system.roster.layout.names),
-        "within_boundary depends on the order of steps": boundary_of(system) is not None,
+        "within_boundary depends on the order of steps": own_boundary(system) is not None,
+        "the bound limits more than the fields of nodes": (
+            parts_of(system).on_nodes(system.bound).limits != system.bound.limits
+        ),
         "time bounds order the steps": system.is_timed,
         "messages in flight may be resent": system.allows_resending,
         f"there are more than {MAX_NODES} nodes": len(system.start) > MAX_NODES,

@@ -27,7 +27,7 @@ def count_occurrences(statistics: Statistics, tables: Tables, kernel: Kernel) ->
 
     removed = kernel.execute(Command.LIST_REMOVED)
     for message, local in sorted(zip(removed[::2], removed[1::2], strict=True)):
-        if tables.is_up(local):
+        if tables.is_up(local) and not tables.is_halted(local):
             for action in tables.idle_deliveries(local, message) or ():
                 statistics.count(action)
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import product
 from typing import Any, NamedTuple, cast
 
 from attrs import evolve
@@ -17,6 +18,7 @@ from everyway.explorer.shrinking.violations import explain_violation, is_broken_
 from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.action import Action, Kind
+from everyway.language.boundary import boundary_of
 from everyway.language.message import Envelope, NodeId
 from everyway.language.network import Network
 from everyway.language.semantics.resending import is_at_limit
@@ -41,6 +43,7 @@ class _Wanted(NamedTuple):
     may_resend: bool = False
     keeps_message: bool = False
     """Whether the delivered message stays in flight, although its link is a bag."""
+    leaves_bound: bool = False
 
 
 def real_run(
@@ -55,11 +58,18 @@ def real_run(
         prop: the promise.
     """
     steps = list(_wanted_steps(tables, permutations, labels))[::-1]
-    for start in tables.starts:
+    for schedule, start in product(_schedules_within_bound(steps), tables.starts):
         run = _Run(tables.system, start)
-        if all(map(run.take, steps)) and run.conclude(prop):
+        if all(map(run.take, schedule)) and run.conclude(prop):
             return tuple(run.path)
     return None
+
+
+def _schedules_within_bound(steps: Sequence[_Wanted]) -> Iterator[list[_Wanted]]:
+    """Yield the steps that stay within the bound, and then these followed by each one that leaves it."""
+    within = [step for step in steps if not step.leaves_bound]
+    yield within
+    yield from ([*within, step] for step in steps if step.leaves_bound)
 
 
 def _wanted_steps(
@@ -82,6 +92,7 @@ def _wanted_steps(
                 rename_nodes(tables.locals.values[move.after], names),
                 may_resend=bool(move.flags & RESENDS),
                 keeps_message=is_in_bag and tables.traits(subject).link is Link.SET,
+                leaves_bound=tables.is_halted(move.after),
             )
 
 
@@ -89,7 +100,7 @@ class _Run:
     """A run of the reference semantics that grows step by step."""
 
     def __init__(self, system: System, start: World) -> None:
-        self._system = system
+        self._system, self._is_within = system, boundary_of(system)
         self.path = [Visit(None, start)]
 
     @property
@@ -97,7 +108,11 @@ class _Run:
         return cast(World, self.path[-1].state)
 
     def _steps(self) -> Iterator[Visit]:
-        return (Visit(action, after) for action, after in self._system.steps(self._world))
+        return (Visit(action, after) for action, after in self._successors())
+
+    def _successors(self) -> Iterator[tuple[Action, World]]:
+        if self._is_within is None or self._is_within(self._world):
+            yield from self._system.steps(self._world)
 
     def _append_first(self, candidates: Iterator[Visit]) -> bool:
         visit = next(candidates, None)
@@ -204,7 +219,7 @@ class _Run:
         before = self._world
         return self._append_first(
             Visit(action, after)
-            for action, after in self._system.steps(before)
+            for action, after in self._successors()
             if action.kind.effects.arrives
             and envelope in (None, action.envelope)
             and not action.sent

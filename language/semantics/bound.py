@@ -145,6 +145,22 @@ class StateParts:
         measure = self.measure(name)
         return lambda state: measure(state) <= limit
 
+    def of_node(self, name: str) -> StateParts:
+        """Return the parts without those of the other nodes."""
+        return attrs.evolve(self, nodes=tuple(node for node in self.nodes if node.id == name))
+
+    def on_nodes(self, bound: Bound) -> Bound:
+        """Return the limits of a bound that are on fields of nodes, and on nothing else."""
+        return Bound(tuple((name, limit) for name, limit in bound.limits if self._is_in_nodes(name)))
+
+    def _is_in_nodes(self, name: str) -> bool:
+        length = _LENGTH.fullmatch(name)
+        enclosing = [length[1] if length else name]
+        while inner := _INNER.fullmatch(enclosing[-1]):
+            enclosing.append(inner[1])
+        others = {*self.layout.places, *self.observers, *self.message_names()}
+        return any(map(self.owners, enclosing)) and others.isdisjoint(enclosing)
+
     def inner_names(self, name: str, state: Any) -> list[str]:
         """Return the names of the fields and positions directly inside a part, as it is in some state."""
         values = [value for read in self._readers(name) for value in read(state)]
