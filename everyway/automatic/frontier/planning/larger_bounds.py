@@ -11,6 +11,7 @@ from everyway.automatic.frontier.knowledge.bounding import RISES, UNBOUNDED
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.space.configurations import Configuration
 from everyway.automatic.frontier.space.inference import REPAIRABLE
+from everyway.explorer.portfolio.methods import Method
 
 from .requests import Batches, History, Request
 
@@ -67,7 +68,8 @@ class LargerBounds:
             return
         # The largest check comes first. If it passes it covers many others, and if it fails the level stays.
         for config in sorted(self.evidence.bounded_passes(), key=self._size, reverse=True):
-            yield [Request(config, work, rises=rises)]
+            is_reduced = config in self.history.reduced_within_bound
+            yield [Request(config, work, Method.REDUCED if is_reduced else Method.EXPLICIT, rises=rises)]
             if self.evidence.bounded_passes().get(config, UNBOUNDED) < rises:
                 return
         if self.evidence.stated_level >= rises:

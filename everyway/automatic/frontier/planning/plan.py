@@ -286,7 +286,7 @@ class Plan:
         """Give the cells that have a bound their full samples; before the table is final, only the undecided ones."""
         configs = list(filter(self._evidence.bounding.is_endless, [self._space.default, *self._cells]))
         if only_open:
-            configs = list(filter(self._evidence.open_promises, configs))
+            configs = list(filter(self._needs_samples, configs))
         yield [evolve(Request.sample(config, self._scale), is_deep=True) for config in configs]
         yield from self.sample_limits.continue_samples(configs)
 
@@ -297,6 +297,8 @@ class Plan:
             config
             for config in unlimited
             if any(self._evidence.is_held(name, config) for name in self._evidence.properties)
+            # For an explicit search, any number of duplicates has infinitely many states.
+            if not (self._history.reduced_within_bound and self._space.level("duplicates", config) == ANY)
         ]
         return self._bounds.raise_cells([self._space.default, *self._cells, *survived], self._slice)
 
@@ -319,8 +321,20 @@ class Plan:
         if self._evidence.bounding.parts and not self._evidence.bounding.has_counter:
             yield self._reduced(self._with_all_faults(self._space.default), self._slice)
 
+    def _reduce_within_bound(self) -> Batches:
+        """Decide the safety of the open cells that have a counter: all at once, or else each by itself."""
+        evidence, bounding = self._evidence, self._evidence.bounding
+        for cell in (self._space.default, *self._cells):
+            for configs in (self._with_all_faults(self._space.default), [cell]):
+                is_open = any(
+                    evidence.properties[name].kind in SAFETY for name in evidence.open_promises(cell)
+                )
+                if is_open and bounding.has_counter and bounding.is_endless(cell):
+                    requests = self._reduced(configs, self._scale * CELL_WORK)
+                    yield [evolve(request, rises=bounding.rises) for request in requests]
+
     def _reduce_without_bound(self) -> Batches:
-        """Try the reduced search, which takes no bound, in case a counter only has a high limit."""
+        """Try the reduced search without a bound, in case a counter only has a high limit."""
         default = self._space.default
         if self._evidence.bounding.has_counter:
             requests = self._reduced([default, *self._with_all_faults(default)], self._scale * CELL_WORK / 2)
@@ -332,6 +346,7 @@ class Plan:
 
     def _fill_table(self) -> Batches:
         limit = self._reduced_work(CELL_WORK)
+        yield from self._reduce_within_bound()
         for cells in self._cells_by_size():
             yield self._reduced(filter(self._lacks_only_safety, cells), limit)
             yield self._explicit(cells, self._scale * CELL_WORK)
@@ -339,6 +354,7 @@ class Plan:
             if self._space.default in cells:
                 yield self._retries([self._space.default])
         yield self._reduced([self._space.alone(axis, ANY) for axis in self._faults], limit)
+        yield from self._reduce_within_bound()  # these checks may have been the first to find a counter
         self._table_work = (self._budget.used - self._copies_work) / self._scale
 
     def _retry_table_early(self) -> Batches:
@@ -459,7 +475,7 @@ class Plan:
         """Try every method with higher limits on the cells that are still undecided."""
         for cells in self._cells_by_size():
             yield self._retries(sorted(cells, key=self._expected_work))
-            undecided = filter(self._evidence.open_promises, cells)
+            undecided = filter(self._needs_samples, cells)
             yield [Request.sample(config, self._scale * WIDE_SAMPLE_SCALE) for config in undecided]
             yield self._reduced(filter(self._evidence.open_promises, cells), self._reduced_work(VERDICT_WORK))
             yield self._explicit(cells, self._scale * CELL_WORK)
@@ -632,6 +648,11 @@ class Plan:
         return self._space.larger_parameters(config) if evidence.unused_faults(config) else ()
 
     # Conclusions from earlier results.
+
+    def _needs_samples(self, config: Configuration) -> bool:
+        """Return whether a cell is undecided, or so large that only the reduced search has finished it in the bound."""
+        is_large = bool(self._history.reduced_within_bound) and config not in self._evidence.complete
+        return bool(self._evidence.open_promises(config, UNBOUNDED if is_large else 0))
 
     def _lacks_only_safety(self, config: Configuration) -> bool:
         """Return whether a reduced search could spare the explicit one."""

@@ -21,6 +21,7 @@ from everyway.explorer.implicit import is_implicit
 from everyway.explorer.portfolio.methods import Method, engine_for_method
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import EverywayError, System
+from everyway.language.boundary import parts_of
 from everyway.language.semantics.bound import NO_BOUND, Bound
 
 SAMPLE_WIDTH, SAMPLE_WORK = 250, 0.1
@@ -76,6 +77,8 @@ class Request:
         """Whether it gets a bound where the states grow without end. Most samples and all deep runs go beyond it."""
         if self.is_sample:
             return self.is_shallow
+        if self.method is Method.REDUCED:
+            return self.rises < UNBOUNDED
         return self.method is Method.EXPLICIT and not (self.attempt or self.is_deep)
 
 
@@ -100,6 +103,8 @@ class History:
         """The last bound that was tried in each configuration in which no search has finished."""
         self._refused: list[tuple[Request, frozenset[str]]] = []
         """The searches with promises that their method cannot decide there, and so not in any larger configuration."""
+        self.reduced_within_bound: set[Configuration] = set()
+        """The configurations in which a pass of the reduced search rests on the bound."""
         self._jumps: dict[tuple[Configuration, tuple[GrowingPart, ...]], int] = {}
 
     def with_bound(self, request: Request) -> Request:
@@ -108,17 +113,27 @@ class History:
         if not (request.takes_bound and bounding.is_endless(request.config)):
             return request
         rises = bounding.rises if request.rises == UNBOUNDED else request.rises
-        narrow = evolve(request, rises=rises, bound=bounding.bound(rises))
+        narrow = evolve(request, rises=rises, bound=self._bound_for(request, rises))
         jump = self._longest_jump(request.config)
         if not jump or rises >= FIRST_RISES + jump:
             return narrow
         wide = evolve(
-            request, rises=FIRST_RISES + jump, bound=bounding.bound(FIRST_RISES + jump), allows_jump=True
+            request,
+            rises=FIRST_RISES + jump,
+            bound=self._bound_for(request, FIRST_RISES + jump),
+            allows_jump=True,
         )
         if not self.is_too_large(wide):
             return wide
         # A pass within the narrow bound says nothing about a fault whose effect lies beyond it.
         return evolve(narrow, ignores_passes=jump > self._longest_jump(self._evidence.space.default))
+
+    def _bound_for(self, request: Request, rises: float) -> Bound:
+        """Return the bound of a level. The reduced search gets only its limits on nodes, and so covers more."""
+        bound = self._evidence.bounding.bound(rises)
+        if request.method is Method.REDUCED:
+            return parts_of(self._evidence.check.system).on_nodes(bound)
+        return bound
 
     def _longest_jump(self, config: Configuration) -> int:
         """Return the most increases that one step makes, without faults or after any one fault of a configuration."""
@@ -152,7 +167,10 @@ class History:
             self.growth[request.config] = result.growth
         elif result.is_complete and not request.bound:
             self.growth.pop(request.config, None)
-        if result.is_complete:
+        if request.method is Method.REDUCED and request.bound:
+            if result.held and result.is_pruned:
+                self.reduced_within_bound.add(request.config)
+        elif result.is_complete:
             self.unfinished_bounds.pop(request.config, None)
         elif request.bound and not request.ignores_passes and request.config not in self._evidence.complete:
             self.unfinished_bounds[request.config] = request.bound
@@ -182,10 +200,12 @@ class History:
         if request in self.started or self.is_too_large(request) or self._adds_only_crashes(request):
             return set()
         has_counter = evidence.bounding.has_counter and evidence.bounding.is_endless(request.config)
-        if request.method is not Method.EXPLICIT and has_counter and not request.is_deep:
-            return set()  # these methods take no bound
+        if request.method is not Method.EXPLICIT and has_counter and not (request.is_deep or request.bound):
+            return set()  # it would not end
         # A pass within a bound does not answer a search that goes further.
         rises = request.rises if request.bound or request.is_sample or request.is_deep else 0
+        if self.reduced_within_bound and not evidence.bounding.is_endless(request.config):
+            rises = UNBOUNDED  # with these faults the model seems finite, so the bound is not needed
         names = {
             name for name in evidence.open_promises(request.config, rises) if self._applies(request, name)
         }
@@ -249,6 +269,8 @@ class History:
         """Return whether a search is at least as hard as another."""
         if request.method is not other.method or request.width < other.width:
             return False
+        if request.method is Method.REDUCED and bool(request.bound) != bool(other.bound):
+            return False  # without a bound it may find a run that the bounded search has had to reject
         if request.rises < other.rises or len(request.bound.limits) > len(other.bound.limits):
             return False
         # With any number of duplicates the copies of a message merge, which can make an infinite state space finite.
