@@ -92,6 +92,15 @@ class Bounding:
             self._largest.pop(part.name, None)
         return is_new or len(bound.limits) < len(self.parts)
 
+    def restrict_to(self, configs: Iterable[Configuration]) -> None:
+        """Bound only some configurations and those above them, because the growth has ended in the others.
+
+        If there are none, the model counts as finite. Probing stops, because it would repeat its mistake.
+        """
+        self.endless = list(configs)
+        if not self.endless:
+            self.parts, self.is_enabled = (), False
+
     def set_level(self, name: str, config: Configuration, rises: float) -> None:
         """Record the level at which a complete search has not violated a promise."""
         self._levels[name, config] = rises

@@ -35,6 +35,7 @@ from everyway.explorer.portfolio.methods import Method
 from everyway.explorer.shrinking.violations import SAFETY
 from everyway.invariants.machinery.property import PropertyKind
 
+from .high_limits import search_without_bound
 from .larger_bounds import LargerBounds
 from .neighbours import Neighbours
 from .requests import Batches, History, Request
@@ -44,6 +45,8 @@ VERDICT_WORK, CELL_WORK = 20.0, 4.0
 """The work limits of a check without faults, and of the first try at a cell of the table."""
 OPEN_CELLS_WORK = 30.0
 """The cells that the first try leaves open share this much before the deep search, and the rest after it."""
+AMPLE_WORK = 30.0
+"""With a smaller budget, no work goes into doubting the bound before the table is decided."""
 MIN_SLICE_WORK, MAX_SLICE_WORK = 0.5, 2.0
 """All other checks get one *slice*: the work that the first stage has taken, within these bounds."""
 EXPECTED_GROWTH = 4
@@ -110,7 +113,7 @@ class Plan:
         self._max_raises = math.inf if goals else MAX_INCREASE
         self._seed, self._schedule_seed = seed, seed << 8
         self._scale, self._slice = 1, MIN_SLICE_WORK
-        self._table_work = self._copies_work = 0.0
+        self._table_work = self._side_work = 0.0
         self._is_large = False
         """Whether the model has too many states for a sample even without faults."""
         self._has_sampled_all = self._has_searched_deep = self._is_about_table = False
@@ -241,6 +244,9 @@ class Plan:
         space = self._space
         yield self._samples([space.default])
         if not self.has_sampled_single_faults:
+            yield from self._if_ample(
+                search_without_bound(self._evidence, self._history, self._cells, CELL_WORK)
+            )
             if self._evidence.bounding.is_endless(space.default):  # its size is that within the bound
                 yield self._explicit([space.default], MIN_SLICE_WORK)
                 yield from self._bounds.cover_samples()
@@ -253,6 +259,13 @@ class Plan:
         if not self.has_sampled_single_faults:
             self.has_sampled_single_faults = True
             self._slice = min(max(self._budget.used, MIN_SLICE_WORK), MAX_SLICE_WORK)
+
+    def _if_ample(self, batches: Batches) -> Batches:
+        """Yield some batches unless the budget is small. Their work says nothing about the size of the table."""
+        if self._budget.total >= AMPLE_WORK:
+            used_before = self._budget.used
+            yield from batches
+            self._side_work += self._budget.used - used_before
 
     def _sample_singles_in_turn(self) -> Batches:
         """Sample one fault at a time, so that at most one sample exceeds a small budget. Crashes come first."""
@@ -276,7 +289,7 @@ class Plan:
             used_before = self._budget.used
             configs = [self._space.default, *self._cells, *(self._goals or ())]
             yield self._samples(map(self._space.with_more_copies, configs))
-            self._copies_work += self._budget.used - used_before
+            self._side_work += self._budget.used - used_before
 
     def _continue_samples(self) -> Batches:
         table, is_endless = [self._space.default, *self._cells], self._evidence.bounding.is_endless
@@ -355,7 +368,7 @@ class Plan:
                 yield self._retries([self._space.default])
         yield self._reduced([self._space.alone(axis, ANY) for axis in self._faults], limit)
         yield from self._reduce_within_bound()  # these checks may have been the first to find a counter
-        self._table_work = (self._budget.used - self._copies_work) / self._scale
+        self._table_work = (self._budget.used - self._side_work) / self._scale
 
     def _retry_table_early(self) -> Batches:
         """Retry the open cells as far as ``OPEN_CELLS_WORK`` lasts, so that the search for bugs keeps its work."""

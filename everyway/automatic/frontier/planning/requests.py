@@ -105,6 +105,8 @@ class History:
         """The searches with promises that their method cannot decide there, and so not in any larger configuration."""
         self.reduced_within_bound: set[Configuration] = set()
         """The configurations in which a pass of the reduced search rests on the bound."""
+        self.finite: set[Configuration] = set()
+        """The configurations in which an explicit search without a bound has finished."""
         self._jumps: dict[tuple[Configuration, tuple[GrowingPart, ...]], int] = {}
 
     def with_bound(self, request: Request) -> Request:
@@ -162,6 +164,7 @@ class History:
             self.stopped_samples[request.config] = result
         elif result.is_complete and request.method is Method.EXPLICIT and not request.bound:
             self.stopped_samples.pop(request.config, None)
+            self.finite.add(request.config)
         known = self.growth.get(request.config)
         if result.growth is not None and not (known and known.parts):
             self.growth[request.config] = result.growth
