@@ -398,6 +398,28 @@ def test_a_stall_that_begins_far_beyond_the_bound_is_found(monkeypatch):
         assert search(model, served, 20, quick=False).outcome is outcome
 
 
+def keep_stages(monkeypatch, *names):
+    stages = plan.Plan._stages
+    monkeypatch.setattr(plan.Plan, "_stages", lambda self: [s for s in stages(self) if s.name in names])
+    monkeypatch.setattr(plan, "search_without_bound", lambda *_: iter(()))
+
+
+@pytest.mark.slow
+def test_a_quick_search_raises_the_bound_without_faults(monkeypatch):
+    keep_stages(monkeypatch, "single faults", "a larger bound")
+    served = recoverable(lambda world: world["store"].value in range(0, 16, 2), name="served")
+    model = counting(0, lambda count: count + 1)
+    assert [search(model, served, work).outcome for work in (5, 100)] == [Outcome.HOLDS, Outcome.UNKNOWN]
+
+
+@pytest.mark.slow
+def test_a_quick_search_samples_beyond_the_bound_of_a_cell_that_has_passed(monkeypatch):
+    keep_stages(monkeypatch, "single faults", "long runs")
+    low = always(lambda world: world["store"].value < 100, name="low")
+    model = counting(0, lambda count: count + 1)
+    assert [search(model, low, work).outcome for work in (5, 100)] == [Outcome.HOLDS, Outcome.VIOLATED]
+
+
 class Ping(Message): ...
 
 

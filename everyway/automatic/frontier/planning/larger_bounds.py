@@ -17,6 +17,8 @@ from .requests import Batches, History, Request
 
 EARLY_RISES, CHEAP_WORK = (3, 4), 0.3
 """Before the table is filled, the level rises to these, as long as the last one has taken at most this much work."""
+WORK_WITHOUT_FAULTS = 3.0
+"""The checks without faults at higher levels share this much work, before the table is filled."""
 FAR_RISES = (64, 256)
 """The levels at which only the model without faults is checked."""
 
@@ -46,6 +48,18 @@ class LargerBounds:
             yield from self._raise_to(rises, CHEAP_WORK)
             if self.evidence.bounding.rises < rises or self.budget.used - used_before > CHEAP_WORK:
                 return
+
+    def raise_without_faults(self) -> Batches:
+        """Look for bugs that need no fault, but more rounds than the level of the report allows."""
+        bounding, default = self.evidence.bounding, self.evidence.space.default
+        end = self.budget.used + WORK_WITHOUT_FAULTS
+        for rises in RISES:
+            if (
+                rises > bounding.rises
+                and bounding.is_endless(default)
+                and self.budget.used + CHEAP_WORK < end
+            ):
+                yield [Request(default, end - self.budget.used, rises=rises)]
 
     def lower(self, cells: Iterable[Configuration], work: float) -> Batches:
         """Fall back on the lowest level if not even the check without faults has finished."""

@@ -46,7 +46,7 @@ VERDICT_WORK, CELL_WORK = 20.0, 4.0
 OPEN_CELLS_WORK = 30.0
 """The cells that the first try leaves open share this much before the deep search, and the rest after it."""
 AMPLE_WORK = 30.0
-"""With a smaller budget, no work goes into doubting the bound before the table is decided."""
+"""With a smaller budget, no work goes into testing the bound before the table is decided, or in a quick search."""
 MIN_SLICE_WORK, MAX_SLICE_WORK = 0.5, 2.0
 """All other checks get one *slice*: the work that the first stage has taken, within these bounds."""
 EXPECTED_GROWTH = 4
@@ -77,6 +77,8 @@ class Stage(NamedTuple):
     """It starts no further batch after this much work."""
     looks_for: str = ""
     """For a stage that is not about the table: what it may still find."""
+    tests_bound: bool = False
+    """Whether a quick search runs such a stage too, if it has chosen a bound."""
 
 
 LARGER, MIXED, RETRIES = "bugs in larger sizes", "bugs of mixed faults", "bugs of retries"
@@ -156,7 +158,7 @@ class Plan:
             Stage("no narrowing", neighbours.sample_lifted),
             Stage("all faults at once", self._reduce_growing_links),
             Stage("cheap cells", self._try_cells),
-            Stage("a larger bound", bounds.raise_cheaply),
+            Stage("a larger bound", self._raise_bound_early),
             Stage("probes", self._probe),
             Stage("all faults at once", self._reduce_all_faults),
             Stage("pairs of faults", self._sample_pairs, slices=3),
@@ -172,7 +174,7 @@ class Plan:
             Stage("more faults", self._raise_budgets, slices=1.5),
             Stage("two of a kind", partial(neighbours.complete_samples, only_table=True), slices=1),
             Stage("a larger bound", partial(bounds.raise_far, self._scale * CELL_WORK / 2), looks_for=BEYOND),
-            Stage("long runs", self._sample_beyond_bound, looks_for=BEYOND),
+            Stage("long runs", self._sample_beyond_bound, looks_for=BEYOND, tests_bound=True),
             Stage("one size larger", self._sample_larger_sizes, looks_for=LARGER),
             Stage("larger sizes", self._raise_parameters, slices=1.5, looks_for=LARGER),
             Stage("more copies", neighbours.sample_more_copies, slices=1, looks_for=RETRIES),
@@ -216,10 +218,12 @@ class Plan:
         return is_pending and self.sample_limits.has_endless_sample
 
     def _is_wanted(self, stage: Stage) -> bool:
-        """A quick search goes beyond its table only where that may withdraw a failure: a missed goal, or a doubt."""
+        """A quick search goes beyond its table only to test a bound, or to withdraw a missed goal or a doubt."""
         if not (self.is_quick and stage.looks_for):
             return True
         evidence = self._evidence
+        if stage.tests_bound:
+            return bool(evidence.bounding.parts) and self._budget.total >= AMPLE_WORK
         goals = [name for name, prop in evidence.properties.items() if prop.kind is PropertyKind.POSSIBLE]
         lacks_goal = not all(evidence.held[name] for name in goals)
         doubts = [doubt for name in evidence.properties for doubt in evidence.open_doubts(name).values()]
@@ -301,7 +305,12 @@ class Plan:
         if only_open:
             configs = list(filter(self._needs_samples, configs))
         yield [evolve(Request.sample(config, self._scale), is_deep=True) for config in configs]
-        yield from self.sample_limits.continue_samples(configs)
+        if only_open or not self.is_quick:
+            yield from self.sample_limits.continue_samples(configs)
+
+    def _raise_bound_early(self) -> Batches:
+        yield from self._bounds.raise_cheaply()
+        yield from self._if_ample(self._bounds.raise_without_faults())
 
     def _raise_bound_of_cells(self) -> Batches:
         """Raise it also under any number of a fault, because a low bound leaves room for only a few."""
