@@ -20,8 +20,15 @@ def bounded(tmp_path):
     return tmp_path / "bounded.py"
 
 
-@pytest.mark.parametrize("kind", [eventually, recoverable])
-@pytest.mark.parametrize(("name", "outcome"), [("Right", Outcome.HOLDS), ("Wrong", Outcome.UNKNOWN)])
+@pytest.mark.parametrize(
+    ("name", "kind", "outcome"),
+    [
+        ("Right", recoverable, Outcome.HOLDS),
+        ("Right", eventually, Outcome.UNKNOWN),  # the broker may refuse every attempt
+        ("Wrong", recoverable, Outcome.UNKNOWN),
+        ("Wrong", eventually, Outcome.UNKNOWN),
+    ],
+)
 def test_only_the_retries_that_succeed_beyond_the_boundary_pass(bounded, name, outcome, kind):
     report = check(f"{bounded}:{name}", kind(is_stored), strict=True)
     assert (report.outcome, report.notices) == (outcome, ())

@@ -78,7 +78,9 @@ def test_a_wait_that_ends_within_a_wider_bound_needs_no_caveat():
 def test_a_run_that_stops_or_loops_beyond_the_bound_is_shown(last):
     report = check(Steps(lambda n, phase: {"count": (n + 1, phase) if n < 20 else last}), ENDS)
     assert report["ends"].why == "no progress in a fair run that loops or stops beyond the bound"
-    assert report.unconfirmed_trace(report["ends"]).states[-1] == (last or (20, "start"))
+    trace = report.unconfirmed_trace(report["ends"])
+    assert trace.states[-1] == (last or (20, "start"))
+    assert trace.sentence.startswith("This run goes on" if last else "This run stops")
 
 
 def test_an_unfair_loop_beyond_the_bound_is_no_stall():
@@ -213,6 +215,7 @@ STAYS_ODD = eventually_always(lambda state: state[0] % 2 == 1, name="stays odd")
     [
         (EVEN & always(lambda state: True), Waits.ENDED),
         (EVEN & STAYS_ODD, Waits.GROWING),
+        (~SMALL & STAYS_ODD, Waits.GROWING),
         (~EVEN | SMALL, Waits.GROWING),
         (SMALL | ~EVEN, Waits.GROWING),
         (~(EVEN & SMALL) | SMALL, Waits.LEVEL),
