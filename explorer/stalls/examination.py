@@ -70,6 +70,7 @@ def examine(
         examined = None
         with suppress(OutOfWorkError, MemoryError, ModelError):  # the model need not work beyond the boundary
             examined = search.time_limit.try_call(examination.run)
+        examined = examination.stall_without_run if examined is None else examined
         results.append(unexamined if examined is None else examined)
         work += examination.beyond.work + examination.region.work
         if results[-1].waits is Waits.GROWING:
@@ -94,6 +95,8 @@ class _Examination:
         self._is_temporal = verdict.property.kind is PropertyKind.TEMPORAL
         self._max_work = max_work
         self.beyond = Beyond(system, obligation, self._may_repair, min(max_work, MAX_SEARCH_WORK))
+        self.stall_without_run: Verdict | None = None
+        """A stall that was found. It stands if a limit is reached while its run is built."""
         self.region: Region = ReferenceRegion(system, region_work)
         if self._is_temporal and isinstance(system, System | Shared):
             self.region = TableRegion(system, region_work, search.time_limit)
@@ -155,8 +158,9 @@ class _Examination:
                 waits=found.waits,
                 followed_to=found.bound,
             )
+        self.stall_without_run = self._stalled(None, why, Stall())
         if (path := pending.run_to(exits[found.seed], self._system)) is None:
-            return self._stalled(None, why, Stall())
+            return self.stall_without_run
         # The run may end in another state than the search has stored, because of symmetry or dead messages.
         actions = waits.endless_run(path[-1].state)
         steps = follow(self.region.system, path[-1].state, actions)[1:]

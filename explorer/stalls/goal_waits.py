@@ -218,7 +218,8 @@ class GoalWaits:
                 if previous:
                     results.append(_compare(previous, waits, seeds, doubling.exceeded_by(exits)))
                     level_work = min(region.max_work, region.work + LEVEL_WORK)
-                    region.max_work = level_work if results[-1].waits is Waits.LEVEL else max_work
+                    is_settled = results[-1].waits is Waits.LEVEL and not _has_just_levelled(results)
+                    region.max_work = level_work if is_settled else max_work
                 else:
                     longest = max(waits, key=lambda seed: waits[seed].rounds)
                     results = [Followed(Waits.UNFOLLOWED, seed=seeds.tolist().index(longest))]

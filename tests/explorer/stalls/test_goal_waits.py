@@ -1,7 +1,9 @@
 """The waits for a goal that leave the bound are searched, and no sample supports a pass."""
 
+import math
+
 import pytest
-from attrs import frozen
+from attrs import evolve, frozen
 
 from everyway import (
     Fairness,
@@ -16,19 +18,23 @@ from everyway import (
     always_eventually,
     check,
     choice,
+    climb,
     durable,
     eventually,
     eventually_always,
     leads_to,
     timeout,
 )
+from everyway.api.compare import _decide as decide_other
 from everyway.cli.check_summary import printing_report
+from everyway.cli.frontier_grid import mark_of
 from everyway.cli.options import ReportOptions
-from everyway.explorer import Waits
+from everyway.explorer import Check, Waits
 from everyway.explorer.regions.region import OutOfWorkError
 from everyway.explorer.regions.tables import TableRegion
 from everyway.explorer.stalls.beyond import Beyond
 from everyway.reports.check_json import as_json
+from everyway.reports.frontier_verdict import describe_outcome
 
 
 @pytest.fixture(autouse=True)
@@ -185,6 +191,14 @@ def test_one_of_too_many_waits_can_show_a_stall_but_no_pass(monkeypatch, may_end
     assert waits_of(Steps(steps)) is waits
 
 
+def test_a_stall_stands_if_its_run_cannot_be_built(monkeypatch):
+    def fail(*_):
+        raise MemoryError
+
+    monkeypatch.setattr("everyway.explorer.stalls.goal_waits.GoalWaits.endless_run", fail)
+    assert waits_of(Steps(lambda n, phase: {"count": (n + 1, phase), "end": n % 2 and DONE})) is Waits.GROWING
+
+
 def test_an_error_further_away_does_not_erase_a_stall():
     assert waits_of(Steps(lambda n, phase: {"count": (range(1, 30)[n], phase)})) is Waits.GROWING
 
@@ -285,6 +299,36 @@ def test_one_wider_bound_allows_no_comparison(monkeypatch, capsys):
     lines = capsys.readouterr().out.splitlines()
     assert "~ ends: the waits that leave the bound were too many to follow" in lines
     assert lines[-1].startswith("1 partly decided")
+
+
+def test_compare_takes_a_partial_pass_for_no_verdict(monkeypatch):
+    allow_bounds_up_to(monkeypatch, 8)
+    system = Check.of(Job(), bound="n=4").system
+    assert decide_other("ends", None, system, None, math.inf)[0] is Outcome.UNKNOWN
+
+
+def test_the_automatic_search_begins_its_verdict_with_a_partial_pass(monkeypatch):
+    allow_bounds_up_to(monkeypatch, 8)
+    found = climb(Job(), bound="n=4", quick=True, max_work=1, workers=1)
+    assert (found.outcome, mark_of(found, found["ends"])[0]) == (Outcome.HOLDS, "~")
+    assert describe_outcome(found) == 'Undecided beyond the bound: "ends". No bug found while n ≤ 4.'
+    assert evolve(found, is_strict=True).outcome is Outcome.VIOLATED
+
+
+def test_a_combined_promise_gets_the_worst_result_of_its_goals():
+    system = Steps(lambda n, phase: {"count": (n + 1, phase)})
+    assert waits_of(system, EVEN & ~SMALL) is waits_of(system, ~SMALL & EVEN) is Waits.LEVEL
+
+
+def test_a_goal_that_was_never_seen_stays_undecided_if_its_waits_are_too_many(monkeypatch):
+    def fail(*_):
+        raise OutOfWorkError
+
+    allow_bounds_up_to(monkeypatch, 8)
+    far = always_eventually(lambda now: now.n > 99)
+    assert check(Job(), ~always_eventually(lambda now: True) | far, bound="n=4").outcome is Outcome.UNKNOWN
+    monkeypatch.setattr(Beyond, "find_lockout", fail)
+    assert check(Job(), far, bound="n=4").outcome is Outcome.UNKNOWN
 
 
 def test_the_audit_notices_a_step_that_the_tables_lack(monkeypatch):

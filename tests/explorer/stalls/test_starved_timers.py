@@ -319,6 +319,46 @@ def test_a_wait_that_cannot_be_followed_gets_no_tick(monkeypatch, busy, outcome)
     assert (verdict.outcome, verdict.waits) == (outcome, Waits.UNFOLLOWED)
 
 
+@frozen
+class Gambler(Worker):
+    @choice
+    def work(self):
+        if self.count < self.last:
+            yield self.become(count=self.count + 1)
+            yield self.become(last=0, busy=0)
+
+
+def test_one_way_out_of_a_wait_is_enough():
+    assert check(Working(Gambler(100)), PATIENT, bound="worker.count=4")["patient"].waits is Waits.ENDED
+
+
+@frozen
+class Answerer(LateAlarm):
+    is_set: bool = durable(True)
+
+    @on(Beat)
+    def hear(self):
+        return self.send("N0", Beat())
+
+
+@frozen
+class Pinger(Counter):
+    @on(Beat)
+    def tick(self):
+        return self.become(count=self.count + 1).send("alarm", Beat())
+
+
+@pytest.mark.parametrize(
+    ("sender", "waits"), [(Metronome(("alarm",)), Waits.ENDED), (Pinger(), Waits.STARVED)]
+)
+def test_a_mere_reply_resets_a_timer_only_between_timeouts(sender, waits):
+    class Answering(StartedByAlarm):
+        def nodes(self):
+            return {"alarm": Answerer(), "N0": sender}
+
+    assert check(Answering(), silent)["silent"].waits is waits
+
+
 def test_a_starved_timer_hides_no_stall():
     stops = eventually(lambda world: world["N0"].count < 0, name="stops")
     verdict = check(Bounded(), stops)["stops"]
