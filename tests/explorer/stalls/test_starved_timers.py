@@ -359,6 +359,10 @@ def test_a_mere_reply_resets_a_timer_only_between_timeouts(sender, waits):
     assert check(Answering(), silent)["silent"].waits is waits
 
 
+def test_a_goal_behind_a_starved_timer_names_it():
+    assert_undecided(check(Bounded(), possible(lambda world: world["alarm"].has_rung)))
+
+
 def test_a_starved_timer_hides_no_stall():
     stops = eventually(lambda world: world["N0"].count < 0, name="stops")
     verdict = check(Bounded(), stops)["stops"]
