@@ -135,10 +135,7 @@ UNQUALIFIED, UNMET, UNREACHED = (
     (Outcome.HOLDS, GOAL_UNMET),
     (Outcome.UNKNOWN, GOAL_UNREACHED),
 )
-SAMPLED, STALLED = (
-    (Outcome.HOLDS, ""),
-    (Outcome.UNKNOWN, "no progress in the next 16 increases of A.n"),
-)
+STALLED = (Outcome.UNKNOWN, "no progress in the next 16 increases of A.n")
 GOALS = {
     eventually(is_one, name="met on the way"): UNQUALIFIED,
     eventually(at_least(4), name="met just outside"): UNQUALIFIED,
@@ -148,10 +145,11 @@ GOALS = {
     recoverable(is_one, name="recovers only early"): STALLED,
     recoverable(lambda world: 1 / (4 - world["A"].n) == 1, name="undefined outside"): UNQUALIFIED,
     always_eventually(is_one) | eventually(at_least(9), name="either"): UNMET,
-    eventually(is_one) & eventually(at_least(9), name="both"): UNREACHED,
-    eventually(at_least(9), name="met far outside"): SAMPLED,
+    eventually(is_one) & eventually(at_least(9), name="both"): UNQUALIFIED,
+    eventually(at_least(8)) | eventually(at_least(9), name="either far outside"): UNREACHED,
+    eventually(at_least(9), name="met far outside"): UNQUALIFIED,
     recoverable(at_least(9), name="recovers far outside"): UNQUALIFIED,
-    leads_to(is_one, at_least(9), name="answered far outside"): SAMPLED,
+    leads_to(is_one, at_least(9), name="answered far outside"): UNQUALIFIED,
     ~always(at_least(0), name="natural"): STALLED,
 }
 

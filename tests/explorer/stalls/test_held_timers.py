@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from everyway import Outcome, recoverable
-from everyway.explorer.stalls.held_timers import doubt_if_held
+from everyway.explorer.stalls.held_timers import WaitingTimers, doubt_if_held
 from everyway.explorer.statistics import Statistics
 from everyway.explorer.verdict import Verdict, Visit
 from everyway.language.finding import Finding
@@ -17,4 +17,4 @@ def test_a_trap_of_a_stopped_search_is_undecided_while_a_timer_is_held(is_comple
     trap = Verdict(recoverable(lambda world: False), Outcome.VIOLATED, (Visit(None, 0),), trapped={0})
     system = SimpleNamespace(applied_rules=[Finding(TIMEOUT_HELD, "a timer is held")])
     search = SimpleNamespace(statistics=Statistics(), is_complete=is_complete)
-    assert doubt_if_held(trap, system, search).outcome is outcome
+    assert doubt_if_held(trap, system, search, WaitingTimers({})).outcome is outcome
