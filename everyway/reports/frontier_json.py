@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, Any
 from attrs import asdict
 
 from everyway.api.frontier import trace_of
-from everyway.automatic.frontier.frontier import Break, Combination, Frontier, Standing
+from everyway.automatic.frontier.frontier import Break, Combination, Frontier, Standing, WiderBound
+from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.mutation.strength import MutantResult, Strength
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import Budget
@@ -41,6 +42,11 @@ BASE_CHECK_KEYS = (
 def exit_code(frontier: Frontier) -> int:
     """Return the exit code of an automatic search: 0 no bug found, 1 a bug, 3 unknown, 130 interrupted."""
     return exit_code_of(frontier.outcome, is_interrupted=frontier.is_interrupted)
+
+
+def _wider_as_json(wider: WiderBound) -> dict[str, Any]:
+    survives = {kind: "any" if count == ANY else count for kind, count in wider.survives.items()}
+    return {"bound": dict(wider.bound.limits), "survives": survives}
 
 
 def as_json(frontier: Frontier) -> dict[str, Any]:
@@ -120,6 +126,7 @@ def _standing(frontier: Frontier, standing: Standing) -> dict[str, Any]:
         "outcome": standing.outcome.value,
         "boundary_note": standing.boundary_note or None,
         "waits": standing.waits.value,
+        "wider": None if standing.wider is None else _wider_as_json(standing.wider),
         "unconfirmed_run": None if unconfirmed is None else trace_as_json(unconfirmed),
         "has_known_limit": bool(standing.known_limits),
         "broken_by": [_break(one) for one in standing.breaks],

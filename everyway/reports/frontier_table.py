@@ -101,6 +101,21 @@ def cell(standing: Standing, kind: str) -> Cell:
     return Cell(most, LineKind.PLAIN if most else LineKind.UNDECIDED)
 
 
+def _wider_bound(standing: Standing, kinds: list[str]) -> Iterator[tuple[str, LineKind]]:
+    """Say which cells of a row reach further than the bound of the report."""
+    wider, cells = standing.wider, {kind: cell(standing, kind) for kind in kinds}
+    survived = {kind: one.number for kind, one in cells.items() if one.kind is LineKind.PLAIN and one.number}
+    if wider is None or not survived:
+        return
+    if survived.items() <= wider.survives.items():
+        yield f"this row is valid even while {wider.bound}", LineKind.PLAIN
+        return
+    decided = [kind for kind in survived if kind in wider.survives]
+    names = ["crash with restart" if kind == "restarts" else FAULTS[kind].singular for kind in decided]
+    faults = f"under one {enumerated(names, 'or')}" if names else "without faults"
+    yield f"{faults}, it holds even while {wider.bound}", LineKind.PLAIN
+
+
 def footnotes(standing: Standing, kinds: list[str]) -> Iterator[tuple[str, LineKind]]:
     """Yield what a row would leave unexplained."""
     for first in standing.breaks[:1]:  # it may need mixed faults, or other parameters
@@ -112,6 +127,7 @@ def footnotes(standing: Standing, kinds: list[str]) -> Iterator[tuple[str, LineK
             yield standing.boundary_note, LineKind.PLAIN
         else:
             yield f"but {standing.boundary_note}", LineKind.UNDECIDED
+    yield from _wider_bound(standing, kinds)
     for fault in ("partitions", "cuts"):
         is_broken = fault in kinds and cell(standing, fault).kind in (LineKind.BUG, LineKind.KNOWN_LIMIT)
         if (is_broken or fault in standing.stalls) and standing.with_repairs is not None:

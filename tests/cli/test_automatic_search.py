@@ -13,6 +13,7 @@ import pytest
 from attrs import frozen
 from rich.cells import cell_len
 from testkit import transfer as accounts
+from testkit.planning import replace_stage
 
 from everyway import Node, Protocol, always, climb, never
 from everyway.cli.terminal import results
@@ -169,7 +170,7 @@ def test_the_first_counterexample_is_printed_once_and_before_the_search_goes_on(
         print("the next stage", file=results())
         return iter(())
 
-    monkeypatch.setattr("everyway.automatic.frontier.planning.plan.Plan._probe", next_stage)
+    replace_stage(monkeypatch, "probes", next_stage)
     before, after = everyway("check", transfer, "--on", 1).stdout.split("the next stage")
     assert (before.count("ann: transfer"), after.count("ann: transfer")) == (1, 0)
     assert before.splitlines()[0] not in after.splitlines()

@@ -39,7 +39,7 @@ def test_the_table_is_printed_once_and_before_larger_sizes_are_searched(everyway
         print("the next stage", file=results())
         return iter(())
 
-    monkeypatch.setattr("everyway.automatic.frontier.planning.plan.Plan._raise_parameters", next_stage)
+    monkeypatch.setattr("everyway.automatic.frontier.planning.stages.sizes._raise_while_growing", next_stage)
     before, after = report(everyway, "several").split("the next stage")
     assert (before.count("✓ several"), after.count("several")) == (1, 0)
     assert before.endswith("Now looking for bugs in mixed faults and larger sizes (--quick skips this) ...\n")

@@ -56,7 +56,7 @@ def search_with_repairs(
         executor=executor,
         on_progress=lambda _: on_progress(first),
     )
-    second.plan.is_quick = True
+    second.plan.state.is_quick = True
     second.budget.share_moves(first.budget)
     second.evidence.bounding = evidence.bounding.for_another_search()
     second.run()

@@ -7,6 +7,7 @@ import math
 import pytest
 from attrs import evolve
 from testkit.dials import Dials
+from testkit.planning import set_limits
 from testkit.transfer import Transfer
 
 from everyway import Faults, Outcome, climb
@@ -51,8 +52,7 @@ def test_an_unsupported_or_unfinished_check_decides_nothing():
 def test_the_search_decides_a_configuration_that_an_explicit_check_has_not(monkeypatch, tmp_path):
     monkeypatch.setattr(shared_tables, "work_of", lambda *_: math.inf)
     monkeypatch.setattr(evidence, "MANY_STATES", 0)
-    monkeypatch.setattr("everyway.automatic.frontier.planning.plan.DEEP_ATTEMPTS", 0)
-    monkeypatch.setattr("everyway.automatic.frontier.planning.plan.PROBES", 0)
+    set_limits(monkeypatch, DEEP_ATTEMPTS=0, PROBES=0)
     for resumes in (False, True):
         found = climb(
             Dials(), within=math.inf, max_work=100, workers=1, checkpoints=tmp_path, resumes=resumes

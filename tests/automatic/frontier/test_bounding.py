@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 import pytest
 from attrs import evolve, frozen
+from testkit.planning import keep_stages
 
 from everyway import (
     Map,
@@ -30,7 +31,7 @@ from everyway import (
     simulate,
     timeout,
 )
-from everyway.automatic.frontier.planning import plan
+from everyway.automatic.frontier.planning.stages import bounds, samples
 from everyway.explorer.growth import GrowingPart
 from everyway.explorer.growth_probe import GrowthProbe, KnownParts
 from everyway.explorer.mistakes import vacuity
@@ -110,7 +111,7 @@ def test_a_bug_beyond_the_first_bound_is_reported_without_a_bound():
 @pytest.mark.campaign
 def test_a_budget_that_a_low_bound_cannot_use_up_is_not_taken_for_any_number(monkeypatch):
     """Three losses in a row need four orders."""
-    monkeypatch.setattr(plan.LargerBounds, "raise_cheaply", lambda _: iter(()))
+    monkeypatch.setattr(bounds, "raise_cheaply", lambda _: iter(()))
     found = search(Orders(), always(lambda world: world["shop"].missed < 3, name="gaps"), 100, quick=False)
     assert [bug.combination.faults for bug in found.mistakes] == [{"losses": 3}]
 
@@ -386,9 +387,7 @@ def test_the_look_ahead_of_the_audit_pays_for_a_growing_log():
 
 @pytest.mark.slow
 def test_a_stall_that_begins_far_beyond_the_bound_is_found(monkeypatch):
-    stages = plan.Plan._stages
-    wanted = ("single faults", "a larger bound")
-    monkeypatch.setattr(plan.Plan, "_stages", lambda self: [s for s in stages(self) if s.name in wanted])
+    keep_stages(monkeypatch, "single faults", "long runs")
     model = counting(0, lambda count: count + 1)
     for pool, outcome in [(40, Outcome.UNKNOWN), (10**9, Outcome.HOLDS)]:
         served = recoverable(
@@ -398,15 +397,14 @@ def test_a_stall_that_begins_far_beyond_the_bound_is_found(monkeypatch):
         assert search(model, served, 20, quick=False).outcome is outcome
 
 
-def keep_stages(monkeypatch, *names):
-    stages = plan.Plan._stages
-    monkeypatch.setattr(plan.Plan, "_stages", lambda self: [s for s in stages(self) if s.name in names])
-    monkeypatch.setattr(plan, "search_without_bound", lambda *_: iter(()))
+def keep_bounded_stages(monkeypatch, *names):
+    keep_stages(monkeypatch, *names)
+    monkeypatch.setattr(samples, "search_without_bound", lambda *_: iter(()))
 
 
 @pytest.mark.slow
 def test_a_quick_search_raises_the_bound_without_faults(monkeypatch):
-    keep_stages(monkeypatch, "single faults", "a larger bound")
+    keep_bounded_stages(monkeypatch, "single faults", "a larger bound")
     served = recoverable(lambda world: world["store"].value in range(0, 16, 2), name="served")
     model = counting(0, lambda count: count + 1)
     assert [search(model, served, work).outcome for work in (5, 100)] == [Outcome.HOLDS, Outcome.UNKNOWN]
@@ -414,7 +412,7 @@ def test_a_quick_search_raises_the_bound_without_faults(monkeypatch):
 
 @pytest.mark.slow
 def test_a_quick_search_samples_beyond_the_bound_of_a_cell_that_has_passed(monkeypatch):
-    keep_stages(monkeypatch, "single faults", "long runs")
+    keep_bounded_stages(monkeypatch, "single faults", "long runs")
     low = always(lambda world: world["store"].value < 100, name="low")
     model = counting(0, lambda count: count + 1)
     assert [search(model, low, work).outcome for work in (5, 100)] == [Outcome.HOLDS, Outcome.VIOLATED]

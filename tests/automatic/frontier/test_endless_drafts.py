@@ -4,6 +4,7 @@ import math
 
 import pytest
 from attrs import frozen
+from testkit.planning import keep_stages, set_limits
 
 from everyway import (
     Envelope,
@@ -22,7 +23,6 @@ from everyway import (
     timeout,
 )
 from everyway.automatic.frontier.knowledge.bounding import Bounding
-from everyway.automatic.frontier.planning import plan
 from everyway.explorer.growth import MessageCount, steadily_growing
 from everyway.reports.frontier_verdict import describe_outcome
 from everyway.reports.frontier_wording import deciding_commands, undecided_faults
@@ -33,9 +33,7 @@ FINE = always(lambda world: world["A"].count >= 0, name="fine")
 @pytest.fixture(autouse=True)
 def short_searches_without_the_random_probe(monkeypatch):
     monkeypatch.setattr("everyway.automatic.frontier.results.undecided.probe_growth", lambda *_, **__: None)
-    monkeypatch.setattr("everyway.automatic.frontier.climb.MAX_DEPTH", 1)
-    monkeypatch.setattr(plan, "MIN_SLICE_WORK", 0.1)
-    monkeypatch.setattr(plan, "CELL_WORK", 0.1)
+    set_limits(monkeypatch, MAX_DEPTH=1, MIN_SLICE_WORK=0.1, CELL_WORK=0.1)
 
 
 def search(model, max_work, promise=FINE, **options):
@@ -67,7 +65,7 @@ def test_the_verdict_states_the_bound_on_the_counter(timing):
 
 @pytest.mark.slow
 def test_a_small_budget_also_bounds_the_sample_of_one_endless_run(monkeypatch):
-    monkeypatch.setattr("everyway.automatic.frontier.climb.MAX_DEPTH", 200)
+    set_limits(monkeypatch, MAX_DEPTH=200)
     assert search(Ticking(), 1).work < 3
 
 
@@ -142,9 +140,7 @@ class Rounds(Putting):
 @pytest.mark.parametrize(("fewest", "note"), [(0, "; holds with rounds = 2"), (3, "")])
 def test_an_open_cell_names_a_smaller_instance_only_if_that_holds(monkeypatch, fewest, note):
     monkeypatch.setattr(Bounding, "may_probe", lambda *_: False)
-    stages = plan.Plan._stages
-    wanted = ("single faults", "cheap cells", "smaller sizes")
-    monkeypatch.setattr(plan.Plan, "_stages", lambda self: [s for s in stages(self) if s.name in wanted])
+    keep_stages(monkeypatch, "single faults", "cheap cells", "smaller instances")
     found = search(Rounds(), 5, always(lambda world: world["A"].rounds >= fewest, name="enough"))
     assert found.undecided_reasons == {"duplicates": f"A.count keeps growing{note}"}
     assert found.mistakes == ()

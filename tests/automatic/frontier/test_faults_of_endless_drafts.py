@@ -4,6 +4,7 @@ import math
 
 import pytest
 from attrs import frozen
+from testkit.planning import set_limits
 
 from everyway import Message, Node, Outcome, Protocol, always, check, choice, climb, durable, on, timeout
 from everyway.api.frontier import trace_of
@@ -114,7 +115,7 @@ def test_a_fault_is_replayed_without_an_unlimited_look_ahead(monkeypatch):
 def test_a_bug_at_the_end_of_a_long_run_is_found(monkeypatch):
     monkeypatch.setattr(sample_limits, "LONG_OVERRUN", 1)
     monkeypatch.setattr(sample_limits, "SHORT_OVERRUN", 1)
-    monkeypatch.setattr("everyway.automatic.frontier.planning.high_limits.NARROW_WIDTH", 1)
+    set_limits(monkeypatch, NARROW_WIDTH=1)
     stages = []
 
     def note_stage(progress):

@@ -8,7 +8,7 @@ from attrs import frozen
 from everyway import Node, Outcome, Protocol, always, always_eventually, choice, climb, durable, restart
 from everyway.automatic.frontier.checks.tasks import CheckTemplate
 from everyway.automatic.frontier.climb import Climb
-from everyway.automatic.frontier.planning.high_limits import search_without_bound
+from everyway.automatic.frontier.planning.stages.high_limits import search_without_bound
 from everyway.explorer.growth import GrowingPart
 from everyway.language.semantics.bound import Bound
 

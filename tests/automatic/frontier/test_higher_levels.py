@@ -3,6 +3,7 @@
 import math
 
 from attrs import frozen
+from testkit.planning import set_limits
 
 from everyway import (
     Message,
@@ -20,7 +21,6 @@ from everyway import (
     possible,
     restart,
 )
-from everyway.automatic.frontier.planning import plan
 from everyway.reports.frontier_table import cell, columns, footnotes
 from everyway.reports.frontier_wording import describe_standing, visited_lines
 
@@ -100,7 +100,7 @@ def test_the_budget_of_an_assumption_is_checked_even_if_no_other_level_is(monkey
     class Tolerant(Pings):
         assumes = assume(duplicates=7)
 
-    monkeypatch.setattr(plan, "EXPECTED_GROWTH", math.inf)
+    set_limits(monkeypatch, EXPECTED_GROWTH=math.inf)
     assert [str(one.combination) for one in search(Tolerant(), fewer_than(8)).mistakes] == ["7 duplicates"]
 
 

@@ -6,6 +6,7 @@ import math
 import pytest
 from attrs import frozen
 from testkit.dials import Dials
+from testkit.planning import set_limits
 
 from everyway import (
     Message,
@@ -25,7 +26,7 @@ from everyway import (
     timeout,
 )
 from everyway.api.frontier import trace_of
-from everyway.automatic.frontier.planning import plan, requests
+from everyway.automatic.frontier.planning import requests
 from everyway.automatic.frontier.results.standings import combination
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.reports.frontier_json import as_json
@@ -216,9 +217,7 @@ def test_a_goal_that_no_fault_reaches_is_a_bug_once_the_faults_were_tried():
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_reduced_search")
 def test_a_check_that_hits_its_limit_is_continued(monkeypatch, checked, tmp_path):
-    monkeypatch.setattr(plan, "CELL_WORK", 0.05)
-    monkeypatch.setattr(plan, "PROBES", 0)
-    monkeypatch.setattr(plan, "DEEP_ATTEMPTS", 0)
+    set_limits(monkeypatch, CELL_WORK=0.05, PROBES=0, DEEP_ATTEMPTS=0)
     stopped = search(Dials(), max_work=0.4, checkpoints=tmp_path)
     assert stopped.outcome is Outcome.UNKNOWN
     assert list(deciding_commands(stopped, ["m.py"])) == ["everyway check m.py --crashes 0 --reduce"]
@@ -249,7 +248,7 @@ class Wide(Protocol):
 @pytest.mark.slow
 @pytest.mark.parametrize(("model", "component"), [(Ticking(), "node T, field ticks"), (Wide(), None)])
 def test_a_counter_without_a_bound_is_named_and_a_larger_limit_is_not_advised(model, component, monkeypatch):
-    monkeypatch.setattr("everyway.automatic.frontier.climb.MAX_DEPTH", 2)
+    set_limits(monkeypatch, MAX_DEPTH=2)
     found = search(model, always(lambda world: True, name="anything"), max_work=0.01)
     assert (found.growth and found.growth.component) == component
     assert bool(list(deciding_commands(found, ["model"]))) == (component is None)

@@ -4,6 +4,7 @@ import math
 
 import pytest
 from attrs import frozen
+from testkit.planning import replace_stage, set_limits
 
 from everyway import (
     Message,
@@ -86,8 +87,7 @@ class Flood(Protocol):
 
 @pytest.mark.slow
 def test_an_invariant_is_decided_under_all_faults_where_the_tables_decide_nothing(monkeypatch):
-    monkeypatch.setattr("everyway.automatic.frontier.climb.MAX_DEPTH", 4)
-    monkeypatch.setattr(plan, "PROBES", 0)
+    set_limits(monkeypatch, MAX_DEPTH=4, PROBES=0)
     found = search(Flood(), max_work=4)
     kinds = ("losses", "duplicates", "crashes", "restarts", "partitions")
     assert [found["was sent"].most_survived(kind) for kind in kinds] == [ANY] * 5
@@ -167,10 +167,10 @@ def test_a_promise_that_reads_messages_does_not_keep_the_others_from_the_reduced
 
 @pytest.mark.slow
 def test_the_tables_take_over_when_the_reduced_search_gives_up(monkeypatch, reduced_results):
-    monkeypatch.setattr(plan.Plan, "_reduced_work", lambda *_: 1e-6)
-    monkeypatch.setattr(plan, "PROBES", 0)
-    monkeypatch.setattr(plan.Plan, "_sample_pairs", lambda _: iter(()))
-    monkeypatch.setattr(plan.Plan, "_try_cells", lambda _: iter(()))
+    monkeypatch.setattr(plan.PlanState, "reduced_work", lambda *_: 1e-6)
+    set_limits(monkeypatch, PROBES=0)
+    replace_stage(monkeypatch, "pairs of faults")
+    replace_stage(monkeypatch, "cheap cells")
 
     @frozen
     class Smaller(Flood):

@@ -10,6 +10,7 @@ from everyway.automatic.frontier.checks.tasks import CheckTemplate
 from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.planning.plan import Stage
 from everyway.automatic.frontier.planning.requests import Request
+from everyway.automatic.frontier.planning.stages import bounds, safety, table
 from everyway.explorer.growth import GrowingPart
 
 
@@ -49,10 +50,10 @@ def reduced_search(parts=("client.issued",), *, endless_under=None, raises=False
     plan, space, bounding = search.plan, search.evidence.space, search.evidence.bounding
     bounding.parts = tuple(GrowingPart(name, (0, 1, 2)) for name in parts)
     bounding.endless = [tuple(int(axis.name == endless_under) for axis in space.axes)]
-    stages = [Stage("reduce", plan._reduce_within_bound)]
+    stages = [Stage("reduce", lambda state: safety.reduce_open_cells(state, bounding.rises))]
     if raises:
-        stages.append(Stage("raise", plan._bounds.raise_cheaply))
-    plan._stages, plan.is_quick = lambda: stages, True
+        stages.append(Stage("raise", bounds.raise_cheaply))
+    plan.stages, plan.state.is_quick = stages, True
     search.run()
     return search
 
@@ -78,4 +79,4 @@ def test_the_pass_does_not_spare_a_cell_that_needs_no_bound():
 
 def test_the_pass_does_not_spare_the_samples_beyond_the_bound():
     search = reduced_search()
-    assert search.plan._needs_samples(search.evidence.space.default)
+    assert table.needs_samples(search.plan.state, search.evidence.space.default)

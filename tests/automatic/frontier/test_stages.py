@@ -4,11 +4,11 @@ import math
 
 import pytest
 from attrs import frozen
+from testkit.planning import keep_stages, set_limits
 from testkit.transfer import Careful
 
 from everyway import Message, Node, Outcome, Protocol, always, climb, durable, on, timeout, volatile
 from everyway.automatic.frontier.climb import stop_after
-from everyway.automatic.frontier.planning import plan
 from everyway.models.raft import Raft
 from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.reports.frontier_wording import describe_standing, undecided_faults
@@ -49,12 +49,8 @@ def test_a_counterexample_is_ready_after_the_first_stage():
 @pytest.mark.campaign
 @pytest.mark.slow
 def test_a_cell_is_tried_after_a_smaller_one_has_needed_a_second_try(monkeypatch):
-    def table_stages(self):
-        return [plan.Stage("first", self._fill_table), plan.Stage("second", self._retry_table)]
-
-    monkeypatch.setattr(plan.Plan, "_stages", table_stages)
-    monkeypatch.setattr(plan, "CELL_WORK", 0.05)
-    monkeypatch.setattr(plan, "WIDE_SAMPLE_SCALE", 1)
+    keep_stages(monkeypatch, "the table", "remaining cells")
+    set_limits(monkeypatch, CELL_WORK=0.05, WIDE_SAMPLE_SCALE=1)
     found = search(ThreePhaseCommit(participants=3), 100, "non-blocking")
     assert found["non-blocking"].most_survived("restarts") >= 1
 
@@ -135,7 +131,7 @@ def test_all_faults_are_tried_at_once_although_fewer_have_infinitely_many_states
 
 @pytest.mark.usefixtures("without_reduced_search")
 def test_a_link_that_keeps_growing_gets_a_bound(monkeypatch):
-    monkeypatch.setattr("everyway.automatic.frontier.climb.MAX_DEPTH", 4)
+    set_limits(monkeypatch, MAX_DEPTH=4)
     monkeypatch.setattr("everyway.explorer.growth_probe.MAX_SECONDS", math.inf)
     found = search(Rounds(), 3, quick=True)
     assert ([name for name, _ in found.bound.limits], undecided_faults(found)) == (["messages"], [])

@@ -72,8 +72,8 @@ class CachedChecker:
         self._early: CachedChecker | None = None
         """The checker with early timeouts, once a waiting timer has needed it."""
         self._tests_purity = tests_purity
-        self._sampled: set[bool] = set()
-        """Whether nodes could crash, for each check that tested the predicates for purity and slips. Many conditions
+        self._sampled: set[tuple[str, bool]] = set()
+        """Each promise that a check has tested for purity and slips, and whether nodes could crash. Many conditions
         are evaluated only once a node is down. Handlers are tested after every check."""
 
     @reduced_gc()
@@ -92,6 +92,7 @@ class CachedChecker:
         max_work: float = math.inf,
         known_moves: int = 0,
         known_parts: KnownParts | None = None,
+        finds_growth: bool = True,
     ) -> CheckResult:
         """Search until every promise that is not skipped is decided.
 
@@ -110,6 +111,7 @@ class CachedChecker:
             max_work: the work after which the search stops.
             known_moves: how many moves count as cached in that.
             known_parts: unless this is None, the search ends if a part of the state seems to grow without end.
+            finds_growth: whether a search that runs out of work names the part that has grown.
 
         Raises ``ModelError`` if the model raises an exception or is impure, and ``NotSymmetricError``.
         """
@@ -119,20 +121,23 @@ class CachedChecker:
         properties = [prop for prop in self.properties if prop.name not in skipped]
         system = with_budgets(self._system, faults)
         check = Check(system, properties, limits=limits or Limits(), symmetry=symmetry, reduce=reduces)
+        tested = {(prop.name, bool(faults.crashes)) for prop in properties}
         decision = decide(
             check,
             SharedTableEngine(
                 self._system, faults, self._worker, width, known_moves, counts_evaluations, known_parts
             ),
             Allowance(max_work, on_progress=on_progress),
-            audit_level=self._audit_level(faults, samples_predicates=samples_predicates),
+            audit_level=self._audit_level(tested, samples_predicates=samples_predicates),
             starts=initial_states(self._system, faults),
         )
         if decision.search.tables.symmetry is None:  # otherwise they would go on testing it in later checks
             self._worker = decision.search.worker
         if decision.is_fully_audited:
-            self._sampled.add(bool(faults.crashes))
+            self._sampled |= tested
         result = self._result(check, decision, samples_predicates=samples_predicates)
+        if finds_growth and result.max_work and result.growth is None:
+            result = evolve(result, growth=decision.search.steady_growth())
         if names := {prop.name for prop in waiting_promises(system, decision.verdicts)}:
             early = self._run_early(faults, names, limits, on_progress, max_work, known_parts)
             result = result.with_early_timeouts(early)
@@ -182,10 +187,10 @@ class CachedChecker:
             fairness = with_fair_repairs(self._fairness) if are_fair else self._fairness
             self._system = self._system.replace(fairness=fairness)
 
-    def _audit_level(self, faults: Faults, *, samples_predicates: bool) -> AuditLevel:
+    def _audit_level(self, tested: set[tuple[str, bool]], *, samples_predicates: bool) -> AuditLevel:
         if not self._tests_purity:
             return AuditLevel.NONE
-        is_due = samples_predicates and bool(faults.crashes) not in self._sampled
+        is_due = samples_predicates and not tested <= self._sampled
         return AuditLevel.FULL_IF_CONCLUSIVE if is_due else AuditLevel.SMALL
 
     def _result(
@@ -213,7 +218,7 @@ class CachedChecker:
             is_reduced=effort.is_reduced,
             max_work=search.max_work if is_out_of_work else 0,
             waiting=search.store.count - search.order.passed,
-            growth=search.endless or (search.steady_growth() if is_out_of_work else None),
+            growth=search.endless,
             largest_sizes=dict(search.largest_sizes),
             lacks_dead_messages=search.lacks_dead_messages,
             parts_read=parts_read(self._system, check.properties, search.worker.property_tables.reads_of),

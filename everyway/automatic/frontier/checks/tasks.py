@@ -125,6 +125,8 @@ class Task:
     """The bound that the plan has chosen."""
     known_parts: KnownParts | None = field(default=None, kw_only=True)
     """What the probes of other checks have found; None if this one does not look for growth."""
+    finds_growth: bool = field(default=True, kw_only=True)
+    """Whether an unfinished search names the part that has grown in it. That reads all its states again."""
     is_first: bool = field(default=False, kw_only=True)
     """Whether it is the first check of the search."""
     attempt: Attempt | None = None
@@ -234,6 +236,7 @@ def _run_search(checker: CachedChecker, task: Task, on_progress: ProgressCallbac
             max_work=task.max_work,
             known_moves=task.known_moves,
             known_parts=task.known_parts,
+            finds_growth=task.finds_growth,
         )
     except NotSymmetricError:
         if not task.symmetry:

@@ -27,19 +27,24 @@ class Extent:
     Args:
         evidence: the results of the search.
         impossible: the kinds of faults that never occurred.
+        level: the level of the bound; by default the one that the report states.
     """
 
-    def __init__(self, evidence: Evidence, impossible: Collection[str]) -> None:
+    def __init__(self, evidence: Evidence, impossible: Collection[str], level: float | None = None) -> None:
         self._evidence, self._impossible = evidence, impossible
         self._checked = {config: self._reduced_budget(config) for config in evidence.reduced}
         self._checked |= {config: self._checked_budget(config) for config in evidence.complete}
-        self._level = evidence.stated_level
+        self._level = evidence.stated_level if level is None else level
         self._survivals: dict[tuple[str, Configuration], Survival] = {}
         self._decided: dict[Configuration, bool] = {}
         self._crashable: dict[Configuration, int | None] = {}
         self._names = [
             name for name, prop in evidence.properties.items() if prop.kind is not PropertyKind.POSSIBLE
         ]
+
+    def at_level(self, level: float) -> Extent:
+        """Return the conclusions from the passes that are valid up to a higher level of the bound."""
+        return Extent(self._evidence, self._impossible, level)
 
     def survival(self, name: str, config: Configuration) -> Survival:
         """Return the fault budgets under which a promise holds with the parameters of a configuration."""

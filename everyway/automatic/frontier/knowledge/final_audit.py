@@ -12,6 +12,7 @@ from everyway.explorer.control.deadline import try_until
 from everyway.explorer.sample import Sample
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.machinery.property import PropertyKind
+from everyway.language.semantics.bound import Bound
 
 from .evidence import Evidence
 from .shrunk_violations import add_with_numbers
@@ -34,7 +35,9 @@ def audit_final_claims(evidence: Evidence, search_work: float, deadline: float) 
 
     def audit_each() -> None:
         for config in largest:
-            check = evidence.check_at(config).with_added_bound(evidence.stated_bound)
+            check = evidence.check_at(config).with_added_bound(
+                _claimed_bound(evidence, config, claims[config])
+            )
             properties = [prop for prop in check.properties if prop.name in claims[config]]
             sample = Sample(check.system, properties).draw(total / len(largest))
             audited = compare(sample, [Verdict(prop, Outcome.HOLDS) for prop in properties])
@@ -49,6 +52,13 @@ def audit_final_claims(evidence: Evidence, search_work: float, deadline: float) 
                     evidence.add_violation(name, config, violation)
 
     try_until(deadline + OVERTIME_SECONDS, audit_each)
+
+
+def _claimed_bound(evidence: Evidence, config: Configuration, names: set[str]) -> Bound:
+    """Return the stated bound, or the wider one that the report names for these passes."""
+    bounding = evidence.bounding
+    is_wider = all(bounding.level(name, config) >= bounding.rises > evidence.stated_level for name in names)
+    return bounding.bound(bounding.rises) if is_wider else evidence.stated_bound
 
 
 def _final_claims(evidence: Evidence) -> dict[Configuration, set[str]]:

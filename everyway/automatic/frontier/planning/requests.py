@@ -13,6 +13,7 @@ from everyway.automatic.frontier.knowledge.bounding import FIRST_RISES, UNBOUNDE
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.configurations import Configuration, is_below
+from everyway.automatic.frontier.space.inference import REPAIRABLE
 from everyway.automatic.frontier.space.novelty_schedule import Attempt
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.growth import GrowingPart, Growth
@@ -24,6 +25,8 @@ from everyway.language import EverywayError, System
 from everyway.language.boundary import parts_of
 from everyway.language.semantics.bound import NO_BOUND, Bound
 
+MAX_DEPTH = 200
+"""A beam search visits at most its width times this many states, because some state spaces are infinite."""
 SAMPLE_WIDTH, SAMPLE_WORK = 250, 0.1
 """How many states of each depth a sample expands in the first pass, and the work that is reserved for that."""
 CONTINUED_WORK = 25.0
@@ -43,8 +46,10 @@ class Request:
     """If there is one, the search is this attempt of the novelty search."""
     ignores_violations: bool = False
     """Whether only the promises that hold are of interest, as in an instance that may be too small to work."""
+    omits_progress: bool = False
+    """Whether the promises of progress are left to a later check."""
     is_continued: bool = False
-    """Whether it repeats a sample that has stopped early, this time with no limit on work."""
+    """Whether it repeats a sample that has stopped early, this time with a limit only on its states."""
     is_deep: bool = False
     """Whether a sample or a complete check goes on although the states seem to grow without end."""
     is_shallow: bool = field(default=False, eq=False)
@@ -155,10 +160,11 @@ class History:
 
     def record(self, request: Request, result: CheckResult) -> None:
         """Note the result of a check."""
-        is_repeat = request.config in self._evidence.complete and self._evidence.bounding.is_endless(
-            request.config
-        )
-        if request.method is Method.EXPLICIT and (result.is_complete or not (request.is_sample or is_repeat)):
+        evidence = self._evidence
+        is_decided = request.config in evidence.complete and not evidence.open_promises(request.config)
+        is_repeat = is_decided and evidence.bounding.is_endless(request.config)
+        is_usual = request.method is Method.EXPLICIT and request.rises >= evidence.bounding.rises
+        if is_usual and (result.is_complete or not (request.is_sample or is_repeat)):
             self.explicit[request.config] = result
         if request.is_sample and result.max_work and not result.broken:
             self.stopped_samples[request.config] = result
@@ -175,7 +181,7 @@ class History:
                 self.reduced_within_bound.add(request.config)
         elif result.is_complete:
             self.unfinished_bounds.pop(request.config, None)
-        elif request.bound and not request.ignores_passes and request.config not in self._evidence.complete:
+        elif request.bound and not request.ignores_passes and not is_decided:
             self.unfinished_bounds[request.config] = request.bound
         if result.irreducible:
             self._refused.append((request, result.irreducible))
@@ -257,6 +263,8 @@ class History:
     def _applies(self, request: Request, name: str) -> bool:
         """Return whether the method of a request may decide a promise."""
         check, prop = self._evidence.check, self._evidence.properties[name]
+        if request.omits_progress and prop.kind in REPAIRABLE:
+            return False
         if request.method is Method.REDUCED and prop.kind is PropertyKind.POSSIBLE:
             return False  # a goal is reported with the faults of its run, and this method adds needless ones
         metered = engine_for_method(check, request.method)
@@ -274,6 +282,8 @@ class History:
             return False
         if request.method is Method.REDUCED and bool(request.bound) != bool(other.bound):
             return False  # without a bound it may find a run that the bounded search has had to reject
+        if request.omits_progress and not other.omits_progress:
+            return False
         if request.rises < other.rises or len(request.bound.limits) > len(other.bound.limits):
             return False
         # With any number of duplicates the copies of a message merge, which can make an infinite state space finite.

@@ -13,12 +13,14 @@ from everyway.automatic.frontier.knowledge.bounding import UNBOUNDED
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.space.configurations import Configuration
 
-from .requests import CONTINUED_WORK, SAMPLE_WIDTH, Batches, History, Request
+from .requests import CONTINUED_WORK, MAX_DEPTH, SAMPLE_WIDTH, Batches, History, Request
 
 SHORT_OVERRUN, LONG_OVERRUN = 7, 20
 """A sample stops at one of these multiples of its estimate."""
 MAX_MOVES_PER_STATE = 1.5
 """The sample of a counter is continued only if it has called the model at most this often for each state."""
+ENDLESS_SAMPLE_WORK, MIN_CONTINUED_WIDTH = 4.0, 25
+"""The work of a continued sample that is not expected to end, and its least width."""
 
 
 @frozen
@@ -59,9 +61,21 @@ class SampleLimits:
             return
         for config in configs:
             if self._may_end(config) and self._budget.left >= CONTINUED_WORK:
-                yield [evolve(Request.sample(config), is_continued=True)]
+                yield [evolve(Request.sample(config), width=self._continued_width(config), is_continued=True)]
                 if self._evidence.open_promises(config, UNBOUNDED):
                     return
+
+    def _continued_width(self, config: Configuration) -> int:
+        """Return the width that limits a continued sample, from the work for each state of the stopped one.
+
+        A work limit would keep it from expanding many narrow depths at once. A smaller width has fewer states, but
+        reaches the same depth in a model that fills it.
+        """
+        if not self._evidence.bounding.is_endless(config):
+            return SAMPLE_WIDTH
+        stopped = self._history.stopped_samples[config]
+        states = stopped.states * ENDLESS_SAMPLE_WORK / work_of(evolve(stopped.effort, levels=0))
+        return min(max(int(states / MAX_DEPTH), MIN_CONTINUED_WIDTH), SAMPLE_WIDTH)
 
     @property
     def _is_tiny(self) -> bool:

@@ -120,7 +120,7 @@ def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
         stuck_call=climb.stuck_call,
         ended_by=climb.ended_by,
         work=climb.budget.used,
-        is_reducible=climb.removes_dead_messages
+        is_reducible=climb.tasks.removes_dead_messages
         and not evidence.is_timed
         and bool(reducible_networks(evidence.check.system)[0]),
         growth=find_growth(climb, evidence.space.default) if is_undecided else None,
@@ -128,7 +128,7 @@ def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
         growth_by_duplicates=growth_by_duplicates(climb),
         too_wide_bound=climb.history.unfinished_bounds.get(evidence.space.default, NO_BOUND),
         skipped_faults=skipped_faults(evidence),
-        is_quick=climb.plan.is_quick,
+        is_quick=climb.plan.state.is_quick,
         repair_work=sum(second.budget.used for second in set(climb.with_repairs.values())),
         has_mixed_faults=any(
             not is_single(combination(evidence, config).faults.keys() - impossible.keys())

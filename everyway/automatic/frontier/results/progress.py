@@ -7,6 +7,9 @@ from typing import TYPE_CHECKING
 from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.frontier import Frontier
 from everyway.explorer.copies import needs_copies
+from everyway.explorer.implicit import is_implicit
+from everyway.explorer.shrinking.violations import SAFETY
+from everyway.language.semantics.bound import Bound
 from everyway.support.deprecation import warn
 
 from .merging import frontier_of, preview_of
@@ -41,6 +44,24 @@ class Progress:
             if config is not None and not needs_copies(evidence.open_doubts(name)[config]):
                 names.append(name)
         return names
+
+    @property
+    def safe_ahead_of_progress(self) -> list[str]:
+        """The safety promises that hold in every cell of the table, while the table is not decided yet."""
+        state, evidence = self._climb.plan.state, self._climb.evidence
+        if not state.has_open_cells:
+            return []
+        return [
+            name
+            for name, prop in evidence.properties.items()
+            if prop.kind in SAFETY and not is_implicit(prop) and not evidence.open_doubts(name)
+            if all(evidence.is_held(name, config) for config in state.table)
+        ]
+
+    @property
+    def bound(self) -> Bound:
+        """The bound within which all passes so far are valid."""
+        return self.check.bound | self._climb.evidence.stated_bound
 
     def preview(self) -> Frontier:
         """Return the standings so far. Their runs cannot be replayed."""

@@ -9,7 +9,7 @@ from attrs import evolve
 
 from everyway.automatic.frontier.checks.cached_checker import normalize_path
 from everyway.automatic.frontier.climb import Climb
-from everyway.automatic.frontier.frontier import Break, Combination, Ending, Size, Standing
+from everyway.automatic.frontier.frontier import Break, Combination, Ending, Size, Standing, WiderBound
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.knowledge.extent import Extent
 from everyway.automatic.frontier.space.axes import ANY
@@ -77,8 +77,22 @@ def standing_of(evidence: Evidence, extent: Extent, prop: Property, breaks: tupl
         boundary_note="" if weakest is None else weakest.why,
         waits=Waits.ENDED if weakest is None else weakest.waits,
         stalls=_stalls(evidence, prop.name),
+        wider=_wider_bound(evidence, extent, prop.name),
         further_stall=_further_stall(evidence, prop.name) if outcome is Outcome.VIOLATED else None,
     )
+
+
+def _wider_bound(evidence: Evidence, extent: Extent, name: str) -> WiderBound | None:
+    level = evidence.bounding.rises
+    if evidence.stated_level >= level or evidence.properties[name].kind is PropertyKind.POSSIBLE:
+        return None
+    budgets = extent.at_level(level).survival(name, evidence.space.default)
+    kinds = [axis.name for axis in evidence.axes if axis.is_fault]
+    most = {kind: ANY if budgets.holds(only(kind, ANY)) else budgets.most(kind) for kind in kinds}
+    if evidence.relies_on_restarts(name):
+        most.pop("crashes", None)  # no node stayed down
+    survives = {kind: count for kind, count in most.items() if count}
+    return WiderBound(evidence.bounding.bound(level), survives) if budgets.checked else None
 
 
 def _further_stall(evidence: Evidence, name: str) -> Break | None:

@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.planning.requests import Batches, History, Request
 from everyway.automatic.frontier.space.configurations import Configuration
-
-from .requests import Batches, History, Request
 
 FIRST_WORK = 1.0
 """The work of the search without faults and without a bound."""

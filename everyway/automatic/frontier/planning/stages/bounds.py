@@ -1,0 +1,144 @@
+"""The stages that raise the bound on the growing parts, and repeat the checks whose passes rest on it."""
+
+from __future__ import annotations
+
+from attrs import evolve
+
+from everyway.automatic.frontier.knowledge.bounding import FIRST_RISES, RISES, UNBOUNDED
+from everyway.automatic.frontier.planning.requests import Batches, Request
+from everyway.automatic.frontier.planning.state import EXPECTED_GROWTH, MIN_SLICE_WORK, PlanState
+from everyway.automatic.frontier.space.axes import ANY
+from everyway.automatic.frontier.space.inference import REPAIRABLE
+from everyway.explorer.portfolio.methods import Method
+
+EARLY_RISES, CHEAP_WORK = (3, 4), 0.3
+"""Before the table is filled, the level rises to these, as long as the last one has taken at most this much work."""
+WORK_WITHOUT_FAULTS = 3.0
+"""The checks without faults at higher levels share this much work, before the table is filled."""
+FAR_RISES = (64, 256)
+"""The levels at which only the model without faults is checked."""
+
+
+def cover_samples(state: PlanState, *, omits_progress: bool = False) -> Batches:
+    """Raise the level until it allows what the samples have seen, such as a commit after every fifth record."""
+    for rises in RISES:
+        if not state.history.bound_hides_steps():
+            return
+        for batch in _raise_to(state, rises, CHEAP_WORK):
+            yield [evolve(request, omits_progress=omits_progress) for request in batch]
+        if state.evidence.bounding.rises < rises:
+            return
+
+
+def catch_up_progress(state: PlanState) -> Batches:
+    """Keep a level that checks of safety alone have reached only as far as the promises of progress can follow."""
+    bounding, default = state.evidence.bounding, state.space.default
+    reached = [rises for rises in RISES if FIRST_RISES < rises <= bounding.rises]
+    if not (reached and state.evidence.open_promises(default)):
+        return
+    bounding.rises = FIRST_RISES
+    yield [Request(default, MIN_SLICE_WORK)]
+    for rises in [reached[-1], *reached[:-1]]:  # the highest usually succeeds, and then spares the others
+        if not state.evidence.open_promises(default):
+            yield from _raise_to(state, rises, CHEAP_WORK)
+
+
+def raise_early(state: PlanState) -> Batches:
+    """Raise the level before the budgets of faults, of which a low bound leaves room for only a few."""
+    yield from raise_cheaply(state)
+    if state.has_ample_work and state.space.default in state.evidence.complete:
+        yield from state.as_side_work(_raise_without_faults(state))
+
+
+def raise_cheaply(state: PlanState) -> Batches:
+    """Raise the level of the report while that takes little work."""
+    yield from cover_samples(state)
+    for rises in EARLY_RISES:
+        used_before = state.budget.used
+        yield from _raise_to(state, rises, CHEAP_WORK)
+        if state.evidence.bounding.rises < rises or state.budget.used - used_before > CHEAP_WORK:
+            return
+
+
+def _raise_without_faults(state: PlanState) -> Batches:
+    """Look for bugs that need no fault, but more rounds than the level of the report allows."""
+    bounding, budget, default = state.evidence.bounding, state.budget, state.space.default
+    end, last_work = budget.used + WORK_WITHOUT_FAULTS, 0.0
+    for rises in RISES:
+        if rises > bounding.rises and bounding.is_endless(default):
+            used_before = budget.used
+            if used_before + max(CHEAP_WORK, EXPECTED_GROWTH * last_work) > end:
+                return
+            yield [Request(default, end - used_before, rises=rises)]
+            last_work = budget.used - used_before
+
+
+def raise_far(state: PlanState) -> Batches:
+    """Look for a late stall without faults, as when a pool runs dry. No sample can show one, as it has no loop."""
+    evidence, default = state.evidence, state.space.default
+    progress = {name for name, prop in evidence.properties.items() if prop.kind in REPAIRABLE}
+    for rises in FAR_RISES:
+        if evidence.bounding.is_endless(default) and progress & evidence.open_promises(default, rises):
+            yield [Request(default, state.cell_work / 2, rises=rises)]
+
+
+def raise_late(state: PlanState) -> Batches:
+    """Raise the level of the report, then that of each cell alone, and at last try to do without a bound."""
+    yield from state.for_slices(3, _raise_all(state))
+    yield from state.for_slices(2, _raise_cells(state))
+    yield from _lift(state)
+
+
+def _raise_all(state: PlanState) -> Batches:
+    for rises in RISES:
+        yield from _raise_to(state, rises, 2 * state.slice)
+        if state.evidence.bounding.rises < rises:
+            return
+
+
+def _raise_to(state: PlanState, rises: int, work: float) -> Batches:
+    evidence, bounding = state.evidence, state.evidence.bounding
+    if rises <= bounding.rises or not evidence.bounded_passes():
+        return
+    # The largest check comes first. If it passes it covers many others, and if it fails the level stays.
+    for config in sorted(
+        evidence.bounded_passes(), key=lambda one: (evidence.sizes.get(one, 0), one), reverse=True
+    ):
+        is_reduced = config in state.history.reduced_within_bound
+        yield [Request(config, work, Method.REDUCED if is_reduced else Method.EXPLICIT, rises=rises)]
+        if evidence.bounded_passes().get(config, UNBOUNDED) < rises:
+            return
+    if evidence.stated_level >= rises:
+        bounding.rises = rises
+
+
+def _raise_cells(state: PlanState) -> Batches:
+    """Raise the level also under any number of a fault, because a low bound leaves room for only a few."""
+    evidence, space = state.evidence, state.space
+    survived = [
+        config
+        for config in (space.alone(axis, ANY) for axis in state.faults)
+        if any(evidence.is_held(name, config) for name in evidence.properties)
+        # For an explicit search, any number of duplicates has infinitely many states.
+        if not (state.history.reduced_within_bound and space.level("duplicates", config) == ANY)
+    ]
+    endless = list(filter(evidence.bounding.is_endless, [*state.table, *survived]))
+    for rises in RISES:
+        if rises > evidence.bounding.rises:
+            yield [Request(config, state.slice, rises=rises) for config in endless]
+
+
+def _lift(state: PlanState) -> Batches:
+    """Search without the bound, the smallest configuration first, in case a counter only has a high limit.
+
+    Such a search includes that at the highest level. So it is tried only if that level takes a fraction of its work.
+    """
+    evidence, highest = state.evidence, RISES[-1]
+    configs = {*evidence.bounding.endless, *evidence.bounded_passes()}
+    for config in sorted(configs, key=lambda config: (sum(config), config)):
+        yield [Request(config, state.cell_work / EXPECTED_GROWTH, rises=highest)]
+        if evidence.open_promises(config, highest):
+            return
+        yield [Request(config, state.cell_work, is_deep=True)]
+        if config in evidence.bounded_passes() or evidence.open_promises(config, UNBOUNDED):
+            return

@@ -1,0 +1,89 @@
+"""The stages that run the novelty search, which finds bugs too deep for a complete search or a sample."""
+
+from __future__ import annotations
+
+import math
+
+from everyway.automatic.frontier.checks.work import DEFAULT_WORK
+from everyway.automatic.frontier.knowledge.bounding import UNBOUNDED
+from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.planning.requests import Batches, Request
+from everyway.automatic.frontier.planning.state import BATCH_SIZE, PlanState
+from everyway.automatic.frontier.space.novelty_bounds import Bounds, choose_bounds
+from everyway.automatic.frontier.space.novelty_schedule import FIRST_WORK, Schedule
+from everyway.explorer.shrinking.violations import SAFETY
+
+PROBES, PROBE_WORK = 2, 0.7
+DEEP_ATTEMPTS, DEEP_WORK = 11, FIRST_WORK
+"""The number of novelty searches before and after the complete checks, and the most work of each."""
+LARGE_MODEL_WORK = 7.0
+"""A model whose table has taken this much gets the whole deep search. A cheaper one gets fewer, shorter attempts."""
+
+
+def probe(state: PlanState) -> Batches:
+    """Give a large model two short attempts before its table, which will take long."""
+    if state.is_large and state.scale == 1:
+        yield from _attempts(state, PROBES, PROBE_WORK)
+
+
+def search(state: PlanState) -> Batches:
+    """Run the main attempts."""
+    state.has_searched_deep = True
+    yield from _attempts(state, *_size(state))
+
+
+def expected_attempts(state: PlanState, *, is_after_table: bool) -> list[Request]:
+    """Predict the requests of ``search``, if it is still to come. This changes nothing."""
+    is_planned = not (state.is_quick or state.has_searched_deep) and state.budget.total >= DEFAULT_WORK
+    # The long attempts of a large model would delay its table.
+    is_due = is_after_table if state.is_large else state.table_work > 0
+    count, work = _size(state)
+    schedule = _next_schedule(state, work) if is_planned and is_due else None
+    if schedule is None:
+        return []
+    for bounds in schedule.bounds:
+        has_faults = state.space.subject(bounds.levels)[1] != state.space.faults
+        if not (state.is_large or has_faults):  # a complete check will probably decide it first
+            schedule.discard(bounds)
+    requests = _requests_from(state.evidence, schedule, count)
+    while len(requests) > BATCH_SIZE and sum(request.work for request in requests) > count * work:
+        requests.pop()  # later attempts are longer, so fewer than ``count`` fit
+    return requests
+
+
+def _size(state: PlanState) -> tuple[int, float]:
+    """Return the number of the main attempts, and the work of each."""
+    share = 1 if state.is_large else min(1, state.table_work / LARGE_MODEL_WORK)
+    return math.ceil(share * state.scale * DEEP_ATTEMPTS), share * DEEP_WORK
+
+
+def _attempts(state: PlanState, count: int, work: float) -> Batches:
+    """Yield novelty searches with ``count * work`` in all. One that runs out of states leaves room for another."""
+    schedule = _next_schedule(state, work) if count else None
+    if schedule is None:
+        return
+    state.novelty = schedule
+    state.schedule_seed += 1
+    end = state.budget.used + count * work
+    while not (state.evidence.has_found_bug or schedule.is_finished):
+        size = min(BATCH_SIZE, round((end - state.budget.used) / work))
+        if size <= 0:
+            return
+        yield _requests_from(state.evidence, schedule, size)
+
+
+def _next_schedule(state: PlanState, work: float) -> Schedule | None:
+    """Return the schedule of the next novelty search; None if there is nothing for it to find."""
+    evidence = state.evidence
+    names = [name for name, prop in evidence.properties.items() if prop.kind in SAFETY]
+    if evidence.is_timed or evidence.has_found_bug or not names:
+        return None
+    return Schedule(choose_bounds(evidence.check.system, evidence.axes, names), state.schedule_seed, work)
+
+
+def _requests_from(evidence: Evidence, schedule: Schedule, count: int) -> list[Request]:
+    def is_decided(bounds: Bounds) -> bool:
+        return all(evidence.is_implied(name, bounds.levels, UNBOUNDED) for name in bounds.properties)
+
+    attempts = [schedule.next(is_decided=is_decided) for _ in range(count)]
+    return [Request(attempt.bounds.levels, attempt.work, attempt=attempt) for attempt in attempts if attempt]

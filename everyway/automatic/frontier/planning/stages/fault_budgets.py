@@ -1,0 +1,64 @@
+"""The stages that raise the cells of the table from one fault to many."""
+
+from __future__ import annotations
+
+import itertools
+
+from everyway.automatic.frontier.checks.work import work_of
+from everyway.automatic.frontier.planning.requests import Batches
+from everyway.automatic.frontier.planning.state import EXPECTED_GROWTH, PlanState, explicit
+from everyway.automatic.frontier.space.axes import ANY, MAX_INCREASE, Axis
+
+from .sizes import complete_samples
+
+
+def remove_limits(state: PlanState) -> Batches:
+    """Try any number of each fault, then of all that a promise survives."""
+    space = state.space
+    yield from _exceed_assumptions(state)
+    axes = [axis for axis in state.faults if _may_raise(state, axis, 1)]
+    # For an explicit search, any number of duplicates has infinitely many states.
+    yield explicit([space.alone(axis, ANY) for axis in axes if axis.name != "duplicates"], state.slice)
+    together = [
+        space.with_any([axis.name for axis in axes if space.alone(axis, ANY) in held])
+        for held in state.evidence.held.values()
+    ]
+    yield explicit(together, state.slice)
+
+
+def _exceed_assumptions(state: PlanState) -> Batches:
+    """Decide one fault more than an assumption allows, because its author expects a known limit there."""
+    space, evidence = state.space, state.evidence
+    for axis, cell in itertools.product(state.faults, state.cells):
+        level = space.level(axis.name, cell)
+        above = space.alone(axis, level + 1)
+        if cell == space.alone(axis, level) and any(
+            evidence.is_held(name, cell)
+            and space.is_within_assumptions(name, cell)
+            and not space.is_within_assumptions(name, above)
+            for name in evidence.open_promises(above)
+        ):
+            yield explicit([above], state.cell_work / 2)
+
+
+def raise_budgets(state: PlanState) -> Batches:
+    """Decide 2, 3, 6, 12 faults of each kind and so on while that is cheap, and otherwise try two."""
+    yield from state.for_slices(1.5, _raise_while_cheap(state))
+    yield from state.for_slices(1, complete_samples(state, only_table=True))
+
+
+def _raise_while_cheap(state: PlanState) -> Batches:
+    yield state.samples(state.raised(axis, MAX_INCREASE) for axis in state.faults)
+    axes, count = state.faults, 1
+    while axes := [axis for axis in axes if _may_raise(state, axis, count)]:
+        count = count + 1 if count < MAX_INCREASE else 2 * count
+        yield explicit([state.raised(axis, count) for axis in axes], state.slice / 2)
+
+
+def _may_raise(state: PlanState, axis: Axis, count: int) -> bool:
+    """Return whether a cheap, complete check has used up its budget of a fault."""
+    result = state.history.explicit.get(state.raised(axis, count))
+    if result is None or not result.is_complete or result.coverage is None:
+        return False
+    is_cheap = EXPECTED_GROWTH * work_of(result.effort, result.effort.moves) <= state.slice
+    return is_cheap and axis.name in result.coverage.struck and axis.name in result.coverage.exhausted

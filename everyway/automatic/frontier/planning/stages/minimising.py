@@ -1,0 +1,34 @@
+"""The checks that follow a violation at once, in any stage, to find the fewest faults that it needs."""
+
+from __future__ import annotations
+
+from attrs import evolve
+
+from everyway.automatic.frontier.planning.requests import Request
+from everyway.automatic.frontier.planning.state import CELL_WORK, MIN_SLICE_WORK, PlanState, explicit
+from everyway.automatic.frontier.space.configurations import Configuration
+
+from .samples import is_sampled
+
+
+def simplifications(state: PlanState, config: Configuration, *, is_shrunk: bool) -> list[Request]:
+    """Return the checks that show whether a new run needs all its faults, sizes and steps.
+
+    A run that was shrunk may lie in a configuration that is too large for a sample. The table names the fewest
+    faults that break a promise, so one fault less also gets a complete check.
+    """
+    space = state.space
+    simpler = list(space.simplifications(config))
+    cells = list(filter(space.is_in_table, simpler)) if space.is_in_table(config) else []
+    sampled = [other for other in (*simpler, config) if is_sampled(state, other) or not is_shrunk]
+    requests = [*map(Request.sample, sampled), *explicit(cells, MIN_SLICE_WORK)]
+    if state.evidence.breaks_beyond_bound(config):  # the fault may only have made the counter rise sooner
+        requests += [evolve(Request.sample(other), is_deep=True) for other in cells]
+    return requests
+
+
+def single_kinds_of(state: PlanState, config: Configuration, rises: float) -> list[Request]:
+    """Return the checks that show whether one kind of fault is enough for a stall, whose run is not shrunk."""
+    levels = [(axis, state.space.level(axis.name, config)) for axis in state.faults]
+    singles = [state.space.alone(axis, level) for axis, level in levels if level > axis.usual]
+    return [Request(single, CELL_WORK, rises=rises) for single in singles if config not in singles]

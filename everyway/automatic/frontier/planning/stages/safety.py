@@ -1,0 +1,70 @@
+"""The stages that decide only the safety promises, mostly by the reduced search."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from attrs import evolve
+
+from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.planning.requests import Batches, Request
+from everyway.automatic.frontier.planning.state import (
+    CELL_WORK,
+    EXPECTED_GROWTH,
+    MIN_SLICE_WORK,
+    VERDICT_WORK,
+    PlanState,
+)
+from everyway.automatic.frontier.space.configurations import Configuration
+from everyway.explorer.shrinking.violations import SAFETY
+
+
+def decide_within_bound(state: PlanState) -> Batches:
+    """Decide the safety of a model that needs a bound, before its waits are followed beyond that."""
+    bounding = state.evidence.bounding
+    if bounding.parts and not bounding.has_counter:  # only messages pile up, so this may need no bound
+        yield state.reduced(state.with_all_faults(state.space.default), state.slice)
+    if state.puts_safety_first:
+        yield from state.as_side_work(_try_without_progress(state))
+
+
+def _try_without_progress(state: PlanState) -> Batches:
+    """Try the cells in turn. The first that is not cheap is a reason to try all faults at once."""
+    for cell in sorted(state.table, key=sum):
+        if lacks_safety(state.evidence, cell):
+            yield [Request(cell, state.scale * MIN_SLICE_WORK, omits_progress=True)]
+        if lacks_safety(state.evidence, cell):
+            yield _within_bound(
+                state, state.with_all_faults(state.space.default), state.evidence.bounding.rises
+            )
+
+
+def reduce_all_faults(state: PlanState) -> Batches:
+    """Try any number of all faults in one reduced search."""
+    default = state.space.default
+    if not state.is_large:  # a sample has decided the default, and this check often decides all the rest
+        yield state.reduced(state.with_all_faults(default), state.slice)
+    used_before = state.budget.used
+    yield state.reduced([default], state.reduced_work(VERDICT_WORK))
+    expected = EXPECTED_GROWTH * (state.budget.used - used_before) / state.scale
+    limit = expected if CELL_WORK < expected <= VERDICT_WORK else CELL_WORK
+    yield state.reduced(state.with_all_faults(default), state.reduced_work(limit))
+
+
+def reduce_open_cells(state: PlanState, rises: float) -> Batches:
+    """Decide the safety of the open cells that have a counter: all at once, or else each by itself."""
+    for cell in state.table:
+        for configs in (state.with_all_faults(state.space.default), [cell]):
+            if lacks_safety(state.evidence, cell) and state.evidence.bounding.is_endless(cell):
+                yield _within_bound(state, configs, rises)
+
+
+def _within_bound(state: PlanState, configs: Iterable[Configuration], rises: float) -> list[Request]:
+    if not state.evidence.bounding.has_counter:
+        return []
+    return [evolve(request, rises=rises) for request in state.reduced(configs, state.cell_work)]
+
+
+def lacks_safety(evidence: Evidence, config: Configuration) -> bool:
+    """Return whether some safety promise is undecided in a configuration."""
+    return any(evidence.properties[name].kind in SAFETY for name in evidence.open_promises(config))

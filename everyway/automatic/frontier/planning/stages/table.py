@@ -1,0 +1,192 @@
+"""The stages that decide the cells of the table by complete searches."""
+
+from __future__ import annotations
+
+import itertools
+import math
+from collections.abc import Iterable
+from functools import partial
+
+from everyway.automatic.frontier.checks.work import work_of
+from everyway.automatic.frontier.knowledge.bounding import RISES, UNBOUNDED
+from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.planning.requests import Batches, Request
+from everyway.automatic.frontier.planning.state import (
+    EXPECTED_GROWTH,
+    MIN_SLICE_WORK,
+    VERDICT_WORK,
+    PlanState,
+    explicit,
+)
+from everyway.automatic.frontier.space.axes import ANY
+from everyway.automatic.frontier.space.configurations import Configuration, is_below, moved
+from everyway.automatic.frontier.space.inference import REPAIRABLE
+from everyway.explorer.portfolio.methods import Method
+
+from .bounds import catch_up_progress
+from .safety import lacks_safety, reduce_open_cells
+from .samples import deep_samples
+
+OPEN_CELLS_WORK = 30.0
+"""The cells that the first try leaves open share this much before the deep search, and the rest after it."""
+QUICK_LOWERING_WORK = 10.0
+"""After this much work within smaller bounds, a quick search tries them only for safety."""
+WIDE_SAMPLE_SCALE = 8
+"""A cell that stays undecided gets a sample that is this many times as wide."""
+
+
+def try_cells(state: PlanState) -> Batches:
+    """Decide the cells that take less than a search for deep bugs, or one with any number of faults."""
+    if state.puts_safety_first:
+        yield from catch_up_progress(state)
+    bounding, used_before = state.evidence.bounding, state.budget.used
+    for cells in state.cells_by_size():
+        requests = explicit(cells, state.scale * MIN_SLICE_WORK)
+        if bounding.parts:  # a stall in one cell spares the others
+            yield from ([request] for request in requests)
+        else:
+            yield requests
+    if bounding.parts and state.scale == 1:  # the samples had no bound, and so took longer
+        state.set_slice(state.budget.used - used_before)
+
+
+def fill(state: PlanState) -> Batches:
+    """Give each cell a first try with the reduced search and the explicit one."""
+    evidence, space, limit = state.evidence, state.space, state.reduced_work()
+    yield from _finish_samples(state)
+    yield from reduce_open_cells(state, evidence.bounding.rises)
+    for cells in state.cells_by_size():
+        yield state.reduced([cell for cell in cells if _lacks_only_safety(evidence, cell)], limit)
+        if state.puts_safety_first:
+            undecided = [cell for cell in cells if lacks_safety(evidence, cell)]
+            yield [Request(cell, state.cell_work, omits_progress=True) for cell in undecided]
+        yield explicit(cells, state.cell_work)
+        yield state.reduced(filter(evidence.open_promises, cells), limit)
+        if space.default in cells:
+            yield _retries(state, [space.default])
+    yield state.reduced([space.alone(axis, ANY) for axis in state.faults], limit)
+    # These checks may have been the first to find a counter.
+    yield from reduce_open_cells(state, evidence.bounding.rises)
+    state.table_work = (state.budget.used - state.side_work) / state.scale
+
+
+def decide_goals(state: PlanState) -> Batches:
+    """Decide the configurations that the caller has given, instead of a table."""
+    goals = state.goals or ()
+    yield from _finish_samples(state)
+    yield state.samples(goals)
+    yield explicit(goals, state.cell_work)
+    yield _symbolic(state, goals)
+
+
+def retry_early(state: PlanState) -> Batches:
+    """Retry the open cells as far as ``OPEN_CELLS_WORK`` lasts, so that the search for bugs keeps its work."""
+    endless = filter(state.evidence.bounding.is_endless, state.table)
+    configs = [config for config in endless if needs_samples(state, config)]
+    yield deep_samples(state, configs)
+    yield from state.sample_limits.continue_samples(configs)
+    end = state.budget.used + state.scale * OPEN_CELLS_WORK
+    for batch in retry(state):
+        for request in batch:
+            if state.budget.used + request.work <= end:
+                yield [request]
+
+
+def try_smaller_instances(state: PlanState) -> Batches:
+    """Decide the open cells within a smaller bound, or else with a smaller parameter."""
+    yield from _lower_bound(state)
+    yield from state.for_slices(2, _lower_parameters(state))
+
+
+def _lower_bound(state: PlanState) -> Batches:
+    evidence, bounding, default = state.evidence, state.evidence.bounding, state.space.default
+    end = state.budget.used + state.scale * QUICK_LOWERING_WORK
+    for rises in reversed([level for level in RISES if level < bounding.rises]):
+        if bounding.is_endless(default) and default not in evidence.complete:
+            bounding.rises = rises  # no later check would finish at a higher level
+        yield from reduce_open_cells(state, rises)
+        for cell in filter(bounding.is_endless, sorted(state.table, key=sum)):
+            has_work = not state.is_quick or state.budget.used < end
+            if evidence.open_promises(cell):
+                yield [Request(cell, state.cell_work, rises=rises, omits_progress=not has_work)]
+
+
+def _lower_parameters(state: PlanState) -> Batches:
+    """Try each open single fault with one parameter lowered: from 1 upwards, until that is too large."""
+    cells = list(filter(state.evidence.open_promises, state.singles))
+    for position, axis in enumerate(state.space.axes):
+        if axis.kind not in ("wider", "size"):
+            continue
+        for level in range(axis.least, axis.usual):
+            if axis.value(level):  # with none of something, little happens
+                configs = [moved(cell, position, level - axis.usual) for cell in cells]
+                yield [Request(config, state.slice, ignores_violations=True) for config in configs]
+
+
+def _finish_samples(state: PlanState) -> Batches:
+    """Continue the samples of finite cells that were merely long. No other search is as fast on a narrow model."""
+    finite = itertools.filterfalse(state.evidence.bounding.is_endless, state.table)
+    return state.sample_limits.continue_samples(finite)
+
+
+def retry(state: PlanState) -> Batches:
+    """Try every method with higher limits on the cells that are open, or decided only within a smaller bound."""
+    for cells in state.cells_by_size():
+        yield _retries(state, sorted(cells, key=partial(_expected_work, state)))
+        undecided = [cell for cell in cells if needs_samples(state, cell)]
+        yield [Request.sample(config, state.scale * WIDE_SAMPLE_SCALE) for config in undecided]
+        yield state.reduced(filter(state.evidence.open_promises, cells), state.reduced_work(VERDICT_WORK))
+        yield explicit(
+            filter(state.evidence.open_promises, cells) if state.is_quick else cells, state.cell_work
+        )
+        yield _retries(state, cells)
+        yield _symbolic(state, cells)
+        yield _long_checks(state, [state.space.default])
+
+
+def _retries(state: PlanState, configs: Iterable[Configuration]) -> list[Request]:
+    """Return longer explicit checks of the configurations that seem to be within reach."""
+    limit = state.scale * VERDICT_WORK
+    return _long_checks(state, [config for config in configs if _expected_work(state, config) <= limit])
+
+
+def _long_checks(state: PlanState, configs: Iterable[Configuration]) -> list[Request]:
+    """Return explicit checks with the highest limit. For progress, a quick search prefers a smaller bound."""
+    evidence, requests = state.evidence, []
+    for config in configs:
+        omits_progress = state.is_quick and evidence.bounding.is_endless(config)
+        if not omits_progress or lacks_safety(evidence, config):
+            requests.append(Request(config, state.scale * VERDICT_WORK, omits_progress=omits_progress))
+    return requests
+
+
+def _symbolic(state: PlanState, configs: Iterable[Configuration]) -> list[Request]:
+    large = filter(state.evidence.has_many_states, configs)
+    return [Request(config, state.cell_work, Method.SYMBOLIC) for config in large]
+
+
+def needs_samples(state: PlanState, config: Configuration) -> bool:
+    """Return whether a cell is undecided, or so large that only the reduced search has finished it in the bound."""
+    evidence = state.evidence
+    is_large = bool(state.history.reduced_within_bound) and config not in evidence.complete
+    return bool(evidence.open_promises(config, UNBOUNDED if is_large else 0))
+
+
+def _lacks_only_safety(evidence: Evidence, config: Configuration) -> bool:
+    """Return whether a reduced search could spare the explicit one."""
+    kinds = {evidence.properties[name].kind for name in evidence.open_promises(config)}
+    return bool(kinds) and kinds.isdisjoint(REPAIRABLE)
+
+
+def _expected_work(state: PlanState, config: Configuration) -> float:
+    """Estimate the work of an explicit check from the share of its states that an unfinished one has expanded."""
+    result = state.history.explicit.get(config)
+    if result is None:  # it was skipped, because a smaller check had exceeded the first limit
+        smaller = [
+            _expected_work(state, other) for other in state.history.explicit if is_below(other, config)
+        ]
+        return EXPECTED_GROWTH * max(smaller, default=math.inf)
+    if result.is_complete:
+        return work_of(result.effort, result.effort.moves)
+    expanded = result.states - result.waiting
+    return result.max_work * (result.states / expanded) ** 2 if expanded else result.max_work

@@ -1,0 +1,160 @@
+"""What the stages of the plan know, and the requests that most of them make."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterable, Iterator, Sequence
+
+from attrs import evolve
+
+from everyway.automatic.frontier.checks.work import WorkBudget
+from everyway.automatic.frontier.knowledge.evidence import Evidence
+from everyway.automatic.frontier.space.axes import ANY, Axis
+from everyway.automatic.frontier.space.configurations import Configuration
+from everyway.automatic.frontier.space.inference import REPAIRABLE, free_faults
+from everyway.automatic.frontier.space.novelty_schedule import Schedule
+from everyway.explorer.implicit import is_implicit
+from everyway.explorer.portfolio.methods import Method
+from everyway.explorer.shrinking.violations import SAFETY
+
+from .requests import Batches, History, Request
+from .sample_limits import SampleLimits
+
+VERDICT_WORK, CELL_WORK = 20.0, 4.0
+"""The work limits of a check without faults, and of the first try at a cell of the table."""
+MIN_SLICE_WORK, MAX_SLICE_WORK = 0.5, 2.0
+"""All other checks get one *slice*: the work that the first stage has taken, within these bounds."""
+AMPLE_WORK = 30.0
+"""With a smaller budget, no work goes into testing the bound before the table is decided, or in a quick search."""
+EXPECTED_GROWTH = 4
+"""The factor by which more faults are expected to increase the work of a check."""
+BATCH_SIZE = 4
+"""The size of a batch in the stages that adapt to their own results."""
+
+
+class PlanState:
+    """The results and the work so far, and what earlier stages have measured.
+
+    Args:
+        evidence: the results so far.
+        history: the checks so far.
+        budget: the work budget.
+        goals: the configurations to decide; None for the usual plan.
+        seed: the seed of the novelty search.
+    """
+
+    def __init__(
+        self,
+        evidence: Evidence,
+        history: History,
+        budget: WorkBudget,
+        goals: Sequence[Configuration] | None,
+        seed: int,
+    ) -> None:
+        self.evidence, self.history, self.budget, self.seed = evidence, history, budget, seed
+        self.space = space = evidence.space
+        self.goals = None if goals is None else [space.extended(goal) for goal in goals]
+        self.faults = [axis for axis in space.axes if axis.is_fault]
+        self.singles = [self.raised(axis) for axis in self.faults]
+        self.cells = [*self.singles, *(space.assumed() if goals is None else ())]
+        """The faults that the verdict is about."""
+        self.table = [space.default, *self.cells]
+        self.sample_limits = SampleLimits(evidence, history, budget)
+        self.is_quick = False
+        """Set this to leave out the stages that are not about the table."""
+        self.scale = 1
+        """The factor on all limits and beam widths in this pass."""
+        self.slice = MIN_SLICE_WORK
+        self.is_about_table = False
+        """Whether the current stage fills the table, rather than looking for further bugs."""
+        self.is_large = False
+        """Whether the model has too many states for a sample even without faults."""
+        self.table_work = self.side_work = 0.0
+        """The work up to the first try at each cell: the part that measures the size of the model, and the rest."""
+        self.has_sampled_single_faults = self.has_sampled_all = self.has_searched_deep = False
+        self.has_tried_faults = False
+        """Whether the stages with the default parameters are over, so that a goal which is not reached is a bug."""
+        self.novelty, self.schedule_seed = Schedule({}), seed << 8
+        """The schedule of the current novelty search, and the seed of the next."""
+
+    # Work.
+
+    @property
+    def has_ample_work(self) -> bool:
+        """Whether the budget is not much below the default."""
+        return self.budget.total >= AMPLE_WORK
+
+    @property
+    def cell_work(self) -> float:
+        """The limit of the first try at a cell in this pass."""
+        return self.scale * CELL_WORK
+
+    def reduced_work(self, work: float | None = None) -> float:
+        """Return the limit of a reduced search. Its timeouts fire at any time, which can make a small model huge."""
+        return self.scale * (work or CELL_WORK) if self.is_large else self.slice
+
+    def set_slice(self, work: float) -> None:
+        """Set the slice from the work that some cheap checks have taken."""
+        self.slice = min(max(work, MIN_SLICE_WORK), MAX_SLICE_WORK)
+
+    def for_slices(self, slices: float, batches: Batches) -> Batches:
+        """Yield batches until they have taken some slices of work."""
+        end = self.budget.used + slices * self.slice
+        yield from itertools.takewhile(lambda _: self.budget.used < end, batches)
+
+    def as_side_work(self, batches: Iterable[list[Request]]) -> Batches:
+        """Yield batches whose work says nothing about the size of the model."""
+        used_before, side_before = self.budget.used, self.side_work
+        yield from batches
+        self.side_work = side_before + self.budget.used - used_before
+
+    @property
+    def puts_safety_first(self) -> bool:
+        """Whether safety gets checks of its own. Under a bound, progress can take many times the work of a search."""
+        kinds = {prop.kind for prop in self.evidence.properties.values() if not is_implicit(prop)}
+        has_both = not (kinds.isdisjoint(SAFETY) or kinds.isdisjoint(REPAIRABLE))
+        return has_both and bool(self.evidence.bounding.parts) and self.has_ample_work
+
+    # Configurations.
+
+    @property
+    def has_open_cells(self) -> bool:
+        """Whether some promise is undecided without faults, or in a cell."""
+        return any(map(self.evidence.open_promises, self.table))
+
+    def raised(self, axis: Axis, by: int = 1) -> Configuration:
+        """Return the default configuration with a higher level on one axis."""
+        return self.space.alone(axis, axis.usual + by)
+
+    def cells_by_size(self) -> Iterator[list[Configuration]]:
+        """Yield the default and the cells in groups, so that a check that is too large spares those above it."""
+        for _, cells in itertools.groupby(sorted(self.table, key=sum), key=sum):
+            yield list(cells)
+
+    def with_all_faults(self, config: Configuration) -> list[Configuration]:
+        """Return a configuration with any number of all faults; for each promise, without those that break it alone."""
+        evidence, space, configs = self.evidence, self.space, []
+        for name, prop in evidence.properties.items():
+            if prop.kind in SAFETY:
+                kinds = [
+                    axis.name for axis in self.faults if not evidence.is_broken(name, space.alone(axis, ANY))
+                ]
+                configs.append(space.with_any(kinds, config))
+        return configs
+
+    # Requests.
+
+    def samples(self, configs: Iterable[Configuration]) -> list[Request]:
+        """Return samples. While a table is raised whose cells are all decided, they stay within the bound."""
+        is_shallow = self.is_about_table and self.has_sampled_single_faults and not self.has_open_cells
+        return [evolve(Request.sample(config, self.scale), is_shallow=is_shallow) for config in configs]
+
+    def reduced(self, configs: Iterable[Configuration], work: float) -> list[Request]:
+        """Return reduced searches, with any number of the faults that cost such a search nothing."""
+        free = free_faults(self.evidence.check.system)
+        return [Request(self.space.with_any(free, config), work, Method.REDUCED) for config in configs]
+
+
+def explicit(configs: Iterable[Configuration], work: float) -> list[Request]:
+    """Return complete explicit searches."""
+    return [Request(config, work) for config in configs]

@@ -1,0 +1,131 @@
+"""Under a bound, safety is decided before progress, and a cell that is too large gets a smaller bound."""
+
+import math
+
+import pytest
+from attrs import evolve, frozen
+from testkit.planning import keep_stages, set_limits
+from typer.testing import CliRunner
+
+from everyway import Node, Outcome, Protocol, always, check, choice, climb, durable, recoverable, restart
+from everyway.automatic.frontier.checks.result import CheckResult
+from everyway.automatic.frontier.checks.tasks import CheckTemplate
+from everyway.automatic.frontier.checks.work import Effort, work_of
+from everyway.automatic.frontier.climb import Climb
+from everyway.automatic.frontier.planning.requests import MAX_DEPTH, Request
+from everyway.automatic.frontier.planning.sample_limits import ENDLESS_SAMPLE_WORK
+from everyway.automatic.frontier.planning.stages import samples
+from everyway.cli.program import app
+from everyway.explorer.control.stop_reason import StopReason
+from everyway.reports.frontier_json import as_json
+from everyway.reports.frontier_table import cell, columns, footnotes
+
+
+@frozen
+class Server(Node):
+    """After a restart in its second term, it has thousands of states."""
+
+    term: int = durable(0)
+    repairs: tuple = durable(())
+
+    @choice
+    def elect(self):
+        return self.become(term=self.term + 1)
+
+    @restart
+    def recover(self):
+        return self.become(repairs=(False,) * 12) if self.term == 2 else None
+
+    @choice
+    def repair(self):
+        for at, is_done in enumerate(self.repairs):
+            if not is_done:
+                yield self.become(repairs=(*self.repairs[:at], True, *self.repairs[at + 1 :]))
+
+
+class Terms(Protocol):
+    def nodes(self):
+        return {"server": Server()}
+
+    def promises(self):
+        return [always(lambda world: world["server"].term >= 0, name="natural")]
+
+
+class LiveTerms(Terms):
+    def nodes(self):
+        return {"server": Steady()}
+
+    def promises(self):
+        return [*super().promises(), recoverable(lambda world: world["server"].term >= 0, name="live")]
+
+
+class Steady(Server):
+    @restart
+    def recover(self):
+        return None
+
+
+@pytest.fixture(autouse=True)
+def without_the_first_unbounded_search(monkeypatch):
+    monkeypatch.setattr(samples, "search_without_bound", lambda *_: iter(()))
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("without_reduced_search")
+def test_a_large_cell_gets_a_smaller_bound_and_the_others_keep_theirs(monkeypatch):
+    keep_stages(monkeypatch, "single faults", "cheap cells", "smaller instances")
+    set_limits(monkeypatch, MIN_SLICE_WORK=0.05, CELL_WORK=0.05)
+    found = climb(Terms(), within=math.inf, max_work=100, workers=1)
+    standing = found["natural"]
+    assert (found.bound.argument, cell(standing, "restarts").text) == ("server.term=1", "ok to 1")
+    assert [text for text, _ in footnotes(standing, columns(found))] == [
+        "under one crash, it holds even while server.term ≤ 2"
+    ]
+    wider = as_json(found)["promises"][0]["wider"]
+    assert "restarts" not in wider["survives"]
+    assert check(Terms(), crashes=1, bound=wider["bound"])["natural"].outcome is Outcome.HOLDS
+
+
+@pytest.mark.slow
+def test_safety_is_decided_before_any_cell_of_progress(monkeypatch):
+    keep_stages(monkeypatch, "single faults", "safety", "cheap cells")
+    outcomes = []
+
+    def note(search):
+        if search.safe_ahead_of_progress == ["natural"]:
+            outcomes.append(search.preview()["live"].outcome)
+
+    found = climb(LiveTerms(), within=math.inf, max_work=100, workers=1, on_progress=note)
+    assert (outcomes[0], found["live"].outcome) == (Outcome.UNKNOWN, Outcome.HOLDS)
+
+
+@pytest.mark.slow
+def test_safety_is_printed_once_as_soon_as_it_is_known(monkeypatch):
+    keep_stages(monkeypatch, "single faults", "safety", "cheap cells")
+    monkeypatch.setattr("everyway.cli.automatic_search.SAFETY_NOTE_WORK", 0)
+    printed = " ".join(
+        CliRunner().invoke(app, ["check", f"{__file__}:LiveTerms", "--on", "1"]).stderr.split()
+    )
+    assert printed == 'so far no single fault breaks "natural" while server.term ≤ 2. The search goes on'
+
+
+def cut_result(**fields):
+    return evolve(CheckResult.aborted(StopReason.MAX_STATES), is_cut=True, **fields)
+
+
+def test_a_check_that_is_too_large_for_progress_may_still_decide_safety():
+    search = Climb(LiveTerms(), CheckTemplate(None, ()))
+    whole = Request(search.evidence.space.default, 1.0)
+    search.history.record(whole, cut_result())
+    names = search.history.promises_for(evolve(whole, omits_progress=True))
+    assert (search.history.promises_for(whole), names & {"natural", "live"}) == (set(), {"natural"})
+
+
+def test_the_continued_sample_of_an_endless_model_has_a_limit():
+    search = Climb(Terms(), CheckTemplate(None, ()))
+    default, effort = search.evidence.space.default, Effort(states=4_000, moves=6_000)
+    search.evidence.bounding.endless = [default]
+    search.history.record(Request.sample(default), cut_result(states=4_000, effort=effort, max_work=1.0))
+    [[request]] = search.plan.state.sample_limits.continue_samples([default])
+    work = request.width * MAX_DEPTH * work_of(effort) / effort.states
+    assert work == pytest.approx(ENDLESS_SAMPLE_WORK, rel=0.05)
