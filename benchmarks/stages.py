@@ -1,0 +1,162 @@
+"""Measures what each stage of the automatic search costs, and which bugs and cells it is the first to decide.
+
+    python benchmarks/stages.py [--quick] [--log FILE] [DESIGN ...]
+
+A design is a folder, a file, FILE:CLASS or FILE:CLASS:fixed. By default these are the designs of the tests and the
+benchmarks. A search ends at its first bug; a stall counts as one if it lasts to the end. The script also runs with
+release 0.10.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import math
+import time
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator
+from concurrent.futures import ProcessPoolExecutor
+from multiprocessing import get_context
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import attrs
+
+from everyway import Protocol, Shared, climb
+from everyway.automatic.frontier.checks.work import DEFAULT_WORK
+from everyway.explorer.control.memory import reduced_gc
+from everyway.language import EverywayError
+from everyway.reports.frontier_table import cell
+from everyway.testing import load_module
+
+if TYPE_CHECKING:
+    from everyway.automatic.frontier.frontier import Frontier
+    from everyway.automatic.frontier.results.progress import Progress
+
+ROOT = Path(__file__).resolve().parents[1]
+OWN_DESIGNS = ("tests/designs/drafts", "tests/designs/pairs", "benchmarks/designs", "benchmarks/mistakes.py")
+COLUMNS = ("work", "seconds", "bugs", "cells", "raised")
+"""``cells`` got their first answer. ``raised`` counts their later changes."""
+
+
+class Ledger:
+    """Charges what has changed between two progress callbacks to the stage that was running."""
+
+    def __init__(self) -> None:
+        self.stages: defaultdict[str, defaultdict[str, float]] = defaultdict(lambda: defaultdict(float))
+        self.bug_stage = ""
+        self._stage, self._work, self._seconds = "single faults", 0.0, time.process_time()
+        self._cells: dict[tuple[str, str], str] = {}
+
+    def on_progress(self, search: Progress) -> None:
+        """Take note of a running search, and end it at a bug that has a run."""
+        if search.work > self._work:
+            preview = search.preview()
+            has_run = any(found.verdict.path for found in preview.mistakes)
+            self.add(preview, search.work, has_bug=has_run or bool(search.stalled))
+            if has_run:
+                raise KeyboardInterrupt
+        self._stage = search.stage
+
+    def add(self, found: Frontier, work: float, *, has_bug: bool) -> None:
+        """Charge the latest checks."""
+        row, now = self.stages[self._stage], time.process_time()
+        row["work"] += work - self._work
+        row["seconds"] += now - self._seconds
+        self._work, self._seconds = work, now
+        self.bug_stage = (self.bug_stage or self._stage) if has_bug else ""
+        for standing in found.standings:
+            for kind in found.kinds:
+                key, known = (standing.property.name, kind), cell(standing, kind)
+                if known.number and known.text != self._cells.get(key):
+                    row["raised" if key in self._cells else "cells"] += 1
+                    self._cells[key] = known.text
+
+
+def designs_in(argument: str) -> Iterator[str]:
+    """Yield the designs that an argument stands for: each model class, also with ``fixed`` if it has that."""
+    path = Path(argument)
+    if not path.exists():
+        yield argument
+        return
+    for file in sorted(path.rglob("*.py")) if path.is_dir() else [path]:
+        module = load_module(file)
+        for name, value in vars(module).items():
+            is_model = isinstance(value, type) and issubclass(value, Protocol | Shared)
+            if is_model and value.__module__ == module.__name__:
+                yield f"{file}:{name}"
+                if "fixed" in attrs.fields_dict(value):
+                    yield f"{file}:{name}:fixed"
+
+
+@reduced_gc()
+def measure(design: str, *, is_quick: bool) -> dict[str, Any]:
+    """Search one design as ``everyway check`` does."""
+    file, name, *flags = design.split(":")
+    module, ledger = load_module(file), Ledger()
+    model = getattr(module, name)(**dict.fromkeys(flags, True))
+    found = climb(
+        model,
+        getattr(module, "promises", None),
+        within=math.inf,
+        max_work=DEFAULT_WORK,
+        stop_at_bug=True,
+        workers=1,
+        quick=is_quick,
+        on_progress=ledger.on_progress,
+    )
+    ledger.add(found, found.work, has_bug=bool(found.mistakes or (found.unconfirmed and ledger.bug_stage)))
+    if ledger.bug_stage:
+        ledger.stages[ledger.bug_stage]["bugs"] += 1
+    stages = {stage: dict(row) for stage, row in ledger.stages.items()}
+    return {"design": design, "outcome": found.outcome.value, "bug_stage": ledger.bug_stage, "stages": stages}
+
+
+def print_totals(results: Iterable[dict[str, Any]]) -> None:
+    """Print one row for each stage."""
+    totals: defaultdict[str, Counter[str]] = defaultdict(Counter)
+    for result in results:
+        for stage, row in result["stages"].items():
+            totals[stage].update(row)
+    print(f"\n{'stage':22}" + "".join(f"{column:>9}" for column in COLUMNS))
+    for stage, total in sorted(totals.items(), key=lambda item: -item[1]["work"]):
+        print(f"{stage:22}" + "".join(f"{total[column]:9.0f}" for column in COLUMNS))
+
+
+def main() -> None:
+    """Print one line for each design, and then the totals."""
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument(
+        "designs", nargs="*", metavar="DESIGN", default=[str(ROOT / one) for one in OWN_DESIGNS]
+    )
+    parser.add_argument("--quick", action="store_true")
+    parser.add_argument(
+        "--log", type=Path, help="keeps the results, so that a later run adds only other designs"
+    )
+    options = parser.parse_args()
+    results = (
+        json.loads(options.log.read_text(encoding="utf-8")) if options.log and options.log.exists() else {}
+    )
+    for design in (design for argument in options.designs for design in designs_in(argument)):
+        if design in results:
+            continue
+        try:
+            with ProcessPoolExecutor(1, get_context("fork")) as pool:  # no search finds another's tables
+                result = results[design] = pool.submit(measure, design, is_quick=options.quick).result()
+        except EverywayError as error:
+            print(f"{Path(design).name:42} {str(error).splitlines()[0]}", flush=True)
+            continue
+        work, seconds = (
+            sum(row[column] for row in result["stages"].values()) for column in ("work", "seconds")
+        )
+        cost = f"work {work:5.1f} {seconds:5.1f} s"
+        print(f"{Path(design).name:42} {result['outcome']:8} {cost}  {result['bug_stage']}", flush=True)
+        if options.log:
+            options.log.write_text(json.dumps(results), encoding="utf-8")
+    print_totals(results.values())
+
+
+if __name__ == "__main__":
+    main()
