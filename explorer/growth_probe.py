@@ -24,6 +24,7 @@ from everyway.inspection.ownership import Owner, owner_of_class
 from everyway.language.action import Action
 from everyway.language.boundary import bound_of, boundary_of, parts_of
 from everyway.language.semantics.bound import MESSAGES, Measure, size_of
+from everyway.language.semantics.configuration import UndeliverableCap
 from everyway.language.shared import Shared
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem, initial_nodes, model_of, with_bound
@@ -87,7 +88,7 @@ class KnownParts:
 NOTHING_KNOWN = KnownParts()
 
 
-@frozen
+@frozen(eq=False, repr=False)
 class _Point:
     state: Any
     records: Records
@@ -95,6 +96,15 @@ class _Point:
     """The number of steps between the last two increases of ``count``."""
     quiet_steps: int = 0
     """The number of steps since the last one."""
+    previous: _Point | None = None
+
+    def states(self) -> list[Any]:
+        """Return the states of the run that ends here."""
+        states, point = [], self
+        while point.previous is not None:
+            states.append(point.state)
+            point = point.previous
+        return states[::-1]
 
     @property
     def count(self) -> int:
@@ -166,6 +176,8 @@ class GrowthProbe:
         self._known, self._known_sizes = known.endless, dict(known.largest)
         self.largest: dict[str, float] = {}
         """The largest size of each part in all runs, once a search for growth has found none."""
+        self.endless_run: list[Any] = []
+        """The states of the run in which the first part has grown."""
         self._largest_seen: dict[str, float] = {}
         self._system, self._may_take, self._patience = system, may_take, patience
         self._starts = list(itertools.islice(system.initial(), MAX_STARTS)) if starts is None else starts
@@ -208,6 +220,7 @@ class GrowthProbe:
         try:
             while (end := self._endless_run(boundary_of(system) or (lambda _: True), patience)) is not None:
                 name = self._cause(end.records)
+                self.endless_run = self.endless_run or end.states()
                 growth = growth or self._describe(name, end)
                 if self._parts is None:
                     break
@@ -287,8 +300,12 @@ class GrowthProbe:
                     self._measure_inside(name, state)
                 records[name] = (*records.get(name, ()), size)
                 self._largest_seen[name] = max(size, self._largest_seen.get(name, size))
-        after = _Point(state, records, before.pause, before.quiet_steps + 1)
-        return _Point(state, records, pause=after.quiet_steps) if after.count > before.count else after
+        after = _Point(state, records, before.pause, before.quiet_steps + 1, before)
+        return (
+            _Point(state, records, pause=after.quiet_steps, previous=before)
+            if after.count > before.count
+            else after
+        )
 
     def _measure_inside(self, name: str, state: Any) -> None:
         """From now on also measure the fields of a part, such as the version of a row that has a large balance."""
@@ -384,6 +401,7 @@ class GrowthWatch:
     def __init__(self) -> None:
         self._thread = threading.get_ident()
         self._probes = 0
+        self._is_capped = False
         self.growth: Growth | None = None
 
     def is_due(self, work: float) -> bool:
@@ -391,8 +409,15 @@ class GrowthWatch:
         is_reached = work >= (*PROBE_AFTER_WORK[self._probes :], math.inf)[0]
         return is_reached and self.growth is None and threading.get_ident() == self._thread
 
+    def set_capped(self, is_capped: bool) -> None:
+        """Follow ``Statistics.is_capped``. A change begins another search, to which earlier probes do not apply."""
+        if is_capped != self._is_capped:
+            self._is_capped, self._probes, self.growth = is_capped, 0, None
+
     def probe(self, system: TransitionSystem) -> Growth | None:
         """Probe a system, with other and longer runs than the last time."""
+        if self._is_capped and isinstance(system, System):
+            system = system.replace(undeliverable_cap=UndeliverableCap())
         self._probes += 1
         if not is_library_model(system):
             self.growth = probe_growth(system, seed=self._probes, patience=1 + self._probes)

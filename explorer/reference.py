@@ -11,8 +11,10 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
-from everyway.invariants.machinery.fair_runs import premises_of
+from everyway.invariants.machinery.fair_runs import premises_of, properties_to_evaluate
+from everyway.invariants.machinery.message_reads import messages_read
 from everyway.invariants.machinery.property import Broken, Property, PropertyKind
+from everyway.language.action import Action
 from everyway.language.fairness import fairness_classes
 from everyway.language.purity.equality import refuse_difference
 from everyway.language.semantics.livelocks import LookaheadLimitError
@@ -24,7 +26,7 @@ from everyway.language.transition_system import (
     bounded_lookahead,
     check_hashable,
 )
-from everyway.language.world import Timer, is_progress
+from everyway.language.world import Timer, World, is_progress
 from everyway.support.errors import ModelError
 
 from .check import Search
@@ -151,7 +153,15 @@ class Exploration(ReferenceGraph, Visitor):
 
     def should_stop(self, waiting: int) -> bool:
         """Return whether a limit is reached, or the search was only to decide the properties and has."""
-        return self._must_stop(waiting)
+        if self._must_stop(waiting):
+            return True
+        if self.pile_up_watch is not None:
+            arrivals = self._states.arrivals
+            with self.time_limit:
+                self.pile_up_watch.inspect_search(
+                    len(arrivals), self.world, lambda number: arrivals[number][0]
+                )
+        return False
 
     def on_state(self, number: int) -> None:
         """Count a new state, and evaluate the properties on it."""
@@ -161,6 +171,7 @@ class Exploration(ReferenceGraph, Visitor):
         for kind in self._searched.spent(state):
             self.statistics.spent[kind] += 1
         with self.time_limit:
+            self._record_message_reads(worlds=[state])
             self._judge_state(number)
             self.statistics.pruned += self._searched.is_pruned(state)
             if depth == 0:
@@ -177,6 +188,7 @@ class Exploration(ReferenceGraph, Visitor):
         self._count(action)
         if self._of_steps:
             with self.time_limit:
+                self._record_message_reads(steps=[(self.states[source], action, self.states[target])])
                 self._judge_step(source, action, target)
 
     def on_expanded(self, number: int, steps: Sequence[Step]) -> None:
@@ -189,6 +201,14 @@ class Exploration(ReferenceGraph, Visitor):
                 self._record_terminal_state(number)
 
     # Checking properties.
+
+    def _record_message_reads(
+        self, worlds: Sequence[World] = (), steps: Sequence[tuple[World, Action, World]] = ()
+    ) -> None:
+        system = self.system
+        if isinstance(system, System) and system.undeliverable_cap is not None:
+            properties = properties_to_evaluate(self.properties)
+            system.undeliverable_cap.reads.update(messages_read(system, properties, worlds, steps))
 
     def _judge_state(self, number: int) -> None:
         state = self.states[number]

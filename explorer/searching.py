@@ -24,6 +24,7 @@ from .engine import UNLIMITED, Allowance, Explored
 from .implicit import is_implicit
 from .statistics import Statistics, describe_limit
 from .time_limit import ProgressCallback, SearchAborted, TimeLimit
+from .undeliverable.pile_up import PileUpWatch
 from .verdict import Path, Verdict
 
 RESUMABLE_REASONS = (
@@ -92,6 +93,8 @@ class BoundedSearch(Explored):
         self._stop_when_decided = stop_when_decided
         self._max_states_with_violation = math.inf
         self._allowance = UNLIMITED
+        self.pile_up_watch: PileUpWatch | None = None
+        """As in ``Allowance``. An engine sets it if its search can be discarded."""
         self._estimate_work: Callable[[], float] = lambda: 0.0
         numbered = list(enumerate(self.properties))
         self._awaited = [(at, prop) for at, prop in numbered if not is_implicit(prop)] or numbered

@@ -112,6 +112,8 @@ class Statistics:
     """Whether dead messages were removed from the states, by the reduced search or by the table engine."""
     reduction_obstacle: str = field(default="", eq=False)
     """Why they were not, although ``reduce`` asked for it."""
+    is_capped: bool = field(default=False, eq=False, repr=False, kw_only=True)
+    """Whether the states hold only the first copies of a message to a node that can never restart."""
     bottleneck: Bottleneck | None = field(default=None, eq=False)
     """The part of the state whose many values make the search slow, if there is one and the engine knows."""
     attempts: tuple[EngineAttempt, ...] = field(default=(), eq=False, repr=False)

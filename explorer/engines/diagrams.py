@@ -2,19 +2,28 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
+from attrs import evolve
+
 from everyway.explorer.check import Check
+from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.engine import Allowance, SearchEngine
 from everyway.invariants.machinery.property import Property
+from everyway.language.system import System
+from everyway.support.errors import ModelError
 
 from .reference import refutes_quickly
+from .tables import TABLES
 
 if TYPE_CHECKING:
     from everyway.explorer.diagrams.search import DiagramSearch
 
 OPERATIONS_PER_WORK = 3_000_000
+INSPECTED_STATES = 20_000
+"""The size of the table search that looks for a pile-up of undeliverable messages."""
 
 
 class DiagramEngine(SearchEngine["DiagramSearch"]):
@@ -33,6 +42,10 @@ class DiagramEngine(SearchEngine["DiagramSearch"]):
         from everyway.explorer.diagrams.adapter import UnsupportedError
         from everyway.explorer.diagrams.search import DiagramSearch
 
+        if check.engine == "diagrams" and allowance.pile_up_watch is not None:
+            allowance = evolve(
+                allowance, spent_seconds=allowance.spent_seconds + _inspect_runs(check, allowance)
+            )
         search = DiagramSearch(
             check.system,
             check.properties,
@@ -52,6 +65,18 @@ class DiagramEngine(SearchEngine["DiagramSearch"]):
             obstacle = str(error)
         search.abandon(obstacle)  # outside the handler, whose traceback keeps the diagrams alive
         return search
+
+
+def _inspect_runs(check: Check, allowance: Allowance) -> float:
+    """Show ``Allowance.pile_up_watch`` a small table search, as saturation has no runs. Return the seconds taken."""
+    assert isinstance(check.system, System)
+    small = Check(check.system.again(), (), limits=evolve(check.limits, max_states=INSPECTED_STATES))
+    with suppress(ModelError):  # saturation reports it
+        search = TABLES.search(small, evolve(allowance, on_progress=None))
+        if search.stopped_by == StopReason.INTERRUPT:
+            raise KeyboardInterrupt
+        return search.statistics.seconds
+    return 0.0
 
 
 DIAGRAMS = DiagramEngine()

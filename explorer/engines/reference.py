@@ -33,6 +33,7 @@ class ReferenceEngine(SearchEngine[Exploration]):
             on_progress=allowance.on_progress,
             stop_when_decided=check.stop_when_decided,
         )
+        search.pile_up_watch = allowance.pile_up_watch
         search.end_when_all_violated(allowance, _work_of)
         return search.run(allowance.spent_seconds, allowance.max_states_with_violation)
 

@@ -86,6 +86,8 @@ class TableEngine(SearchEngine["TableSearch"]):
                     keeper.save(search)  # so that even an immediate kill leaves a checkpoint
                 if search.symmetry is not None and is_partial:
                     search.symmetry.assume_for_properties()
+                if keeper is None and self.ranks is None:
+                    search.pile_up_watch = allowance.pile_up_watch
                 search.end_when_all_violated(allowance, _WorkEstimate())
                 search.run(spent_seconds, allowance.max_states_with_violation)
                 search.verdicts()  # raises if a property is not symmetric

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from everyway.explorer.verdict import Visit
-from everyway.invariants.machinery.fair_runs import lasso_satisfies, unfairness
+from everyway.invariants.machinery.fair_runs import closes_loop, lasso_satisfies, unfairness
 from everyway.invariants.machinery.property import Broken, Property, PropertyKind
 from everyway.invariants.machinery.state_constraint import unless_at_a_bound
 from everyway.language.action import is_fault, is_repair
@@ -75,9 +75,8 @@ class ViolationTest:
             fairness_classes(self._system),
         )
         for loop in reversed(range(len(run))):
-            is_lasso = run[loop][1] == run[-1][1]
             if (
-                is_lasso
+                closes_loop(self._system, self._property, run, loop)
                 and not lasso_satisfies(formula, run, loop)
                 and not unfairness(self._system, run, loop, class_of)
             ):

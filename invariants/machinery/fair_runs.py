@@ -11,8 +11,11 @@ from typing import Any
 
 from everyway.language.action import Action
 from everyway.language.fairness import FairnessClass, Strength
+from everyway.language.semantics.undeliverable import piled_up
+from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
 
+from .message_reads import messages_read
 from .property import Property, PropertyKind, Role
 from .temporal import Atom, Both, Either, Formula, Release, Until, truth
 
@@ -45,6 +48,17 @@ def premises_of(promise: Property) -> list[Property]:
         return [Property(promise.name, PropertyKind.ATOM, promise.when, role=Role.PREMISE)]
     atoms = dict.fromkeys(promise.formula.atoms())
     return [atom for atom in atoms if atom.predicate is promise.when and atom.role is Role.PREMISE]
+
+
+def closes_loop(system: TransitionSystem, prop: Property, run: Run, loop: int) -> bool:
+    """Return whether a run ends where its loop begins, apart from undeliverable copies that nothing reads."""
+    first, last = run[loop][1], run[-1][1]
+    if first == last:
+        return True
+    if not isinstance(system, System) or not (classes := piled_up(system, first, last)):
+        return False
+    worlds = [world for _, world in run[loop:]]
+    return not messages_read(system, properties_to_evaluate([prop]), worlds).include(classes)
 
 
 def lasso_satisfies(formula: Formula, run: Run, loop: int) -> bool:

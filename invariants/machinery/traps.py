@@ -8,11 +8,15 @@ from __future__ import annotations
 
 import random
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Hashable, Iterator
 from typing import Any, NamedTuple
 
+from everyway.language.semantics.undeliverable import relevant_state, undeliverable_messages
+from everyway.language.system import System
 from everyway.language.transition_system import SearchedSystem, TransitionSystem
+from everyway.language.world import World
 
+from .message_reads import messages_read
 from .property import Broken, Property
 
 MAX_TRAP_STATES = 20_000
@@ -20,6 +24,8 @@ MAX_TRAP_STATES = 20_000
 STATES_PER_WALK_STEP, MAX_WALK_STEPS = 10, 200
 """A larger trap also gets random walks, with one step in all for so many of those states, and at most this length."""
 MAX_LATER_STATES = 200
+MAX_EXACT_COPIES = 3
+"""States with more copies of an undeliverable message count as one if they differ only in irrelevant copies."""
 
 
 class Trap(NamedTuple):
@@ -38,6 +44,33 @@ def confirm_trap(
 
     The answer is certain if fewer than ``max_states`` states follow. Otherwise only None is.
     """
+    if not isinstance(system, System) or all(state.up):
+        return _search_trap(system, prop, state, max_states)
+    worlds: set[World] = {state}
+    merged: set[type] = set()
+
+    def key_of(world: World) -> Hashable:
+        worlds.add(world)
+        copies = undeliverable_messages(system, world)
+        if max(copies.values(), default=0) <= MAX_EXACT_COPIES:
+            return world
+        merged.update(type(envelope.message) for envelope in copies if copies[envelope] > 1)
+        return relevant_state(system, world)
+
+    trap = _search_trap(system, prop, state, max_states, key_of)
+    if trap is not None and merged and messages_read(system, [prop], worlds).include(merged):
+        return _search_trap(system, prop, state, max_states)
+    return trap
+
+
+def _search_trap(
+    system: TransitionSystem,
+    prop: Property,
+    state: Any,
+    max_states: int,
+    key_of: Callable[[Any], Hashable] = lambda state: state,
+) -> Trap | None:
+    """Like ``confirm_trap``, but visit only one of the states that have the same key."""
     least = prop.judge(state)
     if least is None or not prop.is_premise_met(state):
         return None
@@ -50,9 +83,9 @@ def confirm_trap(
     later: deque[Any] = deque(maxlen=MAX_LATER_STATES)
     while waiting and len(seen) < max_states:
         for after in successors(waiting.popleft()):
-            if after in seen:
+            if (key := key_of(after)) in seen:
                 continue
-            seen.add(after)
+            seen.add(key)
             waiting.append(after)
             later.append(after)
             violation = prop.judge(after)

@@ -70,6 +70,11 @@ class Polls:
         return self._by_route.get(self._route(envelope))
 
     @cached_property
+    def most_copies(self) -> int:
+        """The largest ``Poll.copies``."""
+        return max((poll.copies for poll in self._by_route.values()), default=1)
+
+    @cached_property
     def steps(self) -> Sequence[LocalStep]:
         """The local steps on which the analysis is based."""
         return self._explore()

@@ -23,6 +23,7 @@ from .call_changes import Change
 from .configuration import Configuration
 from .handler_outcome import HandlerOutcome
 from .resending import note_withheld, withheld_messages
+from .undeliverable import omits_copy, relevant_copies
 
 Mailboxes = tuple[Mailbox, ...]
 _FAULT_POSITIONS = {kind: position for position, kind in enumerate(FAULT_KINDS)}
@@ -58,7 +59,7 @@ def apply_outcome(
         after = _replace(
             base,
             states=replace_at(world.states, position, outcome.state) if action.wrote else world.states,
-            mailboxes=_after_sends(system, mailboxes, action.sent),
+            mailboxes=_after_sends(system, mailboxes, action.sent, before or world),
             cells=_after_writes(world, action),
         )
         if action.crashed:
@@ -82,11 +83,18 @@ def _after_delivery(system: Configuration, mailboxes: Mailboxes, envelope: Envel
     return replace_at(mailboxes, position, mailbox)
 
 
-def _after_sends(system: Configuration, mailboxes: Mailboxes, envelopes: Iterable[Envelope]) -> Mailboxes:
+def _after_sends(
+    system: Configuration, mailboxes: Mailboxes, envelopes: Iterable[Envelope], source: World
+) -> Mailboxes:
+    """Return the mailboxes with the messages of a step that begins in ``source``."""
     for envelope in envelopes:
         sender, to = envelope.ends
         position = system.roster.position[to]
         before = mailboxes[position]
+        if system.undeliverable_cap is not None and not source.up[position]:
+            link = before.link(sender, system.network_between(sender, to))
+            if omits_copy(system, link, envelope, relevant_copies(system, source.left, envelope)):
+                continue
         after = system.mailbox_cache.apply(before, Link.put, envelope)
         if envelope.call is Call.REQUEST:
             network = system.network_between(sender, to)
@@ -136,7 +144,7 @@ def with_link(system: Configuration, world: World, sender: NodeId, to: NodeId, l
 
 def with_messages(system: Configuration, world: World, envelopes: Iterable[Envelope]) -> World:
     """Return a world in which these messages are also in flight."""
-    return _replace(world, mailboxes=_after_sends(system, world.mailboxes, envelopes))
+    return _replace(world, mailboxes=_after_sends(system, world.mailboxes, envelopes, world))
 
 
 def apply_crash(system: Configuration, world: World, name: NodeId) -> World:

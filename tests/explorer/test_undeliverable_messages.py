@@ -1,0 +1,80 @@
+"""A check is decided although messages pile up at a node that can never restart."""
+
+import pytest
+from attrs import frozen
+from testkit.automata import Automata, Automaton, X, Y, in_phase
+
+from everyway import Outcome, always, check, eventually, every_step, never, recoverable
+from everyway.explorer.undeliverable import pile_up
+
+ENGINES = [{}, {"engine": "reference"}, {"engine": "diagrams"}, {"reduce": True}, {"search": "dfs"}]
+
+
+@frozen
+class Sender(Automaton):
+    can_crash = False
+
+
+ASKS = Sender(((0, "timeout", 1, "B!x"), (1, "timeout", 0), (1, "y", 2)))
+ANSWERS = Automaton(((0, "x", 1, "A!y"),))
+MODEL = Automata((ASKS, ANSWERS))
+SAFE = never(in_phase("A", 99), name="safe")
+
+
+@pytest.fixture(autouse=True)
+def _inspect_early(monkeypatch):
+    monkeypatch.setattr(pile_up, "FIRST_INSPECTION_STATES", 16)
+
+
+@pytest.mark.parametrize("options", [*ENGINES, {"network": "fifo"}, {"losses": 2}, {"restarts": 1}], ids=str)
+def test_every_engine_finishes(options):
+    report = check(MODEL, SAFE, crashes=2, max_states=5_000, **options)
+    assert (report.outcome, report.is_complete) == (Outcome.HOLDS, True)
+
+
+def test_a_finite_model_keeps_its_states():
+    sender = Sender(tuple((phase, "timeout", phase + 1, "B!x") for phase in range(12)))
+    statistics = check(Automata((sender, Automaton())), SAFE, crashes=1).statistics
+    assert (statistics.states, statistics.is_capped) == (25 + 13 * 14 // 2, False)
+
+
+def test_a_loop_shows_every_message():
+    report = check(MODEL, eventually(in_phase("A", 2), name="answered"), crashes=1, max_states=5_000)
+    [verdict] = report.verdicts
+    assert (verdict.outcome, report.is_complete) == (Outcome.VIOLATED, True)
+    trace = report.trace(report.verdicts[0])
+    assert [len(trace.states[at].in_flight()) for at in (trace.loop, -1)] == [1, 2]
+
+
+def test_an_infinite_trap_is_confirmed():
+    report = check(MODEL, recoverable(in_phase("A", 2), name="answered"), crashes=1, max_states=5_000)
+    assert (report.outcome, report.is_complete) == (Outcome.VIOLATED, True)
+    assert len(report.trace(report.verdicts[0]).steps) == 1
+
+
+@pytest.mark.parametrize("options", ENGINES[:2], ids=str)
+@pytest.mark.parametrize(
+    "promise",
+    [
+        always(lambda world: len(world.in_flight()) < 25, name="all messages"),
+        always(lambda world: len(world.in_flight(X)) < 25, name="their class"),
+        every_step(lambda before, action, after: len(after.in_flight(X)) < 25, name="in a step"),
+        never(lambda world: world["A"].phase == 3 and world.mailboxes[1].count >= 25, name="after the loop"),
+    ],
+    ids=lambda promise: promise.name,
+)
+def test_a_promise_that_counts_the_messages_sees_them_all(promise, options):
+    sender = Sender((*ASKS.transitions, (1, "optional", 3)))
+    report = check(Automata((sender, ANSWERS)), promise, crashes=1, max_states=120, **options)
+    assert (report.outcome, report.statistics.is_capped) == (Outcome.VIOLATED, False)
+
+
+def test_a_promise_may_read_other_messages():
+    promise = always(lambda world: len(world.in_flight(Y)) < 2, name="one answer")
+    assert check(MODEL, promise, crashes=1, max_states=5_000).outcome is Outcome.HOLDS
+
+
+def test_a_bound_on_messages_sees_them_all():
+    statistics = check(MODEL, SAFE, crashes=1, bound={"messages": 30}).statistics
+    assert statistics.pruned
+    assert not statistics.is_capped
