@@ -131,7 +131,8 @@ class CachedChecker:
             audit_level=self._audit_level(tested, samples_predicates=samples_predicates),
             starts=initial_states(self._system, faults),
         )
-        if decision.search.tables.symmetry is None:  # otherwise they would go on testing it in later checks
+        # Later checks must neither go on testing a symmetry, nor inherit a cap.
+        if decision.search.tables.symmetry is None and not decision.search.is_capped:
             self._worker = decision.search.worker
         if decision.is_fully_audited:
             self._sampled |= tested

@@ -124,6 +124,8 @@ class SharedTableSearch(TableSearch):
         with self.time_limit:
             if probe.follow([self.world(number) for number in self._ancestors()]):
                 self.endless = probe.find()
+            if self.pile_up_watch is not None:
+                self.pile_up_watch.inspect_run(probe.endless_run)
         if self.endless is not None:
             self.probing_work = probe.work
         elif probe.largest:
@@ -237,18 +239,22 @@ class SharedTableEngine(SearchEngine[SharedTableSearch]):
         has_liveness = any(prop.kind is PropertyKind.TEMPORAL for prop in check.properties)
         symmetry = check.symmetry and _has_small_group(self.system) and (is_reduced or not has_liveness)
         kind = partial(_DeadMessageSearch, faults=self.faults) if is_reduced else SharedTableSearch
+        system, known = self.system, self.known
+        if isinstance(check.system, System) and (cap := check.system.undeliverable_cap) is not None:
+            system, known = system.replace(undeliverable_cap=cap), None
         search = kind(
             self.faults,
-            self.system,
+            system,
             check.properties,
             width=self.width,
             limits=check.limits,
             on_progress=allowance.on_progress,
             stop_when_decided=True,
             symmetry=symmetry,
-            known=None if symmetry else self.known,  # symmetry is verified while the tables are filled
+            known=None if symmetry else known,  # symmetry is verified while the tables are filled
         )
         search.max_work, search.known_moves = allowance.max_work, self.known_moves
+        search.pile_up_watch = allowance.pile_up_watch
         search.counts_evaluations = self.counts_evaluations
         if self.known_parts is not None:
             search.probe_work, search.known_parts = FIRST_PROBE_WORK, self.known_parts
