@@ -68,7 +68,7 @@ class Replayer:
             else:
                 for _ in self._follow(path, wanted):
                     pass
-                is_violated = any(map(self.test.is_violated, self._complete(path, max_length)))
+                is_violated = self.test.becomes_violated(self._complete(path, max_length))
         except ModelError:
             return None
         return tuple(path) if is_violated else None

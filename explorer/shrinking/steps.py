@@ -15,7 +15,10 @@ from everyway.language.transition_system import TransitionSystem
 from .replayer import Replayer
 
 MAX_PAIR_WORK = 5_000
-"""Pairs of steps are deleted only until this many steps have been replayed. Single steps are always tried."""
+"""Pairs of steps are deleted only until this many steps have been replayed."""
+MAX_FRUITLESS_STEPS = 100_000
+"""Shrinking ends once the runs that were tested since the last success have this many steps in all. Deleting each step
+of a run takes quadratic time, and a run that has to count to a thousand loses none."""
 
 _Edit = tuple[int, Sequence[Visit]]
 """How many states of a path are kept, and the steps that follow them."""
@@ -31,6 +34,8 @@ def shrink_path(
 ) -> Path:
     """Return a counterexample from which no step can be deleted, and no fault removed, without losing the violation.
 
+    In a run of hundreds of steps, not every deletion may be tried; see ``MAX_FRUITLESS_STEPS``.
+
     Args:
         system: a system, a model with shared variables, or a plain transition system.
         prop: the violated property.
@@ -38,16 +43,18 @@ def shrink_path(
         should_stop: if it returns true, the smallest counterexample so far is returned.
     """
     replayer = Replayer(system, prop, system, path)
+    fruitless_steps = 0
 
     def improve(edits: Iterator[_Edit]) -> bool:
-        nonlocal path
+        nonlocal path, fruitless_steps
         for kept, steps in edits:
-            if should_stop():
+            if fruitless_steps > MAX_FRUITLESS_STEPS or should_stop():
                 break
             smaller = replayer.replay(path[:kept], steps, len(path))
             if smaller is not None and _size(smaller) < _size(path):
-                path = smaller
+                path, fruitless_steps = smaller, 0
                 return True
+            fruitless_steps += len(path)
         return False
 
     def delete_chunks(size: int) -> bool:

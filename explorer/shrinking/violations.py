@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import Any
 
 from everyway.explorer.verdict import Visit
@@ -13,7 +14,7 @@ from everyway.language.action import is_fault, is_repair
 from everyway.language.boundary import boundary_of
 from everyway.language.fairness import fairness_classes
 from everyway.language.transition_system import TransitionSystem
-from everyway.language.world import is_progress
+from everyway.language.world import World, is_progress
 
 SAFETY = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.EVERY_STEP)
 """The kinds of properties that a single state or step violates."""
@@ -42,6 +43,26 @@ def is_broken_by(prop: Property, before: Any, action: Any, after: Any) -> bool:
     return prop.is_premise_met(*step) and prop.judge(*step) is not None
 
 
+class _RunIndex:
+    """A growing run, with the positions at which a loop to each of its states may begin."""
+
+    def __init__(self) -> None:
+        self.run: list[tuple[Any, Any]] = []
+        self._positions: defaultdict[Hashable, list[int]] = defaultdict(list)
+
+    def extend_to(self, path: Sequence[Visit]) -> list[int]:
+        """Add the new steps of a path, and return these positions for its last state, including its own."""
+        for visit in path[len(self.run) :]:
+            self._positions[self._key(visit.state)].append(len(self.run))
+            self.run.append((visit.action, visit.state))
+        return self._positions[self._key(path[-1].state)]
+
+    @staticmethod
+    def _key(state: Hashable) -> Hashable:
+        # A loop may add messages to a node that is down; see ``closes_loop``.
+        return state.states if isinstance(state, World) and not all(state.up) else state
+
+
 class ViolationTest:
     """Tests runs of one system against one property. When in doubt, a run does not violate it."""
 
@@ -49,6 +70,7 @@ class ViolationTest:
         self._system, self._property = system, prop
         self._boundary = boundary_of(system)
         self._by_state: dict[Any, bool] = {}
+        self._goes_on: dict[Any, bool] = {}
         self._trapped: set[Any] = set()
         self._expansions_left = MAX_TRAP_STATES
 
@@ -67,21 +89,38 @@ class ViolationTest:
             self._by_state[state] = explain_violation(self._property, path) is not None and self._lasts(state)
         return self._by_state[state]
 
+    def becomes_violated(self, paths: Iterable[Sequence[Visit]]) -> bool:
+        """Return whether one of some paths ends in a violation. Each path extends the previous one."""
+        if self._property.kind is not PropertyKind.TEMPORAL:
+            return any(map(self.is_violated, paths))
+        index = _RunIndex()
+        return any(self._find_loop(index, path) is not None for path in paths)
+
     def find_loop(self, path: Sequence[Visit]) -> int | None:
         """Return where a fair loop begins that violates a temporal property: the last position if the run ends."""
-        run = [(visit.action, visit.state) for visit in path]
-        formula, class_of = (
-            unless_at_a_bound(self._property.formula, self._system),
-            fairness_classes(self._system),
-        )
-        for loop in reversed(range(len(run))):
+        return self._find_loop(_RunIndex(), path)
+
+    def _find_loop(self, index: _RunIndex, path: Sequence[Visit]) -> int | None:
+        system, run = self._system, index.run
+        starts = index.extend_to(path)
+        if self._must_go_on(path[-1].state):  # this saves evaluating the formula on the whole run
+            starts = starts[:-1]
+        for loop in reversed(starts):
             if (
-                closes_loop(self._system, self._property, run, loop)
-                and not lasso_satisfies(formula, run, loop)
-                and not unfairness(self._system, run, loop, class_of)
+                closes_loop(system, self._property, run, loop)
+                and not lasso_satisfies(unless_at_a_bound(self._property.formula, system), run, loop)
+                and not unfairness(system, run, loop, fairness_classes(system))
             ):
                 return loop
         return None
+
+    def _must_go_on(self, state: Any) -> bool:
+        """Return whether a state is within the boundary, and no fair run ends there."""
+        if state not in self._goes_on:
+            self._goes_on[state] = self.is_within_boundary(state) and bool(
+                unfairness(self._system, [(None, state)], 0, fairness_classes(self._system))
+            )
+        return self._goes_on[state]
 
     def ordinary_steps(self, state: Any) -> Iterator[Visit]:
         """Yield the steps that change something and that a property may rely on: no faults."""

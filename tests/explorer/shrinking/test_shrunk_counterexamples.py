@@ -107,3 +107,21 @@ def test_a_shrunk_lasso_is_still_fair():
     # Blinking alone would be shorter, but unfair to the counter.
     assert [visit.action.name for visit in shrunk[1:]] == ["count"] * 3 + ["blink"] * 2
     assert ViolationTest(model, prop).find_loop(shrunk) == 3
+
+
+class CountsThenStops:
+    def initial(self):
+        yield 0
+
+    def steps(self, count):
+        if count < 1_000:
+            yield "count", count + 1
+
+
+def test_a_long_lasso_that_cannot_be_shrunk_takes_bounded_work(monkeypatch):
+    monkeypatch.setattr("everyway.explorer.shrinking.steps.MAX_FRUITLESS_STEPS", 5_000)
+    judged = []
+    goal = eventually(lambda count: judged.append(count) or False, name="never")
+    path = (Visit(None, 0), *(Visit("count", count) for count in range(1, 1_001)))
+    assert shrink_path(CountsThenStops(), goal, path) == path
+    assert len(judged) < 10_000
