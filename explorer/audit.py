@@ -8,7 +8,7 @@ the engine whether it has covered the sample's states. The purity check runs on 
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
 from typing import Any
 
@@ -71,6 +71,16 @@ class Audit:
     """How the search differs from the reference semantics; empty if the audit found no difference."""
     is_finished: bool = True
     """False if time or memory ran out."""
+
+    def with_difference(self, difference: str) -> Audit:
+        """Return the result after a further comparison has failed, which withdraws every claim."""
+        findings = engine_fault(difference), *self.findings
+        return evolve(
+            self,
+            verdicts=_without_claims(self.verdicts, difference, {}),
+            findings=findings,
+            difference=difference,
+        )
 
 
 def audit(
@@ -172,15 +182,20 @@ def compare(sample: Sample, verdicts: Sequence[Verdict], search: Explored | None
             findings += (STATES_NOT_COMPARED,)
     if not difference:
         return Audit(tuple(verdicts), findings)
-    revised = [
-        refuted.get(one.property) or Verdict(one.property, Outcome.UNKNOWN, why=difference)
+    revised = _without_claims(verdicts, difference, refuted)
+    is_assumed = search is not None and bool(search.statistics.sample)
+    return Audit(revised, (engine_fault(difference, is_symmetry_assumed=is_assumed), *findings), difference)
+
+
+def _without_claims(
+    verdicts: Iterable[Verdict], difference: str, refuted: Mapping[Property, Verdict]
+) -> tuple[Verdict, ...]:
+    """Replace each claim by its refutation, or else by an unknown verdict."""
+    return tuple(
+        refuted.get(one.property, Verdict(one.property, Outcome.UNKNOWN, why=difference))
         if is_claim(one)
         else one
         for one in verdicts
-    ]
-    is_assumed = search is not None and bool(search.statistics.sample)
-    return Audit(
-        tuple(revised), (engine_fault(difference, is_symmetry_assumed=is_assumed), *findings), difference
     )
 
 

@@ -57,6 +57,8 @@ def examine(
     ``max_work`` limits the search for lock-outs, and ``region_work`` that of the waits. If nothing can be followed, a
     pass stands under the model's own boundary, where it has a notice. Under a bound, which the model does not know of,
     the promise is undecided.
+
+    Raises ``WaitAuditError`` if the search of the waits differs from the reference semantics.
     """
     prop, graph = verdict.property, search.with_graph
     undecided = Verdict(prop, Outcome.UNKNOWN, why=NOT_FOLLOWED, rests_on_boundary=True)

@@ -38,6 +38,10 @@ LEVEL_WORK = 0.6
 AUDITED_STATES = 12
 
 
+class WaitAuditError(Exception):
+    """The search of the waits differs from the reference semantics. The text is as for ``Audit.difference``."""
+
+
 class WaitSearch:
     """The states of a region that follow some seeds while a goal is owed. ``extend`` sets the other attributes.
 
@@ -86,7 +90,7 @@ class WaitSearch:
         return np.concatenate(blocks)
 
     def _audit(self) -> None:
-        """Raise ``ModelError`` if the reference semantics prolongs a wait by a step that the search lacks."""
+        """Raise ``WaitAuditError`` if the reference semantics prolongs a wait by a step that the search lacks."""
         region, is_reached = self._region, mask_of(self._reached, self._graph.states)
         sample = self._inside[:: 1 + len(self._inside) // AUDITED_STATES]
         for number, state in zip(sample.tolist(), region.states(sample), strict=True):
@@ -95,7 +99,9 @@ class WaitSearch:
             for action, after in likely_steps(region.system, state):
                 is_owed = self._must_last or self._goal.judge(after) is not None
                 if is_owed and not is_fault(action) and after not in known:
-                    raise ModelError(f"the step '{action}' does not depend on the state alone.")
+                    raise WaitAuditError(
+                        f"the audit found the step '{action}' beyond the bound, which the search missed"
+                    )
 
     def reaching(self, states: Sequence[int] | Numbers) -> Mask:
         """Return which expanded states reach one of some states."""

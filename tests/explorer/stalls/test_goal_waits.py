@@ -334,7 +334,10 @@ def test_a_goal_that_was_never_seen_stays_undecided_if_its_waits_are_too_many(mo
 def test_the_audit_notices_a_step_that_the_tables_lack(monkeypatch):
     steps = TableRegion.steps
     monkeypatch.setattr(TableRegion, "steps", lambda region, numbers: steps(region, numbers)[1:])
-    assert check(Job(), bound="n=4")["ends"].is_partial
+    report = check(Job(), bound="n=4")
+    assert (report["ends"].outcome, report.stopped_by) == (Outcome.UNKNOWN, "audit")
+    assert report["ends"].why.startswith("the audit found the step")
+    assert "engine-fault" in [finding.code for finding in report.findings]
 
 
 @frozen
