@@ -88,10 +88,10 @@ def _empty_link(network: Network) -> Link:
     assert_never(network)
 
 
-class _OrderCache:
-    """Gives a bag a slot that is not a field, and so is never compared, copied or pickled."""
+class _BagCache:
+    """Gives a bag slots that are not fields, and so are never compared, copied or pickled."""
 
-    __slots__ = ("_everyway_cached_order",)
+    __slots__ = ("_everyway_cached_count", "_everyway_cached_order")
 
     def _known_order(self) -> tuple[Envelope, ...]:
         """Return the sorted messages of this bag, or of a bag from which it was derived; empty if none was sorted."""
@@ -102,7 +102,7 @@ class _OrderCache:
 
 
 @frozen(cache_hash=True)
-class Bag(_OrderCache):
+class Bag(_BagCache):
     """A multiset of messages in flight.
 
     Hashing or sorting an envelope runs Python code, and a bag may hold hundreds. So a derived bag reuses the hashes
@@ -128,9 +128,11 @@ class Bag(_OrderCache):
         return (self.put(envelope),)
 
     def _with(self, envelope: Envelope, more: int) -> Bag:
-        is_single = (envelope, 1) in self.counts
+        is_single, count = (envelope, 1) in self.counts, self.count
         if is_single and more == -1:
             counts = self.counts - {(envelope, 1)}
+        elif not is_single and count == len(self.counts):
+            counts = self.counts | {(envelope, more)}
         else:
             # A new message is compared only with those that have several copies, which are few.
             entries = (entry for entry in self.counts if is_single or entry[1] != 1)
@@ -139,6 +141,7 @@ class Bag(_OrderCache):
             counts = others | {(held, copies + more)}
         bag = Bag(counts)
         bag._cache_order(self._known_order())
+        object.__setattr__(bag, "_everyway_cached_count", count + more)
         return bag
 
     def deliverable(self) -> tuple[Envelope, ...]:
@@ -164,7 +167,7 @@ class Bag(_OrderCache):
     @property
     def count(self) -> int:
         """The length of ``content``."""
-        return sum(copies for _, copies in self.counts)
+        return getattr(self, "_everyway_cached_count", 0) or sum(copies for _, copies in self.counts)
 
 
 @frozen(cache_hash=True)
@@ -461,7 +464,7 @@ class Link:
     @property
     def count(self) -> int:
         """The length of ``content``, without sorting it."""
-        return self.messages.count + self.calls.count
+        return self.messages.count + (0 if self.calls is NO_CALLS else self.calls.count)
 
 
 @frozen(cache_hash=True)

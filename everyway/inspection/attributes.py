@@ -77,7 +77,8 @@ def slots_of(kind: type) -> tuple[MemberDescriptorType, ...]:
         for base in kind.__mro__
         if "__slots__" in vars(base) or issubclass(base, BaseException)
         for member in _own_members(base)
-        if member.__name__ not in ("_attrs_cached_hash", "_everyway_cached_order", "__weakref__")
+        if member.__name__
+        not in ("_attrs_cached_hash", "_everyway_cached_count", "_everyway_cached_order", "__weakref__")
     )
 
 
