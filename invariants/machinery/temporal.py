@@ -250,6 +250,12 @@ def _name_of(subject: Any) -> str:
     return function_name(subject) or "it"
 
 
+def _quoted_name(subject: Any) -> str:
+    """Return a name in quotes that differ from those within it, as in the source of a lambda."""
+    name = _name_of(subject)
+    return f"“{name}”" if "'" in name else f"'{name}'"
+
+
 def _promise(
     formula: Formula, name: str, predicate: Any, when: Predicate | None = None, lead: str = ""
 ) -> Property:
@@ -282,7 +288,7 @@ def _unary(make: Callable[[Formula], Formula], when: str) -> Callable[..., Any]:
         if goal is None:
             return lambda later: promise(later, name=name)
         formula = make(_formula(goal, "the goal", name))
-        return _promise(formula, name, goal, lead=f"'{_name_of(goal)}' is {when}.")
+        return _promise(formula, name, goal, lead=f"{_quoted_name(goal)} is {when}.")
 
     return promise
 
@@ -355,7 +361,7 @@ def leads_to(premise: Subject, goal: Any = None, *, name: str = "") -> Any:
         premise_formula = Atom(_atom(premise, name, Role.PREMISE))
     formula = globally(Either(_negation(premise_formula), finally_(goal_formula)))
     words = name or f"{_name_of(premise)} leads to {_name_of(goal)}"
-    lead = f"Whenever '{_name_of(premise)}' is true, '{_name_of(goal)}' is true then or later."
+    lead = f"Whenever {_quoted_name(premise)} is true, {_quoted_name(goal)} is true then or later."
     when = premise if not isinstance(premise, Property) else None
     return evolve(_promise(formula, words, goal, when), promise=lead)
 
@@ -374,7 +380,7 @@ def until(before: Subject, goal: Any = None, *, name: str = "") -> Any:
         return lambda later: _from_promise(later, until(before, later, name=name or _name_of(later)))
     formula = Until(_formula(before, "the condition until then", name), _formula(goal, "the goal", name))
     words = name or f"{_name_of(before)} until {_name_of(goal)}"
-    lead = f"'{_name_of(goal)}' is eventually true, and '{_name_of(before)}' is true until then."
+    lead = f"{_quoted_name(goal)} is eventually true, and {_quoted_name(before)} is true until then."
     return evolve(_promise(formula, words, goal), promise=lead)
 
 
