@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import Any
 
 from attrs import evolve
 
 from everyway.invariants.machinery.property import Property
-from everyway.language.action import Action
+from everyway.language.action import Action, is_fault, is_repair
 from everyway.language.arguments import adjustable_parameters, given_parameters
 from everyway.language.copying import construct, constructor_fields
 from everyway.language.handler import handlers_of
@@ -26,7 +27,7 @@ from .expressions import format_in_full
 from .labels import is_built_in, library_original
 from .parts import Location, values_of, with_value
 from .story import told
-from .trace import Divergence
+from .trace import Divergence, Setback, SetbackKind
 
 STANDARD_PROTOCOL, BASE_MODEL = "In the standard protocol", "In the model without this variant"
 """The first words of the note on the step of a variant of the library, and of a user's."""
@@ -70,6 +71,52 @@ def divergence_from_base(
         if found := _divergence_from(base, system, prop, run):
             return evolve(found, note=f"{lead}, {found.note}.") if found.note else found
     return None
+
+
+def compare_stuck_copy(system: TransitionSystem, run: Sequence[Transition]) -> tuple[Setback | None, str]:
+    """Follow a stuck run of a copy in the library's model.
+
+    Return the first step that differs there, and ``Trace.missing_step`` for the last state that both reach.
+    """
+    original = library_original(type(model_of(system)))
+    assert original is not None
+    edit, missing_step = None, ""
+    with suppress(Exception):  # the original was not checked, and may reject these faults or parameters
+        base = _closest_follower(run, _with_class(system, original), by_label=False)
+        while (number := len(base.taken)) < len(run):
+            before, instead = base.taken[-1][1], base.reaction(run[number])
+            if instead is None:
+                # A late timeout of the copy may fire only because it lacks another step.
+                if edit is None and (missing_step := _describe_missing_step(system, run, base)):
+                    break
+                note = describe_refusal(base.system, before, run[number][0])
+            else:
+                values = base.differing_values(instead, run[number])
+                note = describe_reaction(base.system, before, instead[0], values, run[number])
+            if edit is None and note:
+                edit = Setback(number, SetbackKind.EDIT, f"{LIBRARY_MODEL}, {note}.")
+            if instead is None or _sent(instead[0]) != _sent(run[number][0]):
+                break  # all further differences may be consequences of this one
+            base.continue_with(instead, run)
+        else:
+            missing_step = _describe_missing_step(system, run, base)
+    return edit, missing_step
+
+
+def _describe_missing_step(system: TransitionSystem, run: Sequence[Transition], base: _Follower) -> str:
+    """Name the last step that only the library's model can take, in the part of a run that it has followed."""
+
+    def rule_of(action: Action | Act) -> tuple[Any, ...]:
+        return _event(action), action.handler if isinstance(action, Action) else ""
+
+    for position, (_, state) in reversed(list(enumerate(base.taken))):
+        own = {rule_of(action) for action, _ in system.steps(run[position][1])}
+        for action, after in base.system.steps(state):
+            if after != state and not (is_fault(action) or is_repair(action)) and rule_of(action) not in own:
+                when = f"after step {position}" if position else "at the start"
+                rule = getattr(action, "handler", "") or "another step"
+                return f"{LIBRARY_MODEL}, {rule} is enabled {when}: {told(action, base.system)}."
+    return ""
 
 
 def _divergence_from(

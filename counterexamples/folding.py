@@ -49,6 +49,7 @@ def folds(trace: Trace) -> tuple[range, ...]:
         return _ranges(sorted(trace.unrelated), 2)
     blamed = set(trace.blamed) - {0} or {len(steps)}
     kept = {1, len(steps), *blamed, *trace.repeated[:1], *trace.repeated[-1:]}
+    kept.update(trace.all_marked)
     kept.update(step.number for step in steps if step.deciding)
     faults = [step.number for step in steps if step.is_fault][-_MAX_KEPT_STEPS // 3 :]
     for number in itertools.chain(faults, causal_past(steps, sorted(blamed, reverse=True))):

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from everyway.counterexamples.continuation import continued
 from everyway.counterexamples.modelled_network import split_notes
-from everyway.counterexamples.narration import format_steps
+from everyway.counterexamples.narration import describe_round, format_steps
 from everyway.counterexamples.story import capitalized
 from everyway.counterexamples.trace import Trace
 from everyway.support.naming import enumerated
@@ -20,8 +20,9 @@ CONTINUATION_HEADING = "What happens next, for example:"
 
 def step_notes(trace: Trace) -> dict[int, str]:
     """Return the note of each step that pictures mark, by step number."""
+    needs = "This run needs" if trace.stall else "The violation needs"
     notes = {
-        cause.step: f"{'The violation needs' if cause.is_fault else 'Cause:'} {cause.text.removesuffix('.')}."
+        cause.step: f"{needs if cause.is_fault else 'Cause:'} {cause.text.removesuffix('.')}."
         for cause in trace.root_causes
     }
     split = split_notes(trace)
@@ -30,7 +31,9 @@ def step_notes(trace: Trace) -> dict[int, str]:
         number = trace.divergence.step
         notes[number] = f"{trace.divergence.note} {notes.get(number, '')}".strip()
     notes = _refusal_notes(trace) | notes
-    if split:
+    for setback in trace.setbacks:
+        notes[setback.step] = f"{notes.get(setback.step, '')} {setback.note}".strip()
+    if split or trace.repeated:
         return notes
     last = len(trace.steps)
     if trace.is_violation and trace.loop is None and last and (trace.blamed or trace.is_stuck):
@@ -58,7 +61,7 @@ def frame_of(trace: Trace) -> Frame:
 
     name = capitalized(trace.property)
     # The summary begins with the number of steps, which does not count a continuation.
-    summary = f"stuck after {trace.summary}" if trace.continuation else trace.summary
+    summary = f"stuck after {trace.summary}" if trace.continuation and not trace.stall else trace.summary
     scope = f"{trace.subject} · {summary.replace('stuck after 0 steps', 'stuck from the start')}"
     if trace.description is None:  # such as a run that explains logs
         return Frame(
@@ -85,6 +88,8 @@ def frame_of(trace: Trace) -> Frame:
         ending = "Undecided: progress may still come later."
         if trace.starves_timer:
             ending = "Undecided: what follows the timeout was not checked."
+        if trace.round is not None:
+            ending = f"{describe_ending(trace)} {ending}"
         return Frame(trace.headline, trace.expectation, ending, notes, scope, is_violation=None)
     if trace.is_unconfirmed:
         notes += ("The promise is undecided: this violation may depend on the bound on copies of a message.",)
@@ -107,6 +112,8 @@ def describe_ending(trace: Trace) -> str:
     """Return how a run goes on in which something never happens; empty for other runs."""
     whole = continued(trace)
     is_trap = trace.continuation is not None
+    if trace.round is not None:
+        return f"{capitalized(describe_round(trace.round))}."
     if whole.repeated:
         steps = format_steps(whole.repeated[0], whole.repeated[-1]).capitalize()
         return f"{steps} for ever." + (" No other order of steps reaches the goal." if is_trap else "")
@@ -118,6 +125,8 @@ def describe_ending(trace: Trace) -> str:
         if trace.lifelines and end.is_partitioned:
             faults.append("the network split")
         return "The run can stay here for ever" + (f", with {enumerated(faults)}." if faults else ".")
+    if trace.starves_timer:
+        return "The run goes on, and the timeout keeps waiting."
     if is_trap and trace.stall:
         return "The run goes on, and no order of steps that was tried reaches the goal."
     return "The run goes on, but no order of steps reaches the goal." if is_trap else ""

@@ -103,9 +103,17 @@ class _Writer:
         yield from self._start()
         for is_repeated, rows in groupby(self.layout.shown(), key=self._is_repeated):
             statements = [statement for row in rows for statement in self._row(row)]
-            yield from _block("loop for ever", statements) if is_repeated else statements
+            yield from (
+                _block(f"loop {self._describe_repetition()}", statements) if is_repeated else statements
+            )
         yield from self._note([frame.ending, *frame.notes])
         yield from self._note([" ".join(self.layout.undelivered), frame.scope])
+
+    def _describe_repetition(self) -> str:
+        if self.trace.round is None:
+            return "for ever"
+        growth = self.trace.round.growth
+        return _label([f"while {growth}" if growth else "without progress"])
 
     def _is_repeated(self, row: TraceStep | range) -> bool:
         number = row[0] if isinstance(row, range) else row.number

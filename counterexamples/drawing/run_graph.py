@@ -117,6 +117,8 @@ def essential_states(trace: Trace) -> set[int]:
     found.update(cause.after for cause in trace.root_causes)
     if whole.loop is not None:
         found.add(whole.loop)
+    if whole.round is not None:
+        found.add(whole.round.first - 1)
     if trace.way_out is not None:
         found.add(trace.way_out[0] - 1)
     return found
@@ -155,10 +157,9 @@ def as_state_graph(trace: Trace) -> StateGraph:
         lines = tuple(f"{step.number}. {step.description}" for step in whole.steps[before:after])
         edges.append(GraphEdge(index, index + 1, lines, is_on_run=True, note=notes.get(after, "")))
     if whole.repeated:
+        label = "the same state" if whole.round is None else whole.round.growth or "the next round"
         edges.append(
-            GraphEdge(
-                len(numbers) - 1, numbers.index(whole.repeated[0] - 1), ("the same state",), is_on_run=True
-            )
+            GraphEdge(len(numbers) - 1, numbers.index(whole.repeated[0] - 1), (label,), is_on_run=True)
         )
     if trace.way_out is not None:
         number, way = trace.way_out

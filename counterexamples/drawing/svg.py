@@ -133,7 +133,9 @@ class _Painter:
         if layout.continued_after is None:
             return
         y = layout.bottom(layout.continued_after) - DIVIDER_HEIGHT + 4
-        if layout.continued_after:  # otherwise the whole picture would be pale
+        is_marked_later = any(number > layout.continued_after for number in layout.notes)
+        # Neither the whole picture nor its point should be pale.
+        if layout.continued_after and not (is_marked_later or self.trace.round):
             canvas.fade(y, layout.end)
         canvas.line(PAD, y, layout.width - PAD, y, theme.soft, 1, ' stroke-dasharray="2 4"')
         canvas.text(PAD, y + 17, CONTINUATION_HEADING, STORY_SIZE, theme.soft, "start", italic=True)

@@ -32,7 +32,7 @@ function drawStory(visited, steps) {
     const blamed = (isFound && promise().blamedWrites[at]) || []
     const note = isFound && stepNotes[step.number]
     const writes = names.length ? [...blamed.filter((write) => !step.writes.includes(write)), ...step.writes] : []
-    const isRepeated = !names.length && isFound && loop !== null && at >= loop
+    const isRepeated = !names.length && isFound && repeatsAfter() !== null && at >= repeatsAfter()
     const hasStopped = stoppedAfter(step.number).length > 0
     const classes = ['row', isNow && 'now', step.number > position && 'later', step.source && 'code', isRepeated && 'repeats', note && 'marked', !names.length && isFound && promise().rings.some(([row]) => row === step.number) && 'blamed'].filter(Boolean)
     return el('li', { class: classes.join(' '), style: hasStopped && `padding-bottom:${STOPPED_HEIGHT * stoppedAfter(step.number).length}px` },
@@ -42,7 +42,7 @@ function drawStory(visited, steps) {
         el('span', { class: 'text' }, el('span', { class: 'say' }, storyOf(step)), note && el('span', { class: 'say reason' }, note), step.source !== '' && el('code', { class: 'source' }, step.source)),
         writes.length > 0 && el('span', { class: 'writes' }, writes.map((write) => el('span', { class: blamed.includes(write) && (note ? 'blamed' : 'written') }, write))),
         !names.length && el('span', { class: 'changes' }, changes.map(([, field, then, now]) => el('span', {}, field, ' ', el('s', {}, then), ' ', el('b', {}, now)))),
-        isRepeated && at === loop && el('span', { class: 'again' }, 'repeats for ever')),
+        isRepeated && at === repeatsAfter() && el('span', { class: 'again' }, loop === null ? 'repeats' : 'repeats for ever')),
       note && names.length > 0 && el('p', { class: 'reason below', 'aria-hidden': 'true' }, note),
       ways > 0 && el('button', {
         class: exit && exit[0] === step.number && isFound ? 'ways last' : 'ways', onclick: () => go(at, true),

@@ -62,7 +62,7 @@ function placeColumns(visited, steps) {
   const specification = !narrow && !isOffTrace() && promise().specification.some(Boolean) ? 156 : 0
   const written = steps.flatMap((step) => step.writes).map((write) => widthOf(write, narrow ? 11 : 13, 650) + 22)
   const variables = written.length ? Math.min(Math.max(narrow ? 70 : 110, ...written), available * 0.26) : 0
-  const right = margin + specification + variables + (promise().loop !== null && !isOffTrace() ? 16 : 0)
+  const right = margin + specification + variables + (repeatsAfter() !== null && !isOffTrace() ? 16 : 0)
   // With many nodes, shrink the step descriptions first, and then scroll horizontally.
   const widestName = Math.max(1, ...names.map((one) => widthOf(one, 100, 700)))
   const least = narrow ? 47 : Math.max(82, widestName * 0.11 + 12), wanted = Math.min(330, available * 0.36)
@@ -149,7 +149,7 @@ function linksOf(steps, grid) {
 
 /** Return a dashed box around the loop of a lasso, with an arrow back to its first step. */
 function loopOf(steps, grid) {
-  const { loop } = promise()
+  const loop = repeatsAfter()
   if (loop === null || loop >= steps.length || isOffTrace()) return []
   const top = grid.below(loop) + 2, x = grid.width - grid.right
   return [
@@ -224,7 +224,7 @@ function messagesOf(steps, grid, reach) {
     const sender = place[from], receiver = place[to]
     if (!item.end) {
       // In a loop, a message still in flight is received in the next iteration.
-      const side = receiver >= sender ? 1 : -1, isRepeated = promise().loop !== null && !isOffTrace() && item.sent > promise().loop
+      const side = receiver >= sender ? 1 : -1, isRepeated = repeatsAfter() !== null && !isOffTrace() && item.sent > repeatsAfter()
       if (isRepeated) lines.push(el('path', { class: 'track waits', d: `M${grid.x(sender) + side * 7} ${grid.y(item.sent) + 12}V${grid.bottom - 4}` }))
       continue
     }

@@ -44,6 +44,9 @@ function localOf(state, at) {
 /** Return what happens after the run that was found, if it ends in a trap: each step's index and description. */
 const continuation = () => (isOffTrace() ? [] : promise().continuation ?? [])
 
+/** Return the number of steps before the loop, or before the round of a stall; null if there is neither. */
+const repeatsAfter = () => promise().loop ?? promise().roundAfter ?? null
+
 /** Return the states that the reader's run visits, and its steps, followed by those of its continuation. */
 function currentRun() {
   let here = stateOf(promise().start)

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from attrs import evolve
 
-from everyway.counterexamples.narration import without_trap
-from everyway.counterexamples.replay import replayed, replayed_unfinished
+from everyway.counterexamples.missed_goal import Demand, MissedGoal, name_of_goal
+from everyway.counterexamples.narration import summary
+from everyway.counterexamples.replay import replayed
 from everyway.counterexamples.story import capitalized
 from everyway.counterexamples.trace import Trace
 from everyway.explorer import Check, Verdict
@@ -44,8 +45,10 @@ def trace_for(check: Check, verdict: Verdict, *, remark: str = "") -> Trace:
 
 def _stalled_trace(check: Check, verdict: Verdict) -> Trace:
     """Replay a run that has stalled. If no continuation reaches the goal, that is confirmed as for a trap."""
+    from everyway.counterexamples.stalls import replayed_lockout, replayed_stall
     from everyway.explorer.liveness.pending import Obligation
     from everyway.explorer.stalls.beyond import NO_BOUNDARY
+    from everyway.explorer.stalls.held_timers import SHOWN_STEPS
 
     assert verdict.stall is not None
     prop, region = without_boundary(verdict.property), verdict.stall.region
@@ -53,27 +56,35 @@ def _stalled_trace(check: Check, verdict: Verdict) -> Trace:
     system = check.system
     if has_parts(system):
         system = with_bound(system, NO_BOUNDARY if region is None else region)
+    name, demand, owed_from = prop.name, Demand.ONCE, len(schedule) - 1
     if (timer := verdict.stall.timer) is not None:
+        owed_from = max(0, owed_from - SHOWN_STEPS)
         waiting = Broken("the timeout fires in no continuation that was searched", (timer.node,))
         prop = Property(claim_of(prop), PropertyKind.RECOVERABLE, lambda _: waiting, prop.promise)
     if prop.kind is PropertyKind.TEMPORAL:
         obligations = Obligation.all_of(prop)
         assert obligations is not None
         obligation = obligations[verdict.stall.obligation]
+        demand = Demand.LASTING if obligation.must_last else Demand.ONCE
+        owed_from = obligation.owed_from([state for _, state in schedule])
+        if obligation.predicate != obligation.is_met:
+            name = name_of_goal(prop, obligation.predicate)
         prop = Property(
             prop.name, PropertyKind.RECOVERABLE, obligation.predicate, prop.promise, repairs=False
         )
+    goal = MissedGoal(prop, name, demand)
     if region is None:
-        trace = replayed_unfinished(system, prop, schedule, check.timing, verdict.times)
+        trace = replayed_stall(
+            system, goal, schedule, owed_from, check.timing, verdict.times, starves_timer=timer is not None
+        )
     else:
-        trace = replayed(system, prop, schedule, is_shortest=False)
+        trace = replayed_lockout(system, goal, schedule)
     headline = f"{capitalized(trace.property)}: {verdict.why.partition(';')[0]}"  # without any advice
     if isinstance(system, System) and (states := verdict.loop_states):
         trace = evolve(trace, lasting=str(LastingFaults.of(system, states).repairable(system, states[-1])))
     return evolve(
         trace,
         stall=verdict.why,
-        starves_timer=timer is not None,
         headline=headline,
-        sentence=without_trap(trace.sentence),
+        summary=summary(check.system, trace, is_shortest=False, timing=check.timing),  # with the user's bound
     )

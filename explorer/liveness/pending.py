@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import cached_property
 from typing import Any, Protocol
 
@@ -97,6 +98,17 @@ class Obligation:
             return bool(_truth(self.goal, lambda atom: np.bool_(atom.judge(state) is None)))
         except ModelError:
             return False
+
+    def owed_from(self, states: Sequence[Any]) -> int:
+        """Return the position in a run from which the goal stays owed, without an excuse; at most the last one."""
+        endings = self.excuses if self.must_last else (self.goal, *self.excuses)
+        position = len(states) - 1
+        for earlier in reversed(range(len(states))):
+            if any(Obligation(ending, None).is_met(states[earlier]) for ending in endings):
+                break
+            if self.trigger is None or Obligation(self.trigger, None).is_met(states[earlier]):
+                position = earlier
+        return position
 
 
 def _has_goal(formula: Formula) -> bool:

@@ -35,7 +35,7 @@ _BOUNDARY_ATOM, _CONSTRAINT_ATOM = "within boundary", "state constraint"
 def apply_constraints(properties: Iterable[Property], system: TransitionSystem) -> list[Property]:
     """Restrict temporal, ``recoverable`` and deadlock properties to the system's state constraint and boundary."""
     found = list(properties)
-    if (constraint := _constraint_of(system)) is not None:
+    if (constraint := constraint_of(system)) is not None:
         found = [_apply_constraint(prop, constraint) for prop in found]
     return apply_boundary(found, system)
 
@@ -54,13 +54,14 @@ def boundary_atom(system: TransitionSystem) -> Property | None:
 
 def unless_at_a_bound(formula: Formula, system: TransitionSystem) -> Formula:
     """Weaken a formula to accept runs that end outside the state constraint, as the protocol would continue."""
-    if (is_within := _constraint_of(system)) is None:
+    if (is_within := constraint_of(system)) is None:
         return formula
     constraint = Property(_CONSTRAINT_ATOM, PropertyKind.ATOM, is_within)
     return Either(formula, finally_(globally(Atom(constraint, is_negated=True))))
 
 
-def _constraint_of(system: TransitionSystem) -> Predicate | None:
+def constraint_of(system: TransitionSystem) -> Predicate | None:
+    """Return the system's state constraint; None if it has none."""
     if isinstance(system, System) and system.protocol.declares_state_constraint():
         model: Any = system.protocol
         constraint = model._effective_constraint()

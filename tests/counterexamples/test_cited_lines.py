@@ -227,7 +227,7 @@ def test_a_stuck_process_is_named_with_the_guard_at_which_it_waits():
     ends = eventually(lambda state: all(phase == "done" for phase in state.pc.values()), name="ends")
     trace = counterexample(Unreleased(), ends)
     assert waiting(trace) == ["work(b) is disabled: now.is_locked is true"]
-    assert "(pc[b] = idle)" in trace.sentence
+    assert "(pc[b] = idle)" in trace.notes[0]
 
 
 def test_a_variant_that_shares_no_handler_with_its_base_has_no_divergence():

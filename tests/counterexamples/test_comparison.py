@@ -177,14 +177,16 @@ def test_a_condition_that_hides_the_fields_goes_into_a_note(predicate, condition
         ),
         (
             leads_to(lambda w: w["A"].sent, lambda w: w["B"].pings == 2, name="p"),
-            "B.pings == 2 failed: B.pings = 1; the system can stay idle for ever after step 3.",
+            "“w['B'].pings == 2” never becomes true (B.pings = 1): "
+            "the system can stay idle for ever after step 3.",
             ("Premise after step 1: A.sent = True.",),
             ["step 2: B.pings = 1 (no later step changed it)"],
         ),
         (
             eventually(lambda w: not w["A"].sent, name="p")
             & eventually_always(lambda w: is_idle(w["C"]), name="q"),
-            "C.pings == 0 failed: C.pings = 1; the system can stay idle for ever after step 3.",
+            "“is_idle(w['C'])” never becomes true again (C.pings = 1): "
+            "the system can stay idle for ever after step 3.",
             (),
             ["step 3: C.pings = 1 (no later step changed it)"],
         ),
@@ -199,7 +201,7 @@ def test_recoverable_names_the_part_of_the_goal_that_stays_false():
     goal = recoverable(lambda w: all(w[name].is_served for name in ("C1", "C2")), name="all are served")
     trace = counterexample(Queue(), goal)
     assert not trace.states[-1]["C1"].is_served
-    assert trace.sentence == "C2.is_served = False; the goal is unreachable from here."
+    assert trace.sentence == "“All are served” can no longer become true (C2.is_served = False)."
 
 
 @frozen

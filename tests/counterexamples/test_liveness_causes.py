@@ -95,7 +95,7 @@ def test_a_race_is_named_beside_a_fault(promise):
     assert describe_cause(trace) == (
         "the early timeout of manager in step 2: stock receives try after cancel has overtaken it"
     )
-    assert (trace.marked, trace.obstacles) == ((2, 4), ())
+    assert (trace.marked, trace.obstacles) == ((2, 3, 4), ())
 
 
 @frozen
@@ -164,7 +164,7 @@ def test_a_correct_refusal_is_not_blamed_and_a_boundary_is_no_premise():
     trace = counterexample(Election())
     assert trace.root_causes == ()
     assert "grant.term >= self.term is false: 1 >= 2" in map(str, trace.deciding)
-    assert trace.lead == "“Somebody leads” is violated"
+    assert trace.title.startswith("“Somebody leads” never becomes true")
     assert not any(note.startswith("Premise") for note in trace.notes)
 
 
