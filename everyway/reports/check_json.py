@@ -167,6 +167,13 @@ def trace_as_json(trace: Trace) -> dict[str, Any]:
         "guilty": list(trace.guilty),
         "steps": [_step(step) for step in trace.steps],
         "diverges_at": trace.divergence and trace.divergence.step,
+        "setbacks": [
+            {"step": setback.step, "kind": setback.kind.value, "note": setback.note}
+            for setback in trace.setbacks
+        ],
+        "round": trace.round
+        and {"first": trace.round.first, "last": trace.round.last, "growth": trace.round.growth},
+        "missing_step": trace.missing_step or None,
         "waiting": [
             {"text": waiting.text, "conditions": [condition.located for condition in waiting.conditions]}
             for waiting in trace.waiting
