@@ -47,6 +47,10 @@ def _candidates(
     faults = [at for at, (action, _) in enumerate(run) if is_fault(action) or is_repair(action)]
     earliest = max([earliest, *faults])
     kinds = [_kind_of(action) for action, _ in run]
+    for start in range(earliest, len(run) - 1):
+        if run[start][1] == run[-1][1]:  # a true loop beyond the bound says more than any part of it
+            yield start, len(run) - 1
+            return
     phases = [_phases(state) for _, state in run]
     for end in range(earliest + 1, len(run)):
         if is_goal(run[end][1]):

@@ -21,6 +21,7 @@ from everyway import (
     eventually_always,
     leads_to,
     on,
+    recoverable,
     timeout,
 )
 from everyway.api.traces import trace_for
@@ -173,6 +174,27 @@ def test_after_a_fault_the_refusal_is_marked_too_with_its_guard():
         (6, "This message leaves worker unchanged."),
     ]
     assert list(map(str, trace.steps[5].deciding)) == ["self.runs == 0 is false: 1 == 0"]
+
+
+def test_a_trap_that_ends_with_a_fault_cites_the_handlers_that_fail_to_recover():
+    trace = counterexample(Dispatch(increment=0), recoverable(leader_finishes.predicate), losses=1)
+    assert "Later, for example, leader runs give_up (:" in to_text(trace)
+
+
+class PassiveLeader(Leader):
+    def give_up(self):
+        if self.phase == "waiting":
+            return self.stay()
+
+
+class Passive(Dispatch):
+    def nodes(self):
+        return {"leader": PassiveLeader(0), "worker": Worker()}
+
+
+def test_a_run_that_stops_names_the_handler_that_has_no_effect():
+    trace = counterexample(Passive(), leader_finishes, losses=1)
+    assert [waiting.text for waiting in trace.waiting] == ["leader.give_up has no effect"]
 
 
 def test_a_flag_of_a_helper_is_no_guard():

@@ -86,7 +86,7 @@ def test_a_run_that_stops_or_loops_beyond_the_bound_is_shown(last):
     assert report["ends"].why == "no progress in a fair run that loops or stops beyond the bound"
     trace = report.unconfirmed_trace(report["ends"])
     assert trace.states[-1] == (last or (20, "start"))
-    assert trace.sentence.startswith("This run goes on" if last else "This run stops")
+    assert trace.sentence.endswith("steps 4 to 21 repeat." if last else "This run stops after step 20.")
 
 
 def test_an_unfair_loop_beyond_the_bound_is_no_stall():
