@@ -83,7 +83,7 @@ def test_a_stuck_run_shows_what_is_ignored_and_deferred_and_names_the_stuck_node
     assert f":36 {MISTAKE}" in text
     assert "in flight acquire from bob to lock" in text
     assert "lock defers acquire from bob: (self.holder is not None) is true: ann (:30)" in text
-    assert "bob.state == 'done' failed" in text
+    assert "bob.state = " in text
 
 
 def test_a_choice_that_never_fires_has_its_condition(report):

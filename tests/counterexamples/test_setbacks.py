@@ -120,9 +120,9 @@ class Leader(Node):
             return self.addressed(self.become(phase="waiting", attempt=attempt))
 
     def addressed(self, step, is_silent=False):
-        if is_silent:
-            return step
-        return step.send("worker", Assign(self.attempt))
+        if not is_silent:
+            step = step.send("worker", Assign(self.attempt))
+        return step
 
     @on(Done)
     def finish(self):
@@ -176,8 +176,19 @@ def test_after_a_fault_the_refusal_is_marked_too_with_its_guard():
     assert list(map(str, trace.steps[5].deciding)) == ["self.runs == 0 is false: 1 == 0"]
 
 
+class ResigningLeader(Leader):
+    def give_up(self):
+        if self.phase == "waiting":
+            return self.become(phase="resigned")
+
+
+class Resigning(Dispatch):
+    def nodes(self):
+        return {"leader": ResigningLeader(0), "worker": Worker()}
+
+
 def test_a_trap_that_ends_with_a_fault_cites_the_handlers_that_fail_to_recover():
-    trace = counterexample(Dispatch(increment=0), recoverable(leader_finishes.predicate), losses=1)
+    trace = counterexample(Resigning(), recoverable(leader_finishes.predicate), losses=1)
     assert "Later, for example, leader runs give_up (:" in to_text(trace)
 
 
