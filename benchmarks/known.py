@@ -22,3 +22,14 @@ PAXOS = {
     (3, 3): (4_959_765, 45_559_377),
 }
 """States and transitions of Paxos with two values, by acceptors and proposers."""
+
+
+DRAFTS = {
+    ("orders", 3): (23, 32),
+    ("orders", 15): (98_303, 524_288),
+    ("river", 3): (1_042, 2_605),
+    ("river", 7): (1_449_106, 7_747_141),
+    ("token_ring", 3): (1_004, 1_841),
+    ("token_ring", 8): (3_376_349, 13_562_505),
+}
+"""States and transitions of the drafts with early timeouts, by name and bound."""

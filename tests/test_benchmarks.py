@@ -10,8 +10,6 @@ from pathlib import Path
 
 import pytest
 
-from everyway.models.gray_lamport import TwoPhase
-
 BENCHMARKS = Path(__file__).resolve().parent.parent / "benchmarks"
 MODULES = ("known", "paxos", "rivals", "run")
 
@@ -40,7 +38,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.mark.slow
 @pytest.mark.parametrize(("managers", "states", "transitions"), GRAY_LAMPORT)
 def test_everyway_counts_two_phase_commit(benchmarks, managers, states, transitions):
-    found = benchmarks.run.search(benchmarks.run.two_phase_case(managers).protocol)
+    found = benchmarks.run.search(benchmarks.run.two_phase_case(managers))
     assert (
         (found.states, found.transitions) == (states, transitions) == benchmarks.known.GRAY_LAMPORT[managers]
     )
@@ -48,7 +46,7 @@ def test_everyway_counts_two_phase_commit(benchmarks, managers, states, transiti
 
 @pytest.mark.parametrize(("acceptors", "proposers", "states", "transitions"), PAXOS)
 def test_everyway_counts_paxos(benchmarks, acceptors, proposers, states, transitions):
-    found = benchmarks.run.search(benchmarks.run.paxos_case(acceptors, proposers).protocol)
+    found = benchmarks.run.search(benchmarks.run.paxos_case(acceptors, proposers))
     assert (
         (found.states, found.transitions)
         == (states, transitions)
@@ -67,6 +65,17 @@ def test_spin_counts_two_phase_commit(benchmarks, folder, managers, states, tran
 def test_spin_counts_paxos(benchmarks, folder, acceptors, proposers, states, transitions):
     macros = {"A": acceptors, "P": proposers}
     assert counted_by_spin(benchmarks, "paxos.pml", macros, folder) == (states, transitions)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["orders", "river", "token_ring"])
+def test_both_tools_count_the_same_for_a_draft(benchmarks, folder, name):
+    case = benchmarks.run.draft_case(name, 3)
+    found = benchmarks.run.search(case)
+    assert (found.states, found.transitions) == case.counts
+    model = folder / f"{name}.pml"
+    model.write_text(case.promela)
+    assert counted_by_spin(benchmarks, str(model), {}, folder) == case.counts
 
 
 def counted_by_spin(
@@ -101,5 +110,5 @@ def test_a_row_has_the_medians(benchmarks):
 
 @pytest.mark.slow
 def test_a_search_runs_in_a_process_of_its_own(benchmarks):
-    found = benchmarks.run.run_everyway(TwoPhase(2))
+    found = benchmarks.run.run_everyway(benchmarks.run.two_phase_case(2))
     assert (found.states, found.transitions) == (56, 153)
