@@ -14,6 +14,7 @@ They respect ``control/`` and ``time_limit.py``, and return the types of ``verdi
 ``dead_messages/`` and ``renaming.py`` (symmetry) let the table engine visit fewer states. ``audit.py`` repeats a
 ``sample.py`` of each search without any shortcut, before "holds" is reported. ``copies/`` repeats a violation with
 every copy of a message sent. ``conclusion/`` turns the searches of any command into its verdicts and notices.
+``undeliverable/`` makes a check finite in which messages pile up at a node that can never restart.
 
 Other kinds of search:
 

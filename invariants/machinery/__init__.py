@@ -5,4 +5,5 @@
 ``fair_runs.py`` checks whether a lasso is fair and satisfies it. ``traps.py`` confirms that a goal is unreachable.
 ``state_constraint.py`` restricts promises to a model's bounds, and ``unused.py`` finds promises that nothing uses.
 ``ever_seen.py`` has the history variable that the invariant modules share.
+``message_reads.py`` finds out which messages in flight a promise reads.
 """

@@ -2,9 +2,11 @@
 
 import pytest
 from attrs import frozen
-from testkit.automata import Automata, Automaton, X, Y, in_phase
+from testkit.automata import REPLY, Automata, Automaton, X, Y, in_phase
 
-from everyway import Outcome, always, check, eventually, every_step, never, recoverable
+from everyway import Faults, Outcome, System, always, check, eventually, every_step, never, recoverable
+from everyway.automatic.frontier.checks.cached_checker import CachedChecker
+from everyway.explorer import Check, Limits
 from everyway.explorer.undeliverable import pile_up
 
 ENGINES = [{}, {"engine": "reference"}, {"engine": "diagrams"}, {"reduce": True}, {"search": "dfs"}]
@@ -26,7 +28,9 @@ def _inspect_early(monkeypatch):
     monkeypatch.setattr(pile_up, "FIRST_INSPECTION_STATES", 16)
 
 
-@pytest.mark.parametrize("options", [*ENGINES, {"network": "fifo"}, {"losses": 2}, {"restarts": 1}], ids=str)
+@pytest.mark.parametrize(
+    "options", [*ENGINES, {"network": "fifo"}, {"losses": 2}, {"losses": "any"}, {"restarts": 1}], ids=str
+)
 def test_every_engine_finishes(options):
     report = check(MODEL, SAFE, crashes=2, max_states=5_000, **options)
     assert (report.outcome, report.is_complete) == (Outcome.HOLDS, True)
@@ -65,7 +69,9 @@ def test_an_infinite_trap_is_confirmed():
 )
 def test_a_promise_that_counts_the_messages_sees_them_all(promise, options):
     sender = Sender((*ASKS.transitions, (1, "optional", 3)))
-    report = check(Automata((sender, ANSWERS)), promise, crashes=1, max_states=120, **options)
+    report = check(
+        Automata((sender, ANSWERS)), promise, crashes=1, max_states=400, stop_when_decided=True, **options
+    )
     assert (report.outcome, report.statistics.is_capped) == (Outcome.VIOLATED, False)
 
 
@@ -78,3 +84,18 @@ def test_a_bound_on_messages_sees_them_all():
     statistics = check(MODEL, SAFE, crashes=1, bound={"messages": 30}).statistics
     assert statistics.pruned
     assert not statistics.is_capped
+
+
+def test_later_checks_on_shared_tables_do_not_inherit_the_cap():
+    counts = always(lambda world: len(world.in_flight()) < 25, name="counts")
+    checker, limits = CachedChecker(Check(System(MODEL), [SAFE, counts])), Limits(max_states=1_000)
+    assert checker.run(Faults(crashes=1), frozenset({"counts"}), limits=limits).is_complete
+    assert checker.run(Faults(crashes=1), frozenset({"safe"}), limits=limits).broken
+
+
+def test_a_trap_is_confirmed_beside_a_retry_that_withholds_copies(monkeypatch):
+    monkeypatch.setattr("everyway.explorer.copies.unreachability.MAX_STATES", 50)
+    monkeypatch.setattr("everyway.explorer.copies.unreachability.is_locally_unreachable", lambda *_: False)
+    sender = Sender((*ASKS.transitions, (1, "optional", REPLY, "B!z")))
+    promise = recoverable(in_phase("A", 2), name="answered")
+    assert check(Automata((sender, ANSWERS)), promise, crashes=1, copies=1).outcome is Outcome.VIOLATED

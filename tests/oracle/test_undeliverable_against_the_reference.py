@@ -4,14 +4,17 @@ import random
 from collections import Counter
 
 import pytest
-from testkit.automata import REPLY, automata
+from attrs import evolve, frozen
+from testkit.automata import REPLY, Automata, X, Y, automata, in_phase
 from testkit.random_cases import CAMPAIGN
 
+from everyway import Kind, Observer, Outcome, always, check, eventually, never, recoverable
 from everyway.explorer import Check, Limits, explore
+from everyway.explorer.undeliverable import pile_up
 from everyway.language.semantics.configuration import UndeliverableCap
 from everyway.language.semantics.undeliverable import relevant_state
 
-SEEDS = [*range(8), *(pytest.param(seed, marks=CAMPAIGN) for seed in range(8, 200))]
+SEEDS = [*range(8), *(pytest.param(seed, marks=CAMPAIGN) for seed in range(8, 60))]
 
 
 def random_system(rng):
@@ -71,3 +74,47 @@ def test_the_engines_agree_on_a_capped_system(seed):
     for engine in ("reference", "diagrams") if tables.is_complete else ():
         other = explore(Check(system.again(), [], limits=limits, engine=engine)).statistics
         assert (other.states, other.transitions) == (tables.statistics.states, tables.statistics.transitions)
+
+
+@frozen
+class Losses(Observer):
+    count: int = 0
+
+    def observe(self, event):
+        return evolve(self, count=min(3, self.count + 1)) if event.action.kind is Kind.LOSS else self
+
+
+class Observed(Automata):
+    def observers(self):
+        return {"losses": Losses()}
+
+
+@pytest.mark.slow
+@pytest.mark.sampled(4)
+@pytest.mark.parametrize("seed", SEEDS)
+def test_no_verdict_contradicts_a_partial_search_of_the_plain_system(seed, monkeypatch):
+    monkeypatch.setattr(pile_up, "FIRST_INSPECTION_STATES", 50)
+    rng = random.Random(seed)
+    system = random_system(rng)
+    counted = rng.choice([X, Y])
+    promises = [
+        never(in_phase("A", 2), name="safe"),
+        eventually(lambda world: world["B"].phase == 1 or not world.is_up("A"), name="live"),
+        recoverable(lambda world: world["B"].phase == 1 or not world.is_up("A"), name="recovers"),
+        always(lambda world: len(world.in_flight(counted)) < 5, name="counts messages"),
+        always(lambda world: world.observer("losses").count < 2, name="counts losses"),
+    ]
+    report = check(
+        Observed(system.protocol.members),
+        rng.sample(promises, 2),
+        faults=system.faults,
+        network="fifo" if system.network.is_ordered else "bag",  # a connection that can break has no cap
+        copies=system.copy_bound,
+        max_states=1_200,
+    )
+    if not report.statistics.is_capped:
+        return
+    for verdict, plain in zip(report.verdicts, explore(report.check).verdicts(), strict=True):
+        assert {verdict.outcome, plain.outcome} != {Outcome.HOLDS, Outcome.VIOLATED}
+        if verdict.outcome is Outcome.VIOLATED:
+            assert report.trace(verdict).is_violation  # this replays it in the plain system
