@@ -176,8 +176,8 @@ CASES = {
     "cheap cells": Case(WIDE, progress(), holds()),
     "a larger bound": Case(model_of(dials(1)), progress(lambda world: world["D0"].value > 10)),
     "probes": Case(
-        model_of(dials(8, 150)),
-        safety(lambda world: world["D3"].value == 150),
+        model_of(dials(8)),
+        safety(lambda world: world["D3"].value == 36),
         limits=TIGHTER,
         reduces=False,
     ),
@@ -198,7 +198,7 @@ CASES = {
         WIDE, safety(), holds(losses=1), False, TIGHTER | {"PROBES": 0, "DEEP_WORK": 0.3}, reduces=False
     ),
     "smaller instances": Case(
-        model_of(dials(11)),
+        model_of(dials(9)),
         safety(),
         holds(),
         limits=TIGHT | {"CELL_WORK": 0.3, "VERDICT_WORK": 0.3, "PROBES": 0},
