@@ -35,6 +35,8 @@ from everyway.support.naming import enumerated
 from .declarations import names_for
 
 MESSAGES = "messages"
+_PRINTED_MESSAGES = "messages on a link"
+_SEPARATOR = re.compile(r",|\sand\s")
 _LENGTH = re.compile(r"len\((.+)\)")
 _INNER = re.compile(r"(.+)(\.\w+|\[[0-9]+\])")
 _NUMBER = re.compile(r"[0-9]{1,18}")
@@ -57,10 +59,13 @@ class Bound:
 
     @classmethod
     def parse(cls, given: Bound | Mapping[str, float] | str) -> Bound:
-        """Return the bound for ``{"client.attempt": 4}`` or "client.attempt=4,messages=3". Raises ``UsageError``."""
+        """Return the bound for ``{"client.attempt": 4}`` or "client.attempt=4,messages=3", or its printed form.
+
+        Raises ``UsageError``.
+        """
         if isinstance(given, Bound):
             return given
-        limits = dict(map(_parse_limit, given.split(","))) if isinstance(given, str) else given
+        limits = dict(map(_parse_limit, _SEPARATOR.split(given))) if isinstance(given, str) else given
         if not isinstance(limits, Mapping) or not all(isinstance(name, str) for name in limits):
             raise UsageError(f"bound must name what it limits, as in {{'client.attempt': 4}}, not {given!r}.")
         for name, limit in limits.items():
@@ -76,7 +81,7 @@ class Bound:
         return Bound(tuple((dict(self.limits) | dict(other.limits)).items()))
 
     def __str__(self) -> str:
-        names = {MESSAGES: "messages on a link"}
+        names = {MESSAGES: _PRINTED_MESSAGES}
         return enumerated([f"{names.get(name, name)} ≤ {limit}" for name, limit in self.limits])
 
     @property
@@ -89,7 +94,9 @@ NO_BOUND = Bound()
 
 
 def _parse_limit(text: str) -> tuple[str, float]:
-    name, _, number = (word.strip() for word in text.rpartition("="))
+    name, _, number = (word.strip() for word in re.sub("≤|<=", "=", text).rpartition("="))
+    if name == _PRINTED_MESSAGES:
+        name = MESSAGES
     if name and re.fullmatch(r"-?[0-9]{1,30}", number):
         return name, int(number)
     try:
@@ -165,6 +172,16 @@ class StateParts:
         """Return the names of the fields and positions directly inside a part, as it is in some state."""
         values = [value for read in self._readers(name) for value in read(state)]
         return sorted({name + suffix for value in values for suffix, _ in _inner_values(value)})
+
+    def inner_steps(self, name: str) -> list[tuple[str, str]]:
+        """Return the way from a declared part to a name inside its values, as pairs of an outer and an inner name."""
+        length = _LENGTH.fullmatch(name)
+        part = length[1] if length else name
+        inner = _INNER.fullmatch(part)
+        is_declared = self.owners(part) or part in self.names()
+        if is_declared or inner is None or not any(self._readers(inner[1])):
+            return []
+        return [*self.inner_steps(inner[1]), (inner[1], part)]
 
     def widen(self, bound: Bound, states: Collection[Any]) -> Bound:
         """Return a bound with its limits raised so that it prunes none of some states."""

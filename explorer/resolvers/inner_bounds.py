@@ -1,0 +1,64 @@
+"""Validates a bound on a field inside a value, such as ``store.row.version``.
+
+No declaration lists such fields, so they are looked up in the first states of the model.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from itertools import islice
+from typing import Any
+
+from everyway.language import EverywayError, Shared, System, UsageError, did_you_mean
+from everyway.language.boundary import bound_of, own_boundary, parts_of
+from everyway.language.semantics.runs import likely_steps
+from everyway.language.transition_system import TransitionSystem
+
+MAX_STATES = 500
+
+
+def validate_inner_bounds(system: TransitionSystem) -> None:
+    """Raise ``UsageError`` for a misspelt inner field. Warn of any other that is not seen, as it may appear later."""
+    if not isinstance(system, System | Shared):
+        return
+    parts = parts_of(system)
+    for name, _ in bound_of(system).limits:
+        for outer, inner in parts.inner_steps(name):
+            seen: set[str] = set()
+            for state in _first_states(system):
+                seen.update(parts.inner_names(outer, state))
+                if inner in seen:
+                    break
+            if inner not in seen:
+                _report_unseen(outer, inner, sorted(seen))
+                break
+
+
+def _report_unseen(outer: str, inner: str, seen: list[str]) -> None:
+    import logging  # slow to import, and rarely needed
+
+    known = f" Known: {', '.join(seen)}." if seen else ""
+    prefix = f"{outer}."
+    fields = [name.removeprefix(prefix) for name in seen if name.startswith(prefix)]
+    if hint := did_you_mean(inner.removeprefix(prefix), fields):
+        raise UsageError(f"bound: the state has no part '{inner}'.{hint}{known}")
+    logging.getLogger("everyway").warning(
+        "bound: the first states have no part '%s', so this limit may bound nothing.%s", inner, known
+    )
+
+
+def _first_states(system: TransitionSystem) -> Iterator[Any]:
+    """Yield up to ``MAX_STATES`` states in breadth-first order."""
+    own = system.again() if isinstance(system, System) else system
+    is_within = own_boundary(own)
+    queue = list(islice(own.initial(), MAX_STATES))
+    known = set(queue)
+    for state in islice(queue, MAX_STATES):  # the list grows
+        yield state
+        with suppress(EverywayError):  # the search reports an error of the model, with its run
+            if is_within is None or is_within(state):
+                for _, after in likely_steps(own, state):
+                    if after not in known:
+                        known.add(after)
+                        queue.append(after)

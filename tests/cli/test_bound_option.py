@@ -1,0 +1,50 @@
+"""``--bound`` takes what a report prints, and names a field that bounds nothing."""
+
+from typing import NamedTuple
+
+import pytest
+from attrs import frozen
+
+from everyway import Node, Protocol, always, check, choice, durable
+from everyway.language.semantics.bound import Bound
+
+
+class Row(NamedTuple):
+    version: int
+
+
+@frozen
+class Store(Node):
+    row: Row | None = durable(None)
+
+    @choice
+    def write(self):
+        return self.become(row=Row(self.row.version + 1 if self.row else 0))
+
+
+class Versions(Protocol):
+    def nodes(self):
+        return {"store": Store()}
+
+    def promises(self):
+        return [always(lambda world: world["store"].row != Row(9), name="small")]
+
+
+@pytest.mark.parametrize("sign", ["≤", "<="])
+def test_the_printed_form_of_a_bound_is_accepted(everyway, sign):
+    bound = Bound.parse({"len(a.log)": 2, "a.ballot[0]": 3, "messages": 4})
+    assert Bound.parse(str(bound).replace("≤", sign)) == bound
+    result = everyway("check", f"{__file__}:Versions", "--crashes=0", f"--bound=store.row.version {sign} 2")
+    assert (result.exit_code, result.stderr) == (0, "")
+
+
+@pytest.mark.parametrize("search", ["--crashes=0", "--quick"])
+def test_a_misspelt_inner_field_is_refused(everyway, search):
+    text = everyway.complaint("check", f"{__file__}:Versions", search, "--bound=store.row.verison=2")
+    assert "no part 'store.row.verison'. Did you mean 'version'?" in " ".join(text.split())
+
+
+@pytest.mark.parametrize("name", ["store.row.epoch", "store.row[1]", "store.row.version.major"])
+def test_an_inner_part_that_may_appear_later_gets_a_warning(caplog, name):
+    check(Versions(), bound={name: 2}, max_states=5)
+    assert f"no part '{name}', so this limit may bound nothing" in caplog.messages[0]
