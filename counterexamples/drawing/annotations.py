@@ -96,7 +96,7 @@ def frame_of(trace: Trace) -> Frame:
         return Frame(f"Unconfirmed run: {headline}", promise, ending, notes, scope, is_violation=None)
     if not trace.is_violation:
         headline += ": an example"
-    return Frame(headline, promise, ending, notes, scope, trace.is_violation)
+    return Frame(headline, promise, ending, notes, scope, trace.is_violation, is_warning=trace.is_warning)
 
 
 def _named_promise(trace: Trace) -> str:

@@ -25,7 +25,6 @@ _CHARS_PER_COLUMN = 22
 _SINGLE_COLUMN_CHARS = 72
 _MARKED = "rect rgba(255, 0, 0, 0.15)"
 """The colour is translucent, so that it suits light and dark pages."""
-_VERDICT_SYMBOLS = {True: "✗", False: "✓", None: "?"}
 _SYNTAX = re.compile(
     r"""
       [#;%]        # comments, directives, and the end of a statement
@@ -99,7 +98,7 @@ class _Writer:
         yield f"accTitle: {_escape(printable(frame.headline))}"
         for name, identifier in self.ids.items():
             yield f"participant {identifier} as {_escape(printable(name))}"
-        yield from self._note([f"{_VERDICT_SYMBOLS[frame.is_violation]} {frame.headline}", frame.promise])
+        yield from self._note([f"{self.trace.mark} {frame.headline}", frame.promise])
         yield from self._start()
         for is_repeated, rows in groupby(self.layout.shown(), key=self._is_repeated):
             statements = [statement for row in rows for statement in self._row(row)]

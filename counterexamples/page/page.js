@@ -1,11 +1,13 @@
 // The frame around the run: tabs, headline, explanation, keyboard handling and the URL fragment.
 
-const MARKS = { violated: ['cross', 'bad'], holds: ['tick', 'good'], unknown: ['question', ''] }
+const MARKS = { violated: ['cross', 'bad'], holds: ['tick', 'good'], unknown: ['question', ''], warning: ['exclamation', ''] }
+
+const markNameOf = ({ mark, outcome }) => (mark === '!' ? 'warning' : outcome)
 
 function drawPromises() {
   $('promises').hidden = data.tabs.length < 2
   $('promises').replaceChildren(...data.tabs.map((one, at) => {
-    const [mark, tone] = MARKS[one.outcome]
+    const [mark, tone] = MARKS[markNameOf(one)]
     return el('button', { class: tone, 'aria-current': at === tab && 'true', onclick: () => choose(at) }, icon(mark), one.name)
   }))
   $('promises').scrollLeft = $('promises').children[tab].offsetLeft - 60  // on phones they share one line
@@ -13,8 +15,8 @@ function drawPromises() {
 
 /** Return the headline of the run that is shown, and the outcome whose symbol stands beside it. */
 function headlineOf(visited) {
-  const { title, name, outcome } = promise()
-  if (!isOffTrace()) return [title, outcome]
+  const { title, name } = promise()
+  if (!isOffTrace()) return [title, markNameOf(promise())]
   const broken = visited.find((state) => state.distance === 0)
   if (broken) return [broken.reason || `Your run violates “${name}”.`, 'violated']
   if (!taken.length) return ['Choose the first step.', 'unknown']

@@ -17,6 +17,7 @@ const $ = (id) => document.getElementById(id)
 
 const ICONS = {
   cross: 'M4 4 16 16M16 4 4 16', tick: 'M3 11 8 16 17 5', left: 'M12.5 4 6.5 10 12.5 16', right: 'M7.5 4 13.5 10 7.5 16',
+  exclamation: 'M10 3.5v9M10 16.5v.1',
   clock: 'M10 5v5l3 2M10 2a8 8 0 1 0 .01 0', question: 'M6.5 7.5a3.5 3.5 0 1 1 5 3.2q-1.5 .8 -1.5 2.3M10 16.5v.1',
 }
 const icon = (name) => el('svg', { viewBox: '0 0 20 20', class: 'icon', 'aria-hidden': 'true' }, el('path', { d: ICONS[name] }))

@@ -10,7 +10,7 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from attrs import Factory, frozen
+from attrs import Factory, evolve, frozen
 
 from everyway.api.frontier import ClimbOptions, sample_single_faults, trace_of
 from everyway.api.report import Report, is_safety
@@ -51,7 +51,10 @@ class FaultSample:
 
         return [
             ShownRun(
-                first.verdict, trace, explain_variant(first.check.system), needs(first), not first.is_mistake
+                first.verdict,
+                evolve(trace, is_warning=True),
+                explain_variant(first.check.system),
+                needs(first),
             )
         ]
 

@@ -369,5 +369,4 @@ def _runs(frontier: Frontier, drawn: Sequence[Break], explanation: Explanation |
                 trace,
                 own or explain_variant(found.check.system),
                 needs(found) + (" that heals" if _is_healed(frontier, found) else ""),
-                not found.is_mistake,
             )

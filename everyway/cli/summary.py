@@ -45,7 +45,6 @@ class ShownRun(NamedTuple):
     explanation: Explanation | None
     faults: str = ""
     """What it needs beyond the scope, such as "by 1 crash"."""
-    is_known_limit: bool = False
 
 
 class ResultLine(NamedTuple):
@@ -114,7 +113,7 @@ def _print_shown_run(run: ShownRun, out: Console, *, is_verbose: bool) -> None:
         is_goal = run.verdict.property.kind is PropertyKind.POSSIBLE
         status = "undecided" if is_goal else "undecided, unconfirmed run"
         title = f"{run.trace.property}: {status}: {run.verdict.why}. {run.trace.sentence}"
-    caption = Caption(title, run.is_known_limit, is_verbose, is_undecided=is_undecided)
+    caption = Caption(title, is_verbose, is_undecided=is_undecided)
     print_run(out, run.trace, run.explanation, caption)
     out.print()
 
