@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from attrs import evolve
 
-from everyway.api.report import Report, is_safety
+from everyway.api.report import Report, is_safety, run_of_verdict, verdict_to_show
 from everyway.explorer import Outcome, Verdict
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.copies import needs_copies
@@ -26,6 +26,7 @@ from everyway.reports.notices import describe_notices
 from everyway.reports.scope import describe_heading, describe_restrictions, other_assumptions
 from everyway.reports.unreached import describe_unreached
 from everyway.reports.wording import (
+    MARKS,
     PARTIAL_MARK,
     describe_action,
     describe_coverage,
@@ -35,10 +36,10 @@ from everyway.reports.wording import (
     describe_verdict,
     violations,
 )
-from everyway.support.naming import counted
+from everyway.support.naming import counted, enumerated
 
 from .options import ReportOptions
-from .summary import MARKS, MORE_HINT, STYLES, ResultLine, Sections, ShownRun, Summary, printing
+from .summary import MORE_HINT, STYLES, ResultLine, Sections, ShownRun, Summary, printing
 from .terminal import console, print_json
 
 if TYPE_CHECKING:
@@ -70,7 +71,7 @@ def printing_report(
         coverage: the sections that replace "visited" and "covered".
         advice: further sections.
         caveat: an addition to the verdict.
-        sample: what further faults break. That replaces the results of these promises, and the verdict.
+        sample: what further faults break. A violation follows the verdict, as a warning.
     """
     if options.brief or options.json:
         from everyway.reports.brief_json import report_in_brief
@@ -105,44 +106,48 @@ def printing_report(
         is_verbose=options.verbose,
     )
     if sample is not None and sample.breaks:
-        summary = evolve(
-            summary,
-            runs=[] if options.quiet else [*runs, *sample.runs()],
-            remarks={"checked": [summary.verdict], **summary.remarks, "more": []},
+        answer = {
+            label: lines for label, lines in summary.remarks.items() if label not in ("more", *sample.remarks)
+        }
+        with printing(evolve(summary, results=results, remarks=answer), out):
+            pass
+        out.print()
+        summary = Summary(
+            scope=["Warning: with one fault, which this check did not ask for, a promise breaks."],
+            runs=[] if options.quiet else sample.runs(),
+            results=sample.results,
+            remarks=sample.remarks,
             verdict=sample.describe_first_break(),
-            outcome=Outcome.VIOLATED if sample.breaks[0].is_mistake else Outcome.UNKNOWN,
+            is_verbose=options.verbose,
         )
     with printing(summary, out):
         yield
 
 
 def _runs(report: Report, *, is_verbose: bool) -> Iterator[ShownRun]:
-    """Yield the run of the first violation, which pictures show too; if verbose, those of all violations and goals.
+    """Yield the failing run that every output shows; if verbose, those of all failures and goals.
 
     A goal that is the only promise has its run too.
     """
+    shown = verdict_to_show(report)
     reached = [verdict for verdict in report.verdicts if verdict.outcome is Outcome.HOLDS and verdict.length]
-    shows_goals = is_verbose or len(report.verdicts) == 1
-    for verdict in [*_failures(report), *reached] if shows_goals else _failures(report)[:1]:
+    failures = _failures(report) or [one for one in report.verdicts if report.unconfirmed_trace(one)]
+    if is_verbose or len(report.verdicts) == 1:
+        verdicts = sorted([*failures, *reached], key=lambda verdict: verdict is not shown)
+    else:
+        verdicts = [shown] if failures and shown is not None else []
+    for verdict in verdicts:
         from everyway.counterexamples.explanation import explain_variant  # only needed for a run
 
-        trace = report.trace(verdict)
-        explanation = None
-        if trace.is_violation:
+        trace, explanation = run_of_verdict(report, verdict), None
+        assert trace is not None
+        if verdict.outcome is Outcome.VIOLATED:
             explanation = (
                 report.explanation(verdict, trace) if is_verbose else explain_variant(report.check.system)
             )
         yield ShownRun(verdict, trace, explanation)
-    if not _failures(report):
-        goals = _undecided_goals(report) if report.is_complete else ()
-        undecided = itertools.chain(_unconfirmed_runs(report), goals)
-        yield from itertools.islice(undecided, None if is_verbose else 1)
-
-
-def _unconfirmed_runs(report: Report) -> Iterator[ShownRun]:
-    for verdict in report.verdicts:
-        if (trace := report.unconfirmed_trace(verdict)) is not None:
-            yield ShownRun(verdict, trace, None)
+    if report.is_complete and not _failures(report) and (is_verbose or not failures):
+        yield from itertools.islice(_undecided_goals(report), None if is_verbose else 1)
 
 
 def _undecided_goals(report: Report) -> Iterator[ShownRun]:
@@ -249,12 +254,25 @@ def _details(report: Report) -> Sections:
     }
 
 
+def _name_shown(report: Report, outcome: Outcome) -> str:
+    """Return the promises with an outcome in brackets, if the run that is shown has it. That run may scroll away."""
+    shown = verdict_to_show(report)
+    if shown is None or shown.outcome is not outcome:
+        return ""
+    others = [
+        claim_of(one.property) for one in report.verdicts if one.outcome is outcome and one is not shown
+    ]
+    if len(others) > 1:
+        others = [f"{len(others)} more"]
+    return f" ({enumerated([claim_of(shown.property), *others])})"
+
+
 def _conclusion(report: Report) -> str:
-    """Return the last line, e.g. "1 violated, 4 hold with crashes ≤ 1 (all 190 states, 0.4 s)"."""
+    """Return the last line, e.g. "1 violated (agreement), 4 hold with crashes ≤ 1 (all 190 states, 0.4 s)"."""
     outcomes = Counter(verdict.outcome for verdict in report.verdicts if not verdict.is_partial)
     counts = {
-        "violated": outcomes[Outcome.VIOLATED],
-        "undecided": outcomes[Outcome.UNKNOWN],
+        f"violated{_name_shown(report, Outcome.VIOLATED)}": outcomes[Outcome.VIOLATED],
+        f"undecided{_name_shown(report, Outcome.UNKNOWN)}": outcomes[Outcome.UNKNOWN],
         "partly decided": len(report.verdicts) - outcomes.total(),
         "holds" if outcomes[Outcome.HOLDS] == 1 else "hold": outcomes[Outcome.HOLDS],
     }

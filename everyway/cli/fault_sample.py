@@ -18,9 +18,10 @@ from everyway.explorer import Outcome
 from everyway.explorer.control.deadline import overtime
 from everyway.invariants.machinery.property import claim_of
 from everyway.language import EverywayError
+from everyway.reports.wording import KNOWN_LIMIT_MARK
 
 from .options import TimeOptions
-from .summary import KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE, ResultLine, ShownRun
+from .summary import KNOWN_LIMIT_STYLE, ResultLine, ShownRun
 from .time_bounds import declared_timing
 
 if TYPE_CHECKING:

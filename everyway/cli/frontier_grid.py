@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, NamedTuple
 from everyway.automatic.frontier.frontier import Frontier, Standing
 from everyway.explorer import Outcome
 from everyway.invariants.machinery.property import claim_of
-from everyway.reports.frontier_table import cell, columns, footnotes, heading
+from everyway.reports.frontier_table import cell, columns, footnotes, heading, row_mark
 from everyway.reports.frontier_wording import LineKind, describe_beyond_table
-from everyway.reports.wording import PARTIAL_MARK
+from everyway.reports.wording import KNOWN_LIMIT_MARK, PARTIAL_MARK
 from everyway.support.glyphs import for_encoding
 from everyway.support.printable import printable
 
-from .summary import KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE, MARKS, STYLES
+from .summary import KNOWN_LIMIT_STYLE, STYLES
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -42,11 +42,9 @@ class _Column(NamedTuple):
 
 def mark_of(frontier: Frontier, standing: Standing) -> tuple[str, str]:
     """Return the mark of a promise, and its style."""
-    if standing.outcome is Outcome.HOLDS and standing.known_limits:
-        return KNOWN_LIMIT_MARK, f"bold {KNOWN_LIMIT_STYLE}"
-    if standing.is_partial or frontier.scope_of(standing).undecided:
-        return PARTIAL_MARK, STYLES[Outcome.UNKNOWN]
-    return MARKS[standing.outcome], STYLES[standing.outcome]
+    mark = row_mark(frontier, standing)
+    styles = {KNOWN_LIMIT_MARK: f"bold {KNOWN_LIMIT_STYLE}", PARTIAL_MARK: STYLES[Outcome.UNKNOWN]}
+    return mark, styles.get(mark, STYLES[standing.outcome])
 
 
 def table_lines(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
@@ -10,13 +9,19 @@ from typing import TYPE_CHECKING, Any
 from attrs import Factory, define, evolve
 
 from everyway.api.frontier import run_of
+from everyway.api.shown_breaks import (
+    break_to_show,
+    breaks_despite_repairs,
+    breaks_to_show,
+    is_confirmed,
+    needs_lasting_fault,
+    only_lacks_majority,
+)
 from everyway.automatic.frontier.frontier import Break, Combination, Frontier, Standing
-from everyway.automatic.frontier.space.inference import REPAIRABLE
 from everyway.counterexamples.explanation import explain_variant
 from everyway.explorer import Outcome
 from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED
 from everyway.invariants.machinery.property import PropertyKind, claim_of
-from everyway.language import System, World
 from everyway.reports.dead_nodes import advise_on_ignored_repairs, advise_on_repairs
 from everyway.reports.empty_promises import describe_empty_promises
 from everyway.reports.frontier_brief_json import frontier_in_brief
@@ -80,8 +85,7 @@ class Opening:
 
     def print_run(self, frontier: Frontier) -> None:
         """Print the scope and the most important run, unless they were printed before."""
-        # A later check may still refute an unconfirmed run.
-        must_wait = self.drawn is not None or (frontier.unconfirmed and not frontier.mistakes)
+        must_wait = self.drawn is not None or _may_be_superseded(break_to_show(frontier))
         to_draw = [] if must_wait else _breaks_to_draw(frontier, is_verbose=False)
         scope = [] if self.has_heading else _heading(frontier)
         self.has_heading = True
@@ -116,6 +120,7 @@ def printing_frontier(
     opening: Opening | None = None,
     *,
     has_pictures: bool = False,
+    recheck: str = "",
 ) -> Iterator[None]:
     """Print the result as JSON or as text, in which the output of the block comes before the verdict.
 
@@ -130,9 +135,10 @@ def printing_frontier(
         explanation: the explanation of the first bug.
         opening: what was printed before, and is left out.
         has_pictures: whether a diagram or a page is saved, so that neither is suggested.
+        recheck: the command that finds the leading bug again.
     """
     if options.brief:
-        print_json(frontier_in_brief(frontier, words, strength), ascii_only=options.ascii)
+        print_json(frontier_in_brief(frontier, words, strength, recheck), ascii_only=options.ascii)
         yield
         return
     if options.json:
@@ -140,6 +146,7 @@ def printing_frontier(
         has_passed = frontier.outcome is Outcome.HOLDS and not frontier.is_interrupted
         values = as_json(frontier) | {
             "strength": {"noticed": len(noticed), "unnoticed": len(unnoticed)} if has_passed else None,
+            "recheck": recheck or None,
             "timing": timing and {"property": timing[0], "holds": timing[1]},
         }
         values |= base or {}
@@ -154,11 +161,11 @@ def printing_frontier(
     scope, to_draw = [] if opening.has_heading else _heading(frontier), drawn
     if opening.drawn is not None:
         # The bug that the verdict names is always drawn, even if another run was found first.
-        named = frontier.mistakes or frontier.unconfirmed
-        if not named or _is_same(named[0], opening.drawn):
+        named = break_to_show(frontier)
+        if named is None or not named.is_mistake or _is_same(named, opening.drawn):
             to_draw = []
         drawn = [*to_draw, *(found for found in frontier.mistakes if _is_same(found, opening.drawn))]
-    if not options.quiet:
+    if not (options.quiet or frontier.mistakes):
         after_repairs = _breaks_despite_repairs(frontier, drawn, is_verbose=options.verbose)
         drawn, to_draw = [*drawn, *after_repairs], [*to_draw, *after_repairs]
     is_bound_stated = states_bound(frontier)
@@ -166,7 +173,7 @@ def printing_frontier(
     restrictions = _restrictions(frontier, is_verbose=options.verbose)
     unbroken = [standing.property for standing in frontier.standings if not standing.breaks]
     remarks = {
-        "undecided": undecided_faults(frontier) if rows(frontier) or not frontier.mistakes else (),
+        "undecided": undecided_faults(frontier, drawn) if rows(frontier) or not frontier.mistakes else (),
         **_coverage(frontier, is_verbose=options.verbose),
         "not tried": untried_faults(frontier),
         "strength": strength_lines(strength),
@@ -205,6 +212,7 @@ def printing_frontier(
         scope=scope,
         runs=_runs(frontier, to_draw, explanation),
         remarks=remarks,
+        recheck=recheck,
         verdict=describe_outcome(frontier)
         if frontier.standings
         else "The model has no promises, so nothing was checked.",
@@ -298,6 +306,11 @@ def _notices(frontier: Frontier, drawn: Sequence[Break]) -> list[str]:
     return [*describe_notices(frontier.check, findings, shown), *frontier.notices[len(findings) :]]
 
 
+def _may_be_superseded(found: Break | None) -> bool:
+    """Return whether a later check may refute a run, or find a bug that needs no lasting fault."""
+    return found is not None and found.is_mistake and (not is_confirmed(found) or needs_lasting_fault(found))
+
+
 def _is_same(found: Break, other: Break) -> bool:
     return (
         found.verdict.property.name == other.verdict.property.name and found.combination == other.combination
@@ -317,22 +330,16 @@ def _coverage(frontier: Frontier, *, is_verbose: bool) -> Sections:
 def _breaks_to_draw(frontier: Frontier, *, is_verbose: bool) -> list[Break]:
     """Return the first bug, unconfirmed run or known limit that shows something; if verbose, one for each promise."""
     first: dict[str, Break] = {}
-    for found in frontier.mistakes or frontier.unconfirmed or frontier.known_limits:
-        is_wanted = is_verbose or not (first or _only_lacks_majority(found))
+    for found in breaks_to_show(frontier):
+        is_wanted = is_verbose or not (first or only_lacks_majority(found))
         if is_wanted and run_of(found) is not None:
             first.setdefault(found.verdict.property.name, found)
     return list(first.values())
 
 
 def _breaks_despite_repairs(frontier: Frontier, drawn: Sequence[Break], *, is_verbose: bool) -> list[Break]:
-    """Return the violation that a run without a repair would hide. After a bug, only that of the same promise."""
-    names = {found.verdict.property.name for found in drawn}
-    breaks = [
-        found
-        for standing in frontier.standings
-        if (found := standing.despite_repairs or standing.stall_despite_repairs) and run_of(found) is not None
-        if standing.property.name in names or not frontier.mistakes
-    ]
+    """Return the violation that a known limit or a stall without a repair would hide."""
+    breaks = [found for found in breaks_despite_repairs(frontier) if run_of(found) is not None]
     # A trap may need no further step to be one with restarts too.
     new = [found for found in breaks if _steps_of(found) not in map(_steps_of, drawn)]
     return new if is_verbose else new[:1]
@@ -340,19 +347,6 @@ def _breaks_despite_repairs(frontier: Frontier, drawn: Sequence[Break], *, is_ve
 
 def _steps_of(found: Break) -> tuple[str, list[object]]:
     return found.verdict.property.name, [visit.action for visit in found.verdict.path or ()]
-
-
-def _only_lacks_majority(found: Break) -> bool:
-    """Return whether a known limit only says that nothing progresses once most of several like nodes are down."""
-    system, path = found.check.system, found.verdict.path
-    if found.is_mistake or path is None or found.verdict.property.kind not in REPAIRABLE:
-        return False
-    end = path[-1].state
-    if not isinstance(system, System) or not isinstance(end, World):
-        return False
-    sizes = Counter(system.roles.values())
-    down = Counter(role for name, role in system.roles.items() if not end.is_up(name))
-    return any(count > 1 and 2 * count >= sizes[role] for role, count in down.items())
 
 
 def _is_healed(frontier: Frontier, found: Break) -> bool:
@@ -363,7 +357,7 @@ def _is_healed(frontier: Frontier, found: Break) -> bool:
 def _runs(frontier: Frontier, drawn: Sequence[Break], explanation: Explanation | None) -> Iterator[ShownRun]:
     for found in drawn:
         if (trace := run_of(found)) is not None:
-            own = explanation if found is frontier.main_break else None
+            own = explanation if found is break_to_show(frontier) else None
             yield ShownRun(
                 found.verdict,
                 trace,

@@ -39,6 +39,7 @@ from everyway.cli.pictures import (
     save_page,
     save_pictures,
     save_test,
+    save_trace_pictures,
 )
 from everyway.cli.preparation import (
     check_of,
@@ -223,7 +224,7 @@ def _save_files(request: CheckRequest, found: Report, sample: FaultSample, as_te
     printed = report_of(sample.breaks[0]) if sample.breaks else found
     is_over = overtime(found.drawing_deadline)
     if pictures.diagram or pictures.graph:
-        _draw_in_time(is_over, "pictures", lambda: _save_pictures(found, printed, pictures, silent=silent))
+        _draw_in_time(is_over, "pictures", lambda: _save_pictures(found, sample, pictures, silent=silent))
     save_test(printed, as_test, silent=silent)
     if pages:
         _draw_in_time(is_over, "page", lambda: save_page(found, pages, request.words, silent=silent))
@@ -257,10 +258,12 @@ def _second_answers(request: CheckRequest, report: Report) -> list[str]:
     return list(describe_results_with_repairs(report))
 
 
-def _save_pictures(found: Report, printed: Report, pictures: PictureOptions, *, silent: bool) -> None:
+def _save_pictures(found: Report, sample: FaultSample, pictures: PictureOptions, *, silent: bool) -> None:
     """Save the diagram of the run that was printed, and the state graph of the check that was asked for."""
-    if printed is not found:
-        save_pictures(printed, evolve(pictures, graph=[]), silent=silent)
+    for warning in sample.runs():
+        for line in save_trace_pictures(sample.breaks[0].check, warning.trace, evolve(pictures, graph=[])):
+            if not silent:
+                typer.echo(printable(line), file=results())
         pictures = evolve(pictures, diagram=[])
     save_pictures(found, pictures, silent=silent)
 

@@ -14,7 +14,10 @@ from attrs import field, frozen
 
 from everyway.explorer import Outcome, Verdict
 from everyway.invariants.machinery.property import PropertyKind
-from everyway.reports.wording import describe_violation
+from everyway.reports.wording import KNOWN_LIMIT_MARK, describe_violation
+from everyway.support.glyphs import for_encoding
+from everyway.support.printable import printable
+from everyway.support.shell import wrap_command
 
 from .terminal import say
 
@@ -26,9 +29,8 @@ if TYPE_CHECKING:
     from everyway.counterexamples.terminal import Caption
     from everyway.counterexamples.trace import Trace
 
-MARKS = {Outcome.HOLDS: "✓", Outcome.VIOLATED: "✗", Outcome.UNKNOWN: "?"}
 STYLES = {Outcome.HOLDS: "green", Outcome.VIOLATED: "bold red", Outcome.UNKNOWN: "yellow"}
-KNOWN_LIMIT_MARK, KNOWN_LIMIT_STYLE = "!", "magenta"
+KNOWN_LIMIT_STYLE = "magenta"
 COLUMN = 10
 """The column at which text starts after labels such as "visited" and "notice"."""
 MORE_HINT = "--diagram run.svg, --report run.html, -v"
@@ -70,6 +72,8 @@ class Summary:
     is_verbose: bool = False
     is_partial: bool = False
     """Whether something is undecided that does not change the outcome."""
+    recheck: str = ""
+    """The command that finds the bug again."""
 
 
 @contextmanager
@@ -99,6 +103,15 @@ def print_body(summary: Summary, out: Console) -> None:
     column = COLUMN if longest < COLUMN else longest + 2
     for label, lines in remarks.items():
         print_section(out, label, lines, _SECTION_STYLES.get(label, ""), column)
+    if summary.recheck:
+        say(out, "To test a fix, run the single check that finds this:", "dim")
+        print_command(out, summary.recheck)
+
+
+def print_command(out: Console, command: str) -> None:
+    """Print a command so that it can be copied into a shell."""
+    text = wrap_command(for_encoding(printable(command), out.encoding), out.width)
+    out.print(text, markup=False, highlight=False, emoji=False, soft_wrap=True)
 
 
 def _print_shown_run(run: ShownRun, out: Console, *, is_verbose: bool) -> None:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import attrs
 
-from everyway.api.report import Report
+from everyway.api.report import Report, verdict_to_show
 from everyway.explorer import Outcome, Verdict
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.language import System
@@ -17,6 +17,7 @@ from everyway.reports.unreached import unreached_lines
 from everyway.support.naming import shown
 
 from .exit_codes import exit_code_of
+from .wording import MARKS
 
 if TYPE_CHECKING:
     from everyway.counterexamples.trace import Trace, TraceStep
@@ -33,12 +34,13 @@ def exit_code(report: Report) -> int:
 
 def as_json(report: Report) -> dict[str, Any]:
     """Return a report as JSON-serialisable values."""
-    statistics = report.statistics
+    statistics, shown = report.statistics, verdict_to_show(report)
     values = {
         "schema": SCHEMA,
         **report.check.as_json(),
         "outcome": report.outcome.value,
         "exit_code": exit_code(report),
+        "shown": None if shown is None else {"property": shown.property.name, "mark": MARKS[shown.outcome]},
         "is_complete": report.is_complete and not any(verdict.is_partial for verdict in report.verdicts),
         "stopped_by": report.stopped_by or None,
         "stopped": report.stopped or None,

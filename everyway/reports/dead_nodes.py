@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 import attrs
 
+from everyway.api.shown_breaks import lasting_in
 from everyway.counterexamples.labels import is_built_in
 from everyway.explorer import Verdict
 from everyway.invariants import atomic_commit
@@ -31,18 +32,6 @@ if TYPE_CHECKING:
     from everyway.automatic.frontier.frontier import Break, Frontier, Standing
 
 _BLOCKING = (atomic_commit.non_blocking.name, atomic_commit.yes_voters_can_decide.name)
-
-
-def lasting_in(found: Break) -> LastingFaults:
-    """Return the faults that last in a violation, if its promise could make use of their repair."""
-    verdict, faults = found.verdict, found.combination.faults
-    if verdict.loop_states or verdict.path is None:
-        return LastingFaults.of(found.check.system, verdict.loop_states)
-    is_trap = verdict.property.kind in (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK)
-    lacks_restart = faults.get("restarts", 0) < faults.get("crashes", 0)
-    if not (is_trap and verdict.property.repairs and lacks_restart):
-        return LastingFaults()
-    return LastingFaults(LastingFaults.of(found.check.system, [verdict.path[-1].state]).down)
 
 
 def _with_restarts(found: Break) -> dict[str, int]:
@@ -69,7 +58,7 @@ def fails_despite_repair(standing: Standing, found: Break) -> bool:
     return bool(lasting_in(found)) and any(
         all(count <= faults.get(kind, 0) for kind, count in other.combination.faults.items())
         for other in breaks
-        if other is not None
+        if other is not None and other.is_mistake
     )
 
 
@@ -108,7 +97,8 @@ def advise_on_repairs(frontier: Frontier) -> Iterator[str]:
         crashes = min(
             (bug.combination.faults.get("crashes", 0) for bug in bugs if _dead_nodes(bug.verdict)), default=0
         )
-        if crashes > 1 and standing.despite_repairs is None and not standing.relies_on_restarts:
+        has_recovery_bug = standing.despite_repairs is not None and standing.despite_repairs.is_mistake
+        if crashes > 1 and not has_recovery_bug and not standing.relies_on_restarts:
             # An assumption of fewer crashes would also excuse every bug that needs as many restarts.
             yield (
                 f'if "{claim_of(prop)}" need not hold with {counted(crashes, "node")} down, see "Crashes and '

@@ -6,7 +6,8 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import asdict
 
-from everyway.api.frontier import trace_of
+from everyway.api.frontier import run_of, trace_of
+from everyway.api.shown_breaks import break_to_show
 from everyway.automatic.frontier.frontier import Break, Combination, Frontier, Standing, WiderBound
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.mutation.strength import MutantResult, Strength
@@ -60,6 +61,7 @@ def as_json(frontier: Frontier) -> dict[str, Any]:
         "exempt": asked["exempt"],
         "outcome": frontier.outcome.value,
         "exit_code": exit_code(frontier),
+        "shown": _shown(frontier),
         "is_done": frontier.is_done,
         "ended_by": frontier.ended_by and frontier.ended_by.value,
         "work": round(frontier.work, 3),
@@ -83,6 +85,13 @@ def as_json(frontier: Frontier) -> dict[str, Any]:
         "covered": [_combination(one) for one in frontier.covered],
         "not_covered": [_combination(one) for one in frontier.not_covered],
     }
+
+
+def _shown(frontier: Frontier) -> dict[str, Any] | None:
+    found = break_to_show(frontier)
+    if found is None or (trace := run_of(found)) is None:
+        return None
+    return {"property": found.verdict.property.name, "mark": trace.mark, **_combination(found.combination)}
 
 
 def base_check_as_json(report: Report) -> dict[str, Any]:
@@ -117,6 +126,7 @@ def comparison_as_json(comparison: Comparison) -> dict[str, Any]:
 
 def _standing(frontier: Frontier, standing: Standing) -> dict[str, Any]:
     is_possible = standing.property.kind is PropertyKind.POSSIBLE
+    cells = {} if is_possible else {kind: cell(standing, kind) for kind in columns(frontier)}
     number, kinds = standing.any_of
     unconfirmed = None if standing.unconfirmed is None else trace_of(standing.unconfirmed)
     return {
@@ -133,14 +143,14 @@ def _standing(frontier: Frontier, standing: Standing) -> dict[str, Any]:
         "survives": [_combination(one) for one in standing.survived],
         "survives_any": {"number": number, "of": list(kinds)},
         "survives_unlimited": [list(together) for together in standing.budgets.unlimited()],
-        "by_fault": {kind: _cell(cell(standing, kind)) for kind in columns(frontier) if not is_possible},
+        "by_fault": {kind: _cell(known) for kind, known in cells.items()},
         "with_fair_repairs": None
         if standing.with_repairs is None
         else _standing(frontier, standing.with_repairs),
         "broken_despite_repairs": None
         if standing.despite_repairs is None
         else _break(standing.despite_repairs),
-        "undecided_faults": list(frontier.scope_of(standing).undecided),
+        "undecided_faults": [kind for kind, known in cells.items() if known.is_open],
         "sizes": [asdict(size) for size in standing.sizes],
         "needs_faults": None if standing.needs is None else _limits(standing.needs),
     }

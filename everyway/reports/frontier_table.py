@@ -8,7 +8,7 @@ from typing import NamedTuple
 from everyway.automatic.frontier.frontier import Frontier, Standing, plural
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.inference import REPAIRABLE
-from everyway.explorer import Waits
+from everyway.explorer import Outcome, Waits
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import Network, System, Timeouts
 from everyway.language.faults import FAULTS
@@ -16,6 +16,7 @@ from everyway.language.handler import Occasion
 from everyway.support.naming import enumerated
 
 from .frontier_wording import LineKind, needs
+from .wording import KNOWN_LIMIT_MARK, MARKS, PARTIAL_MARK
 
 _HEADINGS = {"restarts": ("crash +", "restart")}
 
@@ -30,6 +31,11 @@ class Cell(NamedTuple):
     """Whether fair restarts exclude a crash without restart. Nothing is known then."""
     stalls_at: int = 0
     """The fewest faults after which a run has made no progress far beyond the bound; 0 if none has."""
+
+    @property
+    def is_open(self) -> bool:
+        """Whether not even one fault is decided."""
+        return self.kind is LineKind.UNDECIDED and not self.number
 
     @property
     def text(self) -> str:
@@ -79,6 +85,15 @@ def rows(frontier: Frontier) -> list[Standing]:
     decided = sum(bool(known.number) for known in cells)
     is_mostly_open = 2 * decided < sum(not known.is_excluded for known in cells)
     return [] if not decided or (frontier.mistakes and is_mostly_open) else found
+
+
+def row_mark(frontier: Frontier, standing: Standing) -> str:
+    """Return the mark of a promise."""
+    if standing.outcome is Outcome.HOLDS and standing.known_limits:
+        return KNOWN_LIMIT_MARK
+    if standing.is_partial or frontier.scope_of(standing).undecided:
+        return PARTIAL_MARK
+    return MARKS[standing.outcome]
 
 
 def heading(kind: str) -> tuple[str, str]:

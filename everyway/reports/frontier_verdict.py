@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from everyway.api.shown_breaks import breaks_to_show, bugs_to_show, is_confirmed, lasting_in
 from everyway.automatic.frontier.frontier import Break, Combination, Ending, Frontier, Standing, plural
 from everyway.explorer import Outcome, Waits
 from everyway.explorer.audit import AUDIT_FAILED
 from everyway.invariants.machinery.property import claim_of
 from everyway.support.naming import counted, enumerated
 
-from .dead_nodes import describe_effect_of_repair, fails_despite_repair, lasting_in
+from .dead_nodes import describe_effect_of_repair, fails_despite_repair
+from .frontier_table import cell
 from .frontier_wording import needs, occurring_faults, quoted
 
 MAX_NAMED = 3
@@ -62,12 +64,17 @@ def _describe_cause(combination: Combination) -> str:
 
 def _bugs(frontier: Frontier) -> Iterator[str]:
     """Yield the first sentence, and the clauses of the second."""
-    first = frontier.mistakes[0]
+    leading, first = breaks_to_show(frontier)[0], bugs_to_show(frontier)[0]
+    if not is_confirmed(leading):
+        yield describe_stall(leading)
     name = claim_of(first.verdict.property)
     broken = frontier[first.verdict.property.name]
+    smallest = broken.breaks[0]
+    if first is broken.despite_repairs and fails_despite_repair(broken, smallest):
+        first = smallest  # one sentence describes both runs
     yield f"Bug found: {what_breaks([first], quoted(name))}{describe_effect_of_repair(broken, first)}"
-    if lasting_in(first) and not fails_despite_repair(broken, first):
-        yield from _despite_repairs(broken)
+    if first is not smallest and lasting_in(smallest):
+        yield f"also, {what_breaks([smallest], 'it')}{describe_effect_of_repair(broken, smallest)}"
     violated = [standing for standing in frontier.standings if standing.outcome is Outcome.VIOLATED]
     if others := [standing for standing in violated if claim_of(standing.property) != name]:
         is_alike = all(standing.breaks[0].combination == first.combination for standing in others)
@@ -76,15 +83,13 @@ def _bugs(frontier: Frontier) -> Iterator[str]:
 
 def _despite_repairs(standing: Standing) -> Iterator[str]:
     """Yield what else fails, for a promise whose first run lacks a restart or a heal."""
-    if standing.despite_repairs is not None:
+    if standing.despite_repairs is not None and standing.despite_repairs.is_mistake:
         yield f"in spite of repairs, {what_breaks([standing.despite_repairs], 'it')}"
-    elif standing.stall_despite_repairs is not None:
-        yield f"in spite of repairs, {describe_stall(standing.stall_despite_repairs, 'it')}"
 
 
 def _without_bug(frontier: Frontier) -> Iterator[str]:
     """Yield the first sentence, and the clauses of the second."""
-    stall = next((found for found in frontier.unconfirmed if found.verdict.waits is Waits.GROWING), None)
+    stall = next((found for found in breaks_to_show(frontier) if found.verdict.waits is Waits.GROWING), None)
     if stall is not None:
         standing = frontier[stall.verdict.property.name]
         if lasting_in(stall):
@@ -178,7 +183,8 @@ def _undecided_faults(frontier: Frontier) -> Iterator[str]:
     """Yield the promises that are known to hold only without some kinds of faults."""
     by_kinds: dict[tuple[str, ...], list[Standing]] = {}
     for standing in frontier.standings:
-        if kinds := frontier.scope_of(standing).undecided:
+        undecided = frontier.scope_of(standing).undecided
+        if kinds := tuple(kind for kind in undecided if not cell(standing, kind).is_excluded):
             by_kinds.setdefault(kinds, []).append(standing)
     if len(by_kinds) == 1:
         [(kinds, standings)] = by_kinds.items()

@@ -7,7 +7,11 @@ from collections.abc import Collection, Iterator, Sequence
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Any
 
+from attrs import evolve
+
 from everyway.api.frontier import trace_of
+from everyway.api.recheck import recheck_of
+from everyway.api.shown_breaks import break_to_show, bugs_to_show
 from everyway.automatic.frontier.checks.work import DEFAULT_WORK
 from everyway.automatic.frontier.frontier import (
     Break,
@@ -94,10 +98,12 @@ def _describe_absent(kinds: Sequence[str], reason: str, scope: str) -> str:
     return f"without other faults, {enumerated([plural(kind) for kind in kinds])} have no effect{scope}: {reason}"
 
 
-def undecided_faults(frontier: Frontier) -> list[str]:
+def undecided_faults(frontier: Frontier, drawn: Sequence[Break] = ()) -> list[str]:
     """Return the reason for each "?" in the table, and for a limit on duplicates that no search can lift."""
     by_reason: dict[str, list[str]] = {}
-    for kind, reason in frontier.undecided_reasons.items():
+    told = tuple(found.verdict.why for found in drawn if found.verdict.stall and found.verdict.why)
+    for kind, full_reason in frontier.undecided_reasons.items():
+        reason = "see the run above" if full_reason.endswith(told) else full_reason
         if kind not in frontier.skipped_faults or frontier.mistakes:  # ``untried_faults`` names the others
             by_reason.setdefault(reason, []).append(plural(kind))
     is_limited = any(
@@ -581,7 +587,7 @@ def deciding_commands(frontier: Frontier, words: Sequence[str]) -> Iterator[str]
 
 def advise_on_switches(frontier: Frontier) -> Iterator[str]:
     """Yield how to keep a switch at its default, if the first bug needs it flipped."""
-    flipped = frontier.mistakes[0].combination.parameters if frontier.mistakes else {}
+    flipped = bugs_to_show(frontier)[0].combination.parameters if frontier.mistakes else {}
     for name, value in flipped.items():
         if isinstance(value, bool):
             option = f"--{'no-' if value else ''}{name.lstrip('_').replace('_', '-')}"
@@ -614,6 +620,14 @@ def break_command(found: Break, words: Sequence[str], options: Sequence[str]) ->
     return command_line(["everyway", "check", *words, *environment, *_check_arguments(found), *options])
 
 
+def recheck_command(frontier: Frontier, words: Sequence[str]) -> str:
+    """Return the single check that finds the leading bug or stall, to run on a fix; empty if there is none."""
+    found = break_to_show(frontier)
+    if found is None or not found.is_mistake or frontier.outcome is Outcome.HOLDS:
+        return ""
+    return break_command(evolve(found, check=recheck_of(frontier, found)), words, ())
+
+
 def commands(frontier: Frontier, words: Sequence[str], output: Sequence[str] = ()) -> Iterator[str]:
     """Yield commands that show other counterexamples, the timing condition and the undetected mutants.
 
@@ -621,9 +635,10 @@ def commands(frontier: Frontier, words: Sequence[str], output: Sequence[str] = (
     """
     network, timeouts = _environment_arguments(frontier.check.system)
     words, environment = [*words, *network], [*timeouts, *fairness_arguments(frontier.check.system)]
-    shown = frontier.mistakes[:1]
+    shown = bugs_to_show(frontier)[:1]
     others = [standing.despite_repairs for standing in frontier.standings if standing.despite_repairs]
-    others += [one for standing in frontier.standings for one in standing.breaks if one not in shown]
+    others += [one for standing in frontier.standings for one in standing.breaks]
+    others = [one for one in others if one not in shown]
     for one in others[: MAX_LISTED - 1]:
         options = [*timeouts, *fairness_arguments(one.check.system), *_check_arguments(one)]
         yield command_line(["everyway", "check", *words, *options, *output])
@@ -696,6 +711,11 @@ def _check_arguments(found: Break) -> Iterator[str]:
     yield from _parameter_arguments(found.check.system)
     yield from _copies_arguments(found.check.system)
     yield from bound_arguments(found.check.system)
-    for name, count in (found.combination.faults or {"crashes": 0}).items():
-        yield from (f"--{name}", str(count))
+    budgets = [
+        (kind, budget) for kind, budget in fault_budgets(found.check.system) if budget or kind == "heals"
+    ]
+    for kind, budget in budgets:
+        yield from (f"--{kind}", f"{budget.limit}:{','.join(budget.only)}".removesuffix(":"))
+    if not budgets and isinstance(found.check.system, System):
+        yield from ("--crashes", "0")  # this selects a single check
     yield from ["-p", found.check.word_for(found.verdict.property.name)]

@@ -68,6 +68,9 @@ def _rules_of_protocol(
         elif is_single:
             which = "other timeouts" if system.faults.premature else "timeouts"
             rules.append(f"{which} fire only when nothing else can happen")
+            if TIMEOUTS_BOUNDED.code in codes:
+                rules[-1] += ", at most 2 at once"
+                codes.remove(TIMEOUTS_BOUNDED.code)
         if system.timeouts is Timeouts.STAGGERED:
             rules.append("staggered timeouts")
     if TIMEOUTS_BOUNDED.code in codes:

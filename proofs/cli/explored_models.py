@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 from everyway.cli.progress import progress
-from everyway.cli.summary import COLUMN, MARKS
+from everyway.cli.summary import COLUMN
 from everyway.cli.terminal import say
 from everyway.explorer import Outcome
 from everyway.proofs.bridge.refinement_check import RefinementResult, check_refinement
@@ -14,6 +14,7 @@ from everyway.proofs.bridges import bridges_to
 from everyway.proofs.language import Theory
 from everyway.proofs.reports.refinement_json import refinement_as_json
 from everyway.reports.exit_codes import exit_code_of
+from everyway.reports.wording import MARKS
 
 from .refinement_report import as_report, draw_first
 

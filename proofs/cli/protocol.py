@@ -15,7 +15,7 @@ import typer
 from everyway.cli.parameters import build, parse_pair
 from everyway.cli.preparation import memory_of
 from everyway.cli.progress import spinner
-from everyway.cli.summary import COLUMN, MARKS, STYLES, print_section
+from everyway.cli.summary import COLUMN, STYLES, print_section
 from everyway.cli.terminal import console, print_json, say
 from everyway.explorer import Outcome
 from everyway.explorer.conclusion.rules import fails_strict
@@ -37,6 +37,7 @@ from everyway.proofs.reports.protocol_proof import (
     theorem,
     unlisted_reason,
 )
+from everyway.reports.wording import MARKS
 from everyway.support.naming import counted, enumerated
 from everyway.support.output_files import write_file
 from everyway.support.printable import printable

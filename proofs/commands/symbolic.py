@@ -10,7 +10,7 @@ from everyway.cli.command import command
 from everyway.cli.model_command import ModelCommand
 from everyway.cli.options import FormatOptions, ModelOptions, PropertyOption, limit, option
 from everyway.cli.preparation import subject_of
-from everyway.cli.summary import MARKS, STYLES, print_run
+from everyway.cli.summary import STYLES, print_run
 from everyway.cli.terminal import console, print_json, say
 from everyway.counterexamples.replay import replayed
 from everyway.explorer import Limits
@@ -25,7 +25,7 @@ from everyway.proofs.cli.findings import print_findings
 from everyway.proofs.reports.symbolic_json import verdict_as_json
 from everyway.proofs.symbolic import decide
 from everyway.reports.exit_codes import exit_code_of
-from everyway.reports.wording import short_subject
+from everyway.reports.wording import MARKS, short_subject
 from everyway.support.naming import counted
 
 if TYPE_CHECKING:

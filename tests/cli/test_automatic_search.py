@@ -136,14 +136,13 @@ def test_invalid_and_incompatible_options_are_refused(everyway, transfer):
 
 
 @pytest.mark.slow
-def test_the_page_has_the_table_and_each_counterexample(everyway, transfer, tmp_path):
+def test_the_page_has_the_table_above_the_run_page(everyway, transfer, tmp_path):
     page = tmp_path / "frontier.html"
     result = everyway("check", transfer, "--within", "100s", "--report", page)
     assert "frontier.html: open it in a browser" in " ".join(result.stdout.split())
     written = page.read_text(encoding="utf-8")
-    assert "is broken by 1 duplicate" in written
-    assert "survives 1 loss" in written
-    assert written.count("data:image/svg+xml") == 1
+    table, _ = written.split("<iframe ")
+    assert '✗ no money from nowhere</th>\n<td class="">any</td>\n<td class="bad">fails at 1</td>' in table
 
 
 def test_json_also_has_the_base_check(everyway, transfer):

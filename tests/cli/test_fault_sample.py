@@ -79,7 +79,10 @@ def test_the_run_is_printed_and_the_ending_has_the_command_that_draws_it(everywa
     result = everyway("check", f"{__file__}:Payment", "--most", 3, "--max-depth", 20, "--graph", "states.gv")
     assert "are of the check without faults" in result.stdout
     *_, verdict, command, _ = result.stdout.replace("\\\n", "").splitlines()
-    assert "✗ once: violated by 1 duplicate in 3 steps" in result.stdout
+    answer, warning = result.stdout.split("\nWarning: ")
+    assert "\n✓ once\n1 holds without faults" in answer
+    assert "! once: violated by 1 duplicate in 3 steps" in warning
+    assert "✗" not in result.stdout
     assert verdict == '1 duplicate breaks "once". To check and draw it:'
     assert everyway(*shlex.split(command.removeprefix("everyway"))).exit_code == 1
     assert (tmp_path / "run.svg").exists()
@@ -89,7 +92,7 @@ def test_a_search_that_its_depth_has_cut_is_sampled_too(everyway):
     result = everyway("check", f"{__file__}:Payment", "--max-depth", 0)
     assert result.exit_code == 3
     assert "! once: undecided without faults, but 1 duplicate breaks it: add --duplicates 1" in result.stdout
-    assert "? once" not in result.stdout
+    assert "? once: no violation within 0 steps" in result.stdout
 
 
 def test_the_diagram_and_the_written_test_have_the_printed_run(everyway, tmp_path):
@@ -98,6 +101,7 @@ def test_the_diagram_and_the_written_test_have_the_printed_run(everyway, tmp_pat
     assert result.exit_code == 0
     assert "no counterexample" not in result.output
     assert "duplicate" in diagram.read_text(encoding="utf-8")
+    assert "✗" not in diagram.read_text(encoding="utf-8")
     assert "duplicates=1" in test.read_text(encoding="utf-8")
 
 

@@ -1,33 +1,56 @@
-"""The diagram, the state graph and the pages of a result show the same run."""
+"""Every output of a result shows the same run, with the same mark."""
 
 import base64
 import json
 import re
 import zlib
 from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 
 from everyway import check
+from everyway.testing import CounterexampleFound, assert_holds
 
 TESTS = Path(__file__).parents[1]
 DISPATCH = TESTS / "testkit" / "dispatch.py"
 JOBS = TESTS / "explorer" / "conclusion" / "test_seen_broken.py"
-STALL = [DISPATCH, "--losses=1", "--bound=leader.attempt=4"]
-UNCONFIRMED = [f"{JOBS}:BoundedJobs", "-p", f"{JOBS}:comes_to_rest"]
-AUTOMATIC = ["--on=1", "--max-work=0.5"]
+DELIVERIES = TESTS / "testkit" / "deliveries.py"
+TRANSFER = TESTS / "testkit" / "transfer.py"
+AT_REST = {"property": f"{JOBS}:comes_to_rest"}
+AUTOMATIC = {"on": 1, "max_work": 1}
+
+
+class Row(NamedTuple):
+    model: object
+    options: dict
+    exit_code: int
+    mark: str
+    promise: str
+    step: str
+    """A word of the run's steps; empty if there is no run."""
+
+
 RESULTS = {
-    "violation": (["3pc", "--participants=1", "--partitions=1", "-p", "agreement"], "agreement", "violated"),
-    "trap": (["2pc", "--crashes=1"], "non-blocking", "violated"),
-    "witness": (["2pc", "--crashes=0"], "commit is possible", "holds"),
-    "stall": (STALL, "leader finishes", "unknown"),
-    "unconfirmed": ([*UNCONFIRMED, "--losses=1"], "comes to rest", "unknown"),
-    "automatic stall": (
-        [DISPATCH, "--climb", "--losses=1", "--on=1", "--max-work=1"],
-        "leader finishes",
-        "unknown",
+    "violation": Row(TRANSFER, {"duplicates": 1}, 1, "✗", "no money from nowhere", "duplicate"),
+    "loop": Row(f"{DELIVERIES}:Looping", {"losses": 1}, 1, "✗", "finishes", "blink"),
+    "trap": Row("2pc", {"crashes": 1}, 1, "✗", "non-blocking", "crash"),
+    "stall": Row(DISPATCH, {"losses": 1, "bound": "leader.attempt=4"}, 3, "?", "leader finishes", "done"),
+    "unconfirmed": Row(f"{JOBS}:BoundedJobs", {**AT_REST, "losses": 1}, 3, "?", "comes to rest", "time"),
+    "witness": Row(
+        "2pc", {"crashes": 0, "property": "commit-is-possible"}, 0, "✓", "commit is possible", "yes"
     ),
-    "automatic unconfirmed": ([*UNCONFIRMED, *AUTOMATIC], "comes to rest", "unknown"),
+    "undecided": Row(TRANSFER, {"crashes": 0, "max_states": 2}, 3, "?", "no money from nowhere", ""),
+    "pass": Row(TRANSFER, {"crashes": 0}, 0, "✓", "no money from nowhere", ""),
+    "known limit": Row(f"{TRANSFER}:Careful", AUTOMATIC, 0, "!", "no money from nowhere", "duplicate"),
+    "automatic stall": Row(DISPATCH, {**AUTOMATIC, "losses": 1}, 3, "?", "leader finishes", "done"),
+    "automatic unconfirmed": Row(
+        f"{JOBS}:BoundedJobs", {**AT_REST, **AUTOMATIC, "max_work": 0.5}, 3, "?", "comes to rest", "time"
+    ),
+    "bug beside a dead node": Row(f"{DELIVERIES}:NoRetry", AUTOMATIC, 1, "✗", "finishes", "los"),
+    "stall beside a dead node": Row(
+        DISPATCH, {**AUTOMATIC, "max_work": 2, "fairness": "restarts=none"}, 1, "?", "leader finishes", "done"
+    ),
 }
 
 
@@ -42,16 +65,52 @@ def opened_tab(page):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("arguments", "promise", "outcome"), RESULTS.values(), ids=RESULTS)
-def test_every_file_of_a_command_shows_the_same_promise(everyway, tmp_path, arguments, promise, outcome):
-    diagram, graph, page = (tmp_path / name for name in ("run.svg", "states.svg", "run.html"))
-    result = everyway("check", *arguments, "--diagram", diagram, "--graph", graph, "--report", page)
-    assert result.exit_code == {"holds": 0, "violated": 1, "unknown": 3}[outcome], result.output
+@pytest.mark.parametrize("row", RESULTS.values(), ids=RESULTS)
+def test_every_output_has_the_same_run_and_mark(everyway, tmp_path, row):
+    diagram, mermaid, graph, page = (
+        tmp_path / name for name in ("run.svg", "run.mmd", "all.svg", "run.html")
+    )
+    command = [
+        "check",
+        row.model,
+        *(f"--{key.replace('_', '-')}={value}" for key, value in row.options.items()),
+    ]
+    terminal = everyway(*command)
+    assert terminal.exit_code == row.exit_code, terminal.output
+    marked = re.findall(r"^([✗!?✓]) ([^:\n]+)", terminal.stdout, re.MULTILINE)
+    assert marked[0] == (row.mark, row.promise)
+    assert ("✗" in dict(marked)) == (row.exit_code == 1)
+
+    files = ["--diagram", diagram, "--diagram", mermaid, "--graph", graph, "--report", page]
+    shown = json.loads(everyway(*command, *files, "--json").stdout)["shown"]
     tab = opened_tab(page)
-    assert (tab["name"], tab["outcome"]) == (promise, outcome)
+    assert (tab["mark"], tab["name"]) == (row.mark, row.promise)
+    if not row.step:
+        assert (shown, tab["taken"], diagram.exists(), mermaid.exists()) == (None, [], False, False)
+        return
+    assert (shown["mark"], shown["property"]) == (row.mark, row.promise)
     assert tab["taken"] or tab["continuation"]
-    for words in (words_in(diagram), words_in(graph), f"{tab['name']} {tab['title']}"):
-        assert (promise in words, "undecided" in words) == (True, outcome == "unknown")
+    assert re.search("[✗!?✓]", mermaid.read_text("utf-8"))[0] == row.mark
+    for words in map(words_in, (diagram, mermaid, graph)):
+        assert row.promise in words
+        assert row.step in words
+        assert ("undecided" in words, " ! " in words) == (row.mark == "?", row.mark == "!")
+    if row.mark != "✓":
+        assert row.promise in " ".join(terminal.stdout.splitlines()[-3:])
+
+    if row.exit_code and "on" not in row.options:
+        options = dict(row.options)
+        with pytest.raises(CounterexampleFound, match=f"^{row.promise}") as failure:
+            assert_holds(str(row.model), options.pop("property", None), **options)
+        assert failure.value.trace.mark == row.mark
+        assert failure.value.__notes__[0].startswith("?") == (row.mark == "?")
+
+
+@pytest.mark.slow
+def test_a_run_that_the_model_excludes_does_not_hide_the_advice_on_a_dead_majority(everyway):
+    text = " ".join(everyway("check", f"{DELIVERIES}:Quorum", "--on=1", "--max-work=10").stdout.split())
+    assert 'if "finishes" need not hold with 2 nodes down' in text
+    assert text.endswith('Bug found: 2 crashes break "finishes" if A and B never restart.')
 
 
 def test_the_graph_of_a_report_shows_its_stall(tmp_path):

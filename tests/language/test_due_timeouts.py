@@ -65,18 +65,21 @@ def test_symmetry_and_diagrams_apply():
     assert check(Standbys(), at_most(2), engine="diagrams").statistics.engine == "diagrams"
 
 
+LATE = "timeouts fire only when nothing else can happen"
+
+
 @pytest.mark.parametrize(
     ("names", "timeouts", "bound"),
     [
-        ("AB", "late", []),
-        ("ABC", "late", ["at most 2 timeouts fire at the same moment"]),
-        ("ABC", "staggered", ["staggered timeouts"]),
+        ("AB", "late", [LATE]),
+        ("ABC", "late", [f"{LATE}, at most 2 at once"]),
+        ("ABC", "staggered", [LATE, "staggered timeouts"]),
     ],
 )
 def test_the_scope_names_a_bound_that_matters(names, timeouts, bound):
     report = check(Standbys(names), at_most(2), timeouts=timeouts)
     scope = describe_scope(report.check, report.assumptions, "no faults")
-    assert scope[1:] == ["timeouts fire only when nothing else can happen", *bound]
+    assert scope[1:] == bound
 
 
 def test_a_run_says_that_two_timeouts_fire_together():

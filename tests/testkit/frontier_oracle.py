@@ -18,10 +18,10 @@ from everyway import (
     recoverable,
     restart,
 )
+from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.budgets import only
 from everyway.explorer import Check, explore
 from everyway.explorer.mistakes.vacuity import faults_that_never_struck
-from everyway.reports.frontier_page import cell_state
 from everyway.reports.frontier_table import cell, columns
 from everyway.reports.frontier_wording import LineKind
 
@@ -108,3 +108,14 @@ class Locking(Protocol):
 
     def promises(self):
         return [recoverable(lambda world: world["W"].is_done or not world["W"].holds_lock, name="not stuck")]
+
+
+def cell_state(standing, kind, count):
+    """Return what is known of a promise under some faults: "holds", "broken", "limit", "unused" or "unknown"."""
+    budgets, known = only(kind, count), standing.budgets
+    if broken := standing.violations_under(kind, count):
+        return "broken" if any(is_bug for _, is_bug in broken) else "limit"
+    is_too_many = kind == "crashes" and (known.max_down or ANY) < count < ANY
+    if known.survives(budgets) or (known.most(kind) == ANY and not is_too_many):
+        return "holds"
+    return "unused" if known.holds(budgets) else "unknown"

@@ -15,11 +15,11 @@ from everyway.cli.automatic_options import parse_workers
 from everyway.cli.command import command
 from everyway.cli.options import FormatOptions, PictureOptions, option
 from everyway.cli.pictures import validate_picture_paths
-from everyway.cli.summary import MARKS
 from everyway.cli.terminal import console, print_json, say
 from everyway.explorer import Outcome
 from everyway.language import UsageError
 from everyway.reports.exit_codes import INTERRUPTED
+from everyway.reports.wording import MARKS
 from everyway.support.naming import counted
 from everyway.support.output_files import write_file
 

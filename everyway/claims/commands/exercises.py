@@ -10,10 +10,10 @@ import typer
 
 from everyway.claims.exercise_grader import Exercise, Grade, exercise, exercises, judge
 from everyway.cli.command import command
-from everyway.cli.summary import MARKS, STYLES, print_run
+from everyway.cli.summary import STYLES, print_run
 from everyway.cli.terminal import console, say
 from everyway.language import UsageError
-from everyway.reports.wording import describe_verdict
+from everyway.reports.wording import MARKS, describe_verdict
 from everyway.support.naming import counted
 from everyway.support.output_files import write_file
 

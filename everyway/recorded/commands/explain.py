@@ -22,7 +22,7 @@ from everyway.cli.options import (
 )
 from everyway.cli.pictures import save_as_page, validate_page_paths, validate_picture_paths
 from everyway.cli.preparation import subject_of
-from everyway.cli.summary import MARKS, STYLES, print_run, print_section
+from everyway.cli.summary import STYLES, print_run, print_section
 from everyway.cli.terminal import console, print_json, results, say
 from everyway.counterexamples.story import told
 from everyway.explorer import Limits, Outcome
@@ -30,6 +30,7 @@ from everyway.language import Protocol, UsageError
 from everyway.recorded.reports.logs import describe_alternatives, logs_as_json
 from everyway.recorded.trace_validation import LogReport, explain_logs
 from everyway.reports.exit_codes import exit_code_of
+from everyway.reports.wording import MARKS
 from everyway.support.naming import counted
 from everyway.support.printable import printable
 

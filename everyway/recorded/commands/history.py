@@ -12,7 +12,7 @@ from rich.console import Console
 from everyway.cli.command import command
 from everyway.cli.options import FormatOptions, ThemeOption, option
 from everyway.cli.pictures import NOTHING_TO_DRAW
-from everyway.cli.summary import MARKS, STYLES
+from everyway.cli.summary import STYLES
 from everyway.cli.terminal import console, print_json, say
 from everyway.counterexamples.drawing.converters import svg_to_png
 from everyway.counterexamples.drawing.timeline import timeline_lines, timeline_svg
@@ -33,6 +33,7 @@ from everyway.recorded.reports.history import (
     reason,
     summary,
 )
+from everyway.reports.wording import MARKS
 from everyway.support.errors import did_you_mean
 from everyway.support.glyphs import for_encoding
 from everyway.support.output_files import write_file

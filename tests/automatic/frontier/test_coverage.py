@@ -8,6 +8,7 @@ import time
 
 import pytest
 from attrs import frozen
+from testkit.frontier_oracle import cell_state
 from testkit.transfer import Transfer
 
 from everyway import (
@@ -35,7 +36,7 @@ from everyway.automatic.mutation import strength as mutation
 from everyway.code import client, process, service
 from everyway.explorer import Check
 from everyway.reports.frontier_json import exit_code
-from everyway.reports.frontier_page import cell_state, frontier_page
+from everyway.reports.frontier_page import frontier_page
 from everyway.reports.frontier_wording import describe_standing, extent_sections
 from everyway.testing import CounterexampleFound, NoticeWarning, assert_survives
 
@@ -97,7 +98,7 @@ def test_faults_without_anything_to_strike_are_reported_and_searched_once():
     }
     assert max(faults.partitions.count for faults in configs) == 1
     assert not any(faults.partitions and faults.crashes.count > 1 for faults in configs)
-    assert frontier_page(found).count(">does not occur alone<") == 3
+    assert "losses, duplicates and partitions have no effect" in frontier_page(found)
 
 
 def test_more_faults_than_can_occur_are_not_survived():

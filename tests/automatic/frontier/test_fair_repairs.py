@@ -284,5 +284,5 @@ class Fragile(Right):
 
 def test_the_verdict_names_a_bug_in_the_second_recovery():
     assert describe_outcome(search(Fragile)).endswith(
-        "restarts. In spite of repairs, 2 crashes with restart break it."
+        '2 crashes with restart break "ends". Also, 1 crash breaks it, unless P restarts.'
     )

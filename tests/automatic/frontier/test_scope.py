@@ -6,6 +6,7 @@ import pytest
 from attrs import frozen
 
 from everyway import (
+    Fairness,
     Message,
     Network,
     Node,
@@ -17,6 +18,7 @@ from everyway import (
     choice,
     climb,
     durable,
+    eventually,
     on,
     parameter,
     recoverable,
@@ -112,7 +114,7 @@ def test_a_promise_with_undecided_faults_is_marked_and_fails_a_strict_search(cap
         '"bounded". No bug found.',
     )
     assert as_json(found)["promises"][0]["undecided_faults"] == list(found.kinds)
-    assert f"~ {limited}" in frontier_page(found)
+    assert f"known to hold {limited}" in frontier_page(found)
     with printing_frontier(found, ReportOptions(), ["m.py"]):
         assert "\n~ bounded: " in capsys.readouterr().out
     assert exit_code(search(Upload(), max_work=1e-9, strict=True)) == 1
@@ -198,3 +200,18 @@ def test_a_worker_does_not_keep_the_restrictions_of_an_earlier_search(earlier):
     tasks.clear_cache()
     assert after_earlier == states_under(faults)
     tasks.clear_cache()
+
+
+def test_the_undecided_faults_of_the_json_are_the_open_cells():
+    class Restarting(Upload):
+        assumes = assume(losses=0)
+        fairness = Fairness(restarts="weak")
+
+        def promises(self):
+            return [eventually(lambda world: world["client"].tries > 0, name="tries")]
+
+    found = search(Restarting(), max_work=1e-9)
+    [promise] = as_json(found)["promises"]
+    assert promise["by_fault"]["crashes"]["is_excluded"]
+    assert promise["undecided_faults"] == ["losses", "duplicates", "restarts", "partitions", "premature"]
+    assert "crashes" not in describe_outcome(found)

@@ -104,8 +104,8 @@ def test_plain_check_says_that_a_heal_ends_the_stall_and_still_decides_restarts(
 
 def test_a_node_that_stays_down_hides_no_stall(monkeypatch):
     found = {model: search(model) for model in (Right, Wrong)}
-    assert "In spite of repairs" not in describe_outcome(found[Right])
-    assert "In spite of repairs, 1 lost message may break it" in describe_outcome(found[Wrong])
+    assert "may break" not in describe_outcome(found[Right])
+    assert describe_outcome(found[Wrong]).startswith('1 lost message may break "ends"')
     monkeypatch.setattr("everyway.api.compare.climb", lambda model, *_, **__: found[type(model)])
     comparison = compare(Right(), Wrong(), within="10m")
     assert [(one.promise, one.breaker, one.is_stall) for one in comparison.differences] == [("ends", 1, True)]

@@ -24,6 +24,8 @@ from everyway import (
     timeout,
 )
 from everyway.api.frontier import trace_of
+from everyway.cli.frontier_summary import printing_frontier
+from everyway.cli.options import ReportOptions
 from everyway.explorer import Waits
 from everyway.explorer.regions.region import OutOfWorkError
 from everyway.explorer.regions.tables import TableRegion
@@ -412,7 +414,7 @@ def test_under_symmetry_the_run_starves_the_timer_that_is_named():
 
 
 @pytest.mark.slow
-def test_the_automatic_search_shows_the_run_of_a_timer_that_starves_after_a_fault():
+def test_the_automatic_search_shows_the_run_of_a_timer_that_starves_after_a_fault(capsys):
     class Punctual(Bounded):
         assumes = (assume(premature=0),)
 
@@ -423,3 +425,5 @@ def test_the_automatic_search_shows_the_run_of_a_timer_that_starves_after_a_faul
     assert (found.outcome, run.combination.faults) == (Outcome.HOLDS, {"crashes": 1})
     assert trace_of(run).stall.startswith(REASON)
     assert describe_outcome(found).startswith("Undecided under crashes")
+    with printing_frontier(found, ReportOptions(), ["m.py"]):
+        assert " ".join(capsys.readouterr().out.split()).count(REASON) == 1
