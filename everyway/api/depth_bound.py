@@ -26,11 +26,9 @@ from .check import run
 from .report import Report
 
 _SAFETY_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.EVERY_STEP, PropertyKind.NO_DEADLOCK)
-_CYCLES_NOT_SEARCHED = Finding(
-    "cycles-beyond-depth",
-    "no late timeout is due in an endless exchange of messages that crosses the depth limit; "
-    "engine='reference' checks that",
-    is_assumption=True,
+_CYCLES_NOT_SEARCHED = (
+    "a late timeout may be due in an endless exchange of messages that crosses the depth limit, and too many states "
+    "lie at that limit to rule this out. Pass engine='reference', which is slower, or timeouts='early'"
 )
 
 
@@ -77,19 +75,19 @@ class DepthBound:
                 yield evolve(finding, text=f"within {counted(self.steps, 'step')}, {finding.text}")
             else:
                 yield finding
-        if _may_miss_late_timeouts(report):
-            yield _CYCLES_NOT_SEARCHED
 
     def _failed_verdicts(self, report: Report) -> list[Verdict]:
-        held_timers = [finding.text for finding in report.findings if finding.code == TIMEOUT_HELD]
+        doubts = [finding.text for finding in report.findings if finding.code == TIMEOUT_HELD]
+        if _may_miss_late_timeouts(report):
+            doubts.append(_CYCLES_NOT_SEARCHED)
         failed = []
         for verdict in report.verdicts:
             if verdict.outcome is Outcome.HOLDS:
                 continue
             if not self._needs_longer_run(report, verdict):
                 failed.append(verdict)
-            elif held_timers:  # the timeout may be due within the depth
-                failed.append(Verdict(verdict.property, Outcome.UNKNOWN, why=held_timers[0]))
+            elif doubts:  # the timeout may be due within the depth
+                failed.append(Verdict(verdict.property, Outcome.UNKNOWN, why=doubts[0]))
         return failed
 
     def _needs_longer_run(self, report: Report, verdict: Verdict) -> bool:

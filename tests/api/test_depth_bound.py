@@ -5,7 +5,7 @@ from attrs import frozen
 from testkit.automata import REPLY, Automata, Automaton, automata, in_phase
 
 from everyway import Limits, Outcome, UsageError, eventually, every_step, never, possible, recoverable
-from everyway.testing import AssumptionWarning, CounterexampleFound, NoticeWarning, assert_holds
+from everyway.testing import CounterexampleFound, NoticeWarning, assert_holds
 
 pytestmark = pytest.mark.filterwarnings("ignore::everyway.testing.FindingWarning")
 each_engine = pytest.mark.parametrize("engine", ["auto", "reference"])
@@ -78,10 +78,12 @@ def test_what_needs_more_steps_gets_a_notice():
         assert_holds("2pc", "agreement", losses=1, up_to_depth=1, strict=True)
 
 
-def test_cycles_that_were_not_searched_for_late_timeouts_are_an_assumption(monkeypatch):
+def test_cycles_that_were_not_searched_for_late_timeouts_fail_the_assertion(monkeypatch):
     monkeypatch.setattr("everyway.explorer.tables.search.MAX_STATES_BEYOND_DEPTH", 0)
-    with pytest.warns(AssumptionWarning, match="crosses the depth limit"):
+    with pytest.raises(CounterexampleFound, match="crosses the depth limit"):
         assert_holds("2pc", "agreement", crashes=1, up_to_depth=6)
+    assert_holds("2pc", "agreement", crashes=1, up_to_depth=6, engine="reference")
+    assert_holds("2pc", "agreement", crashes=1, up_to_depth=6, timeouts="early")
 
 
 @pytest.mark.parametrize("kind", [eventually, recoverable])
