@@ -214,7 +214,7 @@ class TwoPhaseCommit(Protocol):
         return commit_promises.promises
 
     def extra_promises(self) -> Iterable[Property]:
-        return [a_commit_reaches_somebody, one_no_aborts_all]
+        return [atomic_commit.recovery, a_commit_reaches_somebody, one_no_aborts_all]
 
     def unused_at_this_size(self) -> Iterable[type | str]:
         # Without faults, a single participant is told to abort only after it has aborted.

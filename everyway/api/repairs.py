@@ -9,7 +9,9 @@ from attrs import evolve, frozen
 from everyway.explorer import Check, Limits, Outcome, Verdict
 from everyway.explorer.decide import AuditLevel, decide
 from everyway.explorer.engine import Allowance, Explored, SearchEngine
-from everyway.language import EverywayError, Faults, System
+from everyway.explorer.resolvers.promises import extra_promises
+from everyway.invariants import atomic_commit
+from everyway.language import Budget, EverywayError, Faults, System
 from everyway.language.semantics.lasting_faults import LastingFaults, with_fair_repairs
 
 from .explanation import decide_further
@@ -56,6 +58,17 @@ def results_with_repairs(report: Report) -> list[RepairedResult]:
     check = evolve(report.check, system=fair, properties=promises)
     decided = {verdict.property: verdict for verdict in _decide(report, check)}
     return [RepairedResult(prop.name, lasting[prop], fair, decided.get(prop)) for prop in promises]
+
+
+def outcome_of_recovery(report: Report) -> Outcome | None:
+    """Return whether the model's extra promise ``recovery`` survives one crash with restart; None if it has none."""
+    system = report.system
+    if not isinstance(system, System) or atomic_commit.recovery not in extra_promises(system):
+        return None
+    restarting = system.replace(faults=Faults(crashes=Budget(1), restarts=Budget(1)))
+    check = Check.of(restarting, atomic_commit.recovery, deadlock=False, timing=report.check.timing)
+    verdicts = _decide(evolve(report, search=None), evolve(check, limits=report.check.limits))
+    return verdicts[0].outcome if verdicts else Outcome.UNKNOWN
 
 
 def with_faults(report: Report, faults: Faults) -> Report:

@@ -59,7 +59,7 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.searching import RESUMABLE_REASONS
 from everyway.explorer.time_limit import reserving
 from everyway.language import Protocol
-from everyway.language.transition_system import TransitionSystem
+from everyway.language.transition_system import TransitionSystem, fault_budgets
 from everyway.reports.check_json import exit_code
 from everyway.reports.wording import describe_missing_restarts
 from everyway.support.address_space import describe_lack_of_memory
@@ -243,11 +243,21 @@ def _next_steps(request: CheckRequest, report: Report) -> list[str]:
             *advise_on_ignored_repairs(report.system, report.verdicts),
             *describe_missing_restarts(report),
             *_second_answers(request, report),
+            *_recovery(request, report),
         ]
     if report.outcome is Outcome.UNKNOWN:
         return _second_answers(request, report)
     hint = untried_parameters(request.given, request.subject)
     return [hint] if hint else []
+
+
+def _recovery(request: CheckRequest, report: Report) -> list[str]:
+    is_checked = any(verdict.property.awaits_restarts for verdict in report.verdicts)
+    if request.report.json or is_checked or not fault_budgets(report.system).restarts:
+        return []
+    from everyway.reports.repair_wording import describe_recovery
+
+    return list(describe_recovery(report))
 
 
 def _second_answers(request: CheckRequest, report: Report) -> list[str]:

@@ -31,6 +31,8 @@ class Cell(NamedTuple):
     """Whether fair restarts exclude a crash without restart. Nothing is known then."""
     stalls_at: int = 0
     """The fewest faults after which a run has made no progress far beyond the bound; 0 if none has."""
+    is_ignored: bool = False
+    """Whether the promise ignores restarts, so that the cell would only repeat that of a node that stays down."""
 
     @property
     def is_open(self) -> bool:
@@ -42,6 +44,8 @@ class Cell(NamedTuple):
         """The cell as it is shown, such as "any", "ok to 3" or "fails at 1"."""
         if self.is_excluded:
             return "excluded"
+        if self.is_ignored:
+            return "ignored"
         if self.kind is LineKind.UNDECIDED:
             return f"stalls at {self.stalls_at}" if self.stalls_at else "?"
         if self.kind is LineKind.PLAIN:
@@ -109,7 +113,11 @@ def cell(standing: Standing, kind: str) -> Cell:
     standing = standing.deciding(kind)
     if broken := standing.violations_under(kind, ANY):
         number, is_bug = min(broken, key=lambda one: (not one[1], one[0]))
-        return Cell(number, LineKind.BUG if is_bug else LineKind.KNOWN_LIMIT)
+        found = Cell(number, LineKind.BUG if is_bug else LineKind.KNOWN_LIMIT)
+        ignores_restarts = standing.property.kind in REPAIRABLE and not standing.property.repairs
+        return found._replace(
+            is_ignored=kind == "restarts" and ignores_restarts and found == cell(standing, "crashes")
+        )
     most = standing.most_survived(kind)
     if kind in standing.stalls:
         return Cell(most, LineKind.UNDECIDED, stalls_at=standing.stalls[kind])
@@ -149,6 +157,8 @@ def footnotes(standing: Standing, kinds: list[str]) -> Iterator[tuple[str, LineK
             healing = cell(standing.with_repairs, fault)
             text = "survives any number of them" if healing.text == "any" else healing.text
             yield f"if {plural(fault)} heal: {text}", healing.kind
+    if "restarts" in kinds and cell(standing, "restarts").is_ignored:
+        yield "this promise ignores restarts: it is broken while the node is down", LineKind.PLAIN
     if "crashes" in kinds and standing.relies_on_restarts:
         is_excluded = cell(standing, "crashes").is_excluded
         effect = ", so a crash alone is excluded" if is_excluded else ""

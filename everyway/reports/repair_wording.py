@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from everyway.api.repairs import RepairedResult, results_with_repairs
+from everyway.api.repairs import RepairedResult, outcome_of_recovery, results_with_repairs
 from everyway.api.report import Report
 from everyway.explorer import Outcome
+from everyway.invariants import atomic_commit
 from everyway.invariants.machinery.property import claim_of
+from everyway.language.semantics.lasting_faults import LastingFaults
 from everyway.support.naming import enumerated
 
 from .dead_nodes import describe_repairs
@@ -35,6 +37,23 @@ def describe_results_with_repairs(report: Report, *, in_python: bool = False) ->
             yield f"{names} also fail{suffix} if {repairs}. To see that run, use {options}"
         else:
             yield f"to check {names} for the runs in which {repairs}, use {options}"
+
+
+def describe_recovery(report: Report) -> Iterator[str]:
+    """Yield whether a restart ends the blocking of a commit protocol, if a run blocks while a node is down."""
+    is_blocked = any(
+        verdict.property.name == atomic_commit.non_blocking.name
+        and verdict.path
+        and LastingFaults.of(report.system, [verdict.path[-1].state]).down
+        for verdict in report.verdicts
+    )
+    if is_blocked and (outcome := outcome_of_recovery(report)) is not None:
+        result = {
+            Outcome.HOLDS: "a restart ends the blocking",
+            Outcome.VIOLATED: "blocking can outlast a restart",
+            Outcome.UNKNOWN: "to check what a restart changes",
+        }[outcome]
+        yield f"{result}: --crashes 1 --restarts 1 -p recovery"
 
 
 def _options(report: Report, result: RepairedResult, *, in_python: bool) -> str:
