@@ -19,7 +19,7 @@ from .model_command import WORDS
 from .options import Role, option
 from .ranks import MPI_PREFIX
 
-_PANEL = "Without bounds"
+_PANEL = "Automatic search"
 WithinOption = Annotated[
     str,
     option(
@@ -170,7 +170,7 @@ def untried_faults(given: GivenOptions, system: TransitionSystem) -> str:
 
 
 def untried_parameters(given: GivenOptions, subject: Any) -> str:
-    """Return a hint if a command line without bounds has checked a model only with its default parameters."""
+    """Return a hint if a command line without options has checked a model only with its default parameters."""
     if given.has_bounds or not isinstance(subject, Model):
         return ""
     from everyway.automatic.frontier.space.axes import axes_of

@@ -242,7 +242,7 @@ def _details(report: Report) -> Sections:
     steps = ["how often each kind of step was taken, over all transitions"]
     for action, times in sorted(statistics.action_counts.items(), key=lambda item: (-item[1], str(item[0]))):
         node = f"{action.node} " if action.node else ""
-        steps.append(f"{times:>9,}  {node}{describe_action(action)}")
+        steps.append(f"{node}{describe_action(action)} ({counted(times, 'time')})")
     if isinstance(report.system, System):
         calls = counted(report.system.handler_calls, "distinct input")
         steps.append(f"handlers ran on {calls}; all other results came from the cache")

@@ -12,7 +12,7 @@ from everyway.explorer.check import promised
 from everyway.explorer.resolvers.library_copies import source_files
 from everyway.explorer.resolvers.promises import extra_promises
 from everyway.invariants import MODULES
-from everyway.invariants.machinery.property import Property, claim_of
+from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
 from everyway.language import Model, Parameter, Protocol, Shared, System, UsageError, role_of
 from everyway.language.declaration import call_declaration
 from everyway.language.faults import FAULTS
@@ -283,4 +283,5 @@ def _print_extra_promises(console: Console, promises: Sequence[Property]) -> Non
 
 
 def _describe_promise(prop: Property) -> tuple[str, str]:
-    return claim_of(prop), f"{prop.promise} ({prop.kind.value})".strip()
+    kind = "liveness" if prop.kind is PropertyKind.TEMPORAL else prop.kind.value
+    return claim_of(prop), f"{prop.promise} ({kind})".strip()

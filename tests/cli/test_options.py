@@ -31,7 +31,7 @@ def checked(everyway, *words):
         (["2pcc"], ["unknown model '2pcc'", "Did you mean '2pc'?", "everyway list"]),
         (["2pc", "--variant", "presumed-abrt"], ["presumed-abrt", "Did you mean 'presumed-abort'?"]),
         (["gray-lamport", "--variant", "x"], ["has no variant 'x'"]),
-        (["2pc", "--property", "agrement"], ["unknown property 'agrement'", "Did you mean 'agreement'?"]),
+        (["2pc", "--property", "agrement"], ["unknown promise 'agrement'", "Did you mean 'agreement'?"]),
         (["2pc", "--crash", "1"], ["no such option '--crash'", "Did you mean '--crashes'?"]),
         (["2pc", "--participant", "3"], ["'--participant'", "Did you mean '--participants'?"]),
         (["2pc", "--participant=3"], ["'--participant'", "Did you mean '--participants'?"]),

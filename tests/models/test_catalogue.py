@@ -56,7 +56,7 @@ def test_an_extra_promise_is_shown_and_checked_only_by_its_name():
 
 
 def test_an_extra_promise_belongs_to_its_model_and_not_to_its_file():
-    with pytest.raises(UsageError, match="unknown property 'two-leaders'"):
+    with pytest.raises(UsageError, match="unknown promise 'two-leaders'"):
         check("election", "two-leaders")
 
 

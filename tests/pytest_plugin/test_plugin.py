@@ -124,7 +124,7 @@ def test_html_shows_the_diagram(session, blocked):
 
 
 MISTAKES = {
-    "unknown property 'agrement'. Did you mean": 'assert_holds(TwoPhaseCommit(), "agrement")',
+    "unknown promise 'agrement'. Did you mean": 'assert_holds(TwoPhaseCommit(), "agrement")',
     "unknown option 'crash'. Did you mean": "assert_holds(TwoPhaseCommit(), crash=1)",
     "give the fault budgets either": "assert_violated(TwoPhaseCommit(), faults=Faults(crashes=1), losses=1)",
     "property 'odd' raised ZeroDivisionError": (

@@ -85,7 +85,7 @@ def test_a_name_is_understood_with_any_hyphens():
 
 
 def test_a_misspelt_promise_is_a_usage_error():
-    with pytest.raises(UsageError, match=r"unknown property 'agrement'. Did you mean 'agreement'"):
+    with pytest.raises(UsageError, match=r"unknown promise 'agrement'. Did you mean 'agreement'"):
         assert_holds(TwoPhaseCommit(), "agrement")
 
 
