@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import Factory, define, evolve
 
-from everyway.api.frontier import report_of, run_of
+from everyway.api.frontier import run_of
 from everyway.api.shown_breaks import (
     break_to_show,
     breaks_despite_repairs,
@@ -17,7 +17,7 @@ from everyway.api.shown_breaks import (
     needs_lasting_fault,
     only_lacks_majority,
 )
-from everyway.automatic.frontier.frontier import Break, Combination, Ending, Frontier, Standing
+from everyway.automatic.frontier.frontier import Break, Combination, Frontier, Standing
 from everyway.counterexamples.explanation import explain_variant
 from everyway.explorer import Outcome
 from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED
@@ -41,6 +41,7 @@ from everyway.reports.frontier_wording import (
     impossible_faults,
     needs,
     obstacle_lines,
+    recovery_lines,
     strength_lines,
     timing_lines,
     undecided_faults,
@@ -49,7 +50,6 @@ from everyway.reports.frontier_wording import (
     visited_lines,
 )
 from everyway.reports.notices import describe_notices
-from everyway.reports.repair_wording import describe_recovery
 from everyway.reports.scope import describe_heading, describe_restrictions, other_assumptions
 from everyway.reports.unreached import describe_unreached_in
 
@@ -174,7 +174,7 @@ def printing_frontier(
     restrictions = _restrictions(frontier, is_verbose=options.verbose)
     unbroken = [standing.property for standing in frontier.standings if not standing.breaks]
     remarks = {
-        "recovery": _recovery(frontier),
+        "recovery": recovery_lines(frontier),
         "undecided": undecided_faults(frontier, drawn) if rows(frontier) or not frontier.mistakes else (),
         **_coverage(frontier, is_verbose=options.verbose),
         "not tried": untried_faults(frontier),
@@ -273,14 +273,6 @@ def _changed_rows(earlier: Frontier, frontier: Frontier) -> list[Standing]:
 
     printed = [row(earlier, standing) for standing in rows(earlier)]
     return [standing for standing in rows(frontier) if row(frontier, standing) not in printed]
-
-
-def _recovery(frontier: Frontier) -> list[str]:
-    """Return what a restart changes, if a promise that ignores restarts has one crash as a known limit."""
-    if frontier.mistakes or frontier.ended_by in (Ending.INTERRUPT, Ending.MAX_SECONDS):
-        return []
-    crashes = [found for found in frontier.all_breaks if found.combination == Combination({"crashes": 1})]
-    return [line for found in crashes for line in describe_recovery(report_of(found))]
 
 
 def _hints(frontier: Frontier, *, has_pictures: bool) -> list[str]:

@@ -29,6 +29,7 @@ from .frontier_wording import (
     exempt_nodes,
     extent_sections,
     impossible_faults,
+    recovery_lines,
     title_of,
     undecided_faults,
     unstated_exemptions,
@@ -115,6 +116,7 @@ def frontier_page(
             f'<p class="verdict{" bad" if frontier.mistakes else ""}">{escaped(verdict)}</p>',
             *_table(frontier),
             *_promises_without_row(frontier),
+            *(f"<p><b>Recovery:</b> {escaped(line)}</p>" for line in recovery_lines(frontier)),
             _legend(frontier),
             f"<p>To test a fix: <code>{escaped(recheck)}</code></p>" if recheck else "",
             runs.leading,
@@ -153,6 +155,8 @@ def _promises_without_row(frontier: Frontier) -> Iterator[str]:
     for standing in frontier.standings:
         if standing not in in_table:
             facts = "; ".join(text.rstrip(".") for text, _ in describe_standing(frontier, standing))
+            if facts == "possible":
+                facts = "reached in some run"
             yield f"<p><b>{_label(frontier, standing)}</b>: {escaped(facts)}</p>"
 
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import evolve
 
-from everyway.api.frontier import trace_of
+from everyway.api.frontier import report_of, trace_of
 from everyway.api.recheck import recheck_of
 from everyway.api.shown_breaks import break_to_show, bugs_to_show
 from everyway.automatic.frontier.checks.work import DEFAULT_WORK
@@ -42,6 +42,7 @@ from everyway.support.naming import counted, enumerated, singular_of
 from everyway.support.reserved_names import is_reserved_option
 from everyway.support.shell import command_line
 
+from .repair_wording import describe_recovery
 from .wording import bound_arguments, fairness_arguments, outside_arguments, short_subject
 
 if TYPE_CHECKING:
@@ -524,6 +525,14 @@ def _larger_budget(frontier: Frontier) -> str:
     """Return about four times the work of a search, as a multiple of the default budget."""
     work = max(frontier.work, DEFAULT_WORK) if frontier.is_done else frontier.work
     return f"{DEFAULT_WORK * max(1, round(4 * work / DEFAULT_WORK)):.0f}"
+
+
+def recovery_lines(frontier: Frontier) -> list[str]:
+    """Return what a restart changes, if a promise that ignores restarts has one crash as a known limit."""
+    if frontier.mistakes or frontier.ended_by in (Ending.INTERRUPT, Ending.MAX_SECONDS):
+        return []
+    crashes = [found for found in frontier.all_breaks if found.combination == Combination({"crashes": 1})]
+    return [line for found in crashes for line in describe_recovery(report_of(found))]
 
 
 def strength_lines(found: Strength | None) -> Iterator[str]:

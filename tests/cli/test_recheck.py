@@ -6,6 +6,7 @@ import pytest
 from attrs import frozen
 
 from everyway import (
+    REMOVED,
     Message,
     Node,
     Protocol,
@@ -66,13 +67,17 @@ class FarFixed(Near):
     log = DurableLog(30)
 
 
+class IdleLog(Log):
+    append = REMOVED
+
+
 @frozen
 class Large(Near):
     logs: int = parameter(1, at_least=1)
     follower = Log(1)
 
     def nodes(self):
-        return {"bank": Bank()} | {f"F{number}": self.follower for number in range(1, self.logs)}
+        return {"log": IdleLog(1)} | {f"F{number}": self.follower for number in range(1, self.logs)}
 
 
 class LargeFixed(Large):
