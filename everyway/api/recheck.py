@@ -2,21 +2,17 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from attrs import evolve
 
+from everyway.automatic.frontier.frontier import Break, Ending, Frontier
 from everyway.explorer import Check
 from everyway.explorer.growth_probe import MAX_SECONDS, is_library_model, probe_growth
 from everyway.language import System
 from everyway.language.boundary import parts_of
 from everyway.language.transition_system import fault_budgets, has_parts
 
-if TYPE_CHECKING:
-    from everyway.automatic.frontier.frontier import Break, Frontier
-
 HURRIED_PROBE_SECONDS = 1.0
-"""After Ctrl-C or the end of ``--within``, the user expects a quick exit."""
+"""After Ctrl-C or the end of ``--within``, the user expects a quick exit. A stuck handler gets no more either."""
 
 
 def recheck_of(frontier: Frontier, found: Break) -> Check:
@@ -34,7 +30,7 @@ def recheck_of(frontier: Frontier, found: Break) -> Check:
     bound = frontier.check.bound
     if not is_library_model(check.system):
         # The bug may have ended the search before it saw what grows under these faults.
-        is_hurried = frontier.is_interrupted or frontier.ended_by == "max_seconds"
+        is_hurried = frontier.stuck_call or frontier.ended_by in (Ending.INTERRUPT, Ending.MAX_SECONDS)
         growth = probe_growth(
             check.with_added_bound(bound).system,
             max_seconds=HURRIED_PROBE_SECONDS if is_hurried else MAX_SECONDS,

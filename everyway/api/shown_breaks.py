@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from everyway.automatic.frontier.space.inference import REPAIRABLE
 from everyway.explorer import Outcome, Waits
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import System, World
@@ -67,7 +66,7 @@ def is_confirmed(found: Break) -> bool:
 def needs_lasting_fault(found: Break) -> bool:
     """Return whether a run lacks progress while a node stays down or a partition lasts."""
     prop, path = found.verdict.property, found.verdict.path
-    if path and prop.kind in REPAIRABLE and not prop.repairs:
+    if path and _is_about_progress(found) and not prop.repairs:
         return bool(LastingFaults.of(found.check.system, [path[-1].state]))
     return bool(lasting_in(found))
 
@@ -87,7 +86,7 @@ def lasting_in(found: Break) -> LastingFaults:
 def only_lacks_majority(found: Break) -> bool:
     """Return whether a known limit only says that nothing progresses once most of several like nodes are down."""
     system, path = found.check.system, found.verdict.path
-    if found.is_mistake or path is None or found.verdict.property.kind not in REPAIRABLE:
+    if found.is_mistake or path is None or not _is_about_progress(found):
         return False
     end = path[-1].state
     if not isinstance(system, System) or not isinstance(end, World):
@@ -95,3 +94,9 @@ def only_lacks_majority(found: Break) -> bool:
     sizes = Counter(system.roles.values())
     down = Counter(role for name, role in system.roles.items() if not end.is_up(name))
     return any(count > 1 and 2 * count >= sizes[role] for role, count in down.items())
+
+
+def _is_about_progress(found: Break) -> bool:
+    from everyway.automatic.frontier.space.inference import REPAIRABLE  # a single check does not load this
+
+    return found.verdict.property.kind in REPAIRABLE

@@ -112,7 +112,9 @@ def test_control_characters_are_escaped_in_the_terminal(everyway, hostile, words
     assert result.stderr == ""
     assert description in result.stdout
     path = hostile.removesuffix(":Hostile")  # `show` never wraps it, so that it can be copied
-    assert max(len(line) for line in result.stdout.split("\n") if line.strip() != path) <= 80
+    # A word of a command is never broken, so that the command can be copied.
+    prose = [line for line in result.stdout.split("\n") if not line.startswith(("everyway check ", "  -p "))]
+    assert max(len(line) for line in prose if line.strip() != path) <= 80
 
 
 @pytest.mark.slow
