@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 import pytest
 
-from everyway import check
+from everyway import check, climb
 from everyway.testing import CounterexampleFound, assert_holds
 
 TESTS = Path(__file__).parents[1]
@@ -111,6 +111,12 @@ def test_a_run_that_the_model_excludes_does_not_hide_the_advice_on_a_dead_majori
     text = " ".join(everyway("check", f"{DELIVERIES}:Quorum", "--on=1", "--max-work=10").stdout.split())
     assert 'if "finishes" need not hold with 2 nodes down' in text
     assert text.endswith('Bug found: 2 crashes break "finishes" if A and B never restart.')
+
+
+@pytest.mark.slow
+def test_a_run_with_an_excluded_loss_is_not_the_second_answer():
+    found = climb(f"{DELIVERIES}:Quorum", max_work=10, workers=1, stop_at_bug=True)
+    assert found["finishes"].despite_repairs.combination.faults == {"crashes": 2, "restarts": 2}
 
 
 def test_the_graph_of_a_report_shows_its_stall(tmp_path):

@@ -27,6 +27,7 @@ from everyway.language.boundary import parts_of
 from everyway.language.finding import Finding
 from everyway.language.semantics.lasting_faults import LastingFaults
 from everyway.language.semantics.runs import follow
+from everyway.language.transition_system import fault_assumptions
 
 from .undecided import weakest_at_boundary
 
@@ -211,7 +212,12 @@ def with_repairs(climb: Climb, standing: Standing) -> Standing:
         extent = Extent(second.evidence, evidence.coverage.impossible(evidence.check))
         repaired = standing_of(second.evidence, extent, prop, breaks_of(second, prop))
         [repaired], _ = conclude_standings(second.evidence, [repaired], (), None)
-        needing_repairs = (one for one in repaired.breaks if not _REPAIRED.isdisjoint(one.combination.faults))
+        needing_repairs = (
+            one
+            for one in repaired.breaks
+            if not _REPAIRED.isdisjoint(one.combination.faults)
+            if _allows_other_faults(evidence, prop.name, one.combination)
+        )
         return evolve(standing, with_repairs=repaired, despite_repairs=next(needing_repairs, None))
     # A trap is a trap under any fairness, so the first search has the answer. ``breaks`` has only the smaller run.
     if prop.kind in (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK) and prop.repairs:
@@ -224,11 +230,25 @@ def with_repairs(climb: Climb, standing: Standing) -> Standing:
             for config in evidence.violations[prop.name]
             if evidence.space.has_default_parameters(config)
             if 0 < evidence.space.level("crashes", config) <= evidence.space.level("restarts", config)
+            if _allows_other_faults(
+                evidence, prop.name, combination(evidence, evidence.needed(prop.name, config)[0])
+            )
         ]
         if has_dead_node and restarted:
             smallest = min(restarted, key=lambda config: (_distance(evidence, config), config))
             return evolve(standing, despite_repairs=_break(evidence, prop, smallest))
     return standing
+
+
+def _allows_other_faults(evidence: Evidence, name: str, needed: Combination) -> bool:
+    """Return whether the assumptions allow the faults of a run that no repair is about, such as its losses."""
+    return all(
+        needed.faults.get(kind, 0) <= most
+        for assumption in fault_assumptions(evidence.check.system)
+        if assumption.applies_to(name)
+        for kind, most in assumption.at_most
+        if kind not in (*_REPAIRED, "restarts")
+    )
 
 
 # Violations.
