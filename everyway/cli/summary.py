@@ -126,7 +126,7 @@ def _print_shown_run(run: ShownRun, out: Console, *, is_verbose: bool) -> None:
         is_goal = run.verdict.property.kind is PropertyKind.POSSIBLE
         status = "undecided" if is_goal else "undecided, unconfirmed run"
         title = f"{run.trace.property}: {status}: {run.verdict.why}. {run.trace.sentence}"
-    caption = Caption(title, is_verbose, is_undecided=is_undecided)
+    caption = Caption(title, is_verbose=is_verbose, is_undecided=is_undecided)
     print_run(out, run.trace, run.explanation, caption)
     out.print()
 
