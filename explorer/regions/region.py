@@ -38,6 +38,12 @@ class Region(ABC):
         self.work = 0.0
         """The work so far, in units of about a second."""
 
+    def spend_ahead(self, work: float) -> None:
+        """Count some work that is still to be done. If it exceeds the limit, it is not done, and so not counted."""
+        if self.work + work > self.max_work:
+            raise OutOfWorkError
+        self.work += work
+
     def spend(self, work: float) -> None:
         """Count some work."""
         self.work += work

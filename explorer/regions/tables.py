@@ -98,13 +98,13 @@ class TableRegion(Region):
             self._model.sync()
             return self._rows.add(self._model.layout.packed(values))[0]
 
-        self.spend(WORK_PER_CALL * len(states))
+        self.spend_ahead(WORK_PER_CALL * len(states))
         return self._retry_with_wider_rows(encode)
 
     def states(self, numbers: Numbers) -> list[Any]:  # noqa: D102
         if not len(numbers):
             return []
-        self.spend(WORK_PER_CALL * len(numbers))
+        self.spend_ahead(WORK_PER_CALL * len(numbers))
         return [self._tables.decode(parts) for parts in self._tables.worlds_of(self._rows.rows[numbers])]
 
     def is_within(self, numbers: Numbers) -> Mask:  # noqa: D102

@@ -141,7 +141,7 @@ class _Examination:
             return Verdict(prop, Outcome.HOLDS)
         waits = GoalWaits(self.region, self._obligation)
         try:
-            self.region.spend(WORK_PER_CALL * len(exits))
+            self.region.spend_ahead(WORK_PER_CALL * len(exits))
             found = waits.follow([self._graph.world(number) for number in exits])
         except OutOfWorkError:
             found = Followed(Waits.UNFOLLOWED)

@@ -7,6 +7,9 @@ from everyway import Node, Protocol, always, choice, durable
 from everyway.automatic.frontier.checks import tasks
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.planning.requests import History, Request
+from everyway.explorer.regions.region import OutOfWorkError, ReferenceRegion
+from everyway.language import System
+from everyway.models.two_phase_commit import TwoPhaseCommit
 
 
 @frozen
@@ -48,3 +51,11 @@ def test_garbage_is_collected_only_after_tables_were_freed_or_the_process_has_gr
     for megabytes in (100, 110, 120, 150, 160):
         collector.collect(has_freed_tables=megabytes == 120)
     assert collected_at == [100, 120, 160]
+
+
+def test_work_that_a_region_refuses_is_not_charged():
+    region = ReferenceRegion(System(TwoPhaseCommit()), 4.0)
+    region.spend_ahead(1.0)
+    with pytest.raises(OutOfWorkError):
+        region.spend_ahead(70.0)
+    assert region.work == 1.0
