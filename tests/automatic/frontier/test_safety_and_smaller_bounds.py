@@ -12,7 +12,7 @@ from everyway.automatic.frontier.checks.result import CheckResult
 from everyway.automatic.frontier.checks.tasks import CheckTemplate
 from everyway.automatic.frontier.checks.work import Effort, work_of
 from everyway.automatic.frontier.climb import Climb
-from everyway.automatic.frontier.planning.requests import MAX_DEPTH, Request
+from everyway.automatic.frontier.planning.requests import MAX_DEPTH, History, Request
 from everyway.automatic.frontier.planning.sample_limits import ENDLESS_SAMPLE_WORK
 from everyway.automatic.frontier.planning.stages import samples
 from everyway.cli.program import app
@@ -129,3 +129,12 @@ def test_the_continued_sample_of_an_endless_model_has_a_limit():
     [[request]] = search.plan.state.sample_limits.continue_samples([default])
     work = request.width * MAX_DEPTH * work_of(effort) / effort.states
     assert work == pytest.approx(ENDLESS_SAMPLE_WORK, rel=0.05)
+
+
+@pytest.mark.slow
+def test_the_level_does_not_rise_for_safety_alone(monkeypatch):
+    """Progress would be undecided at that level, and its checks would take the work that finds bugs."""
+    keep_stages(monkeypatch, "single faults")
+    monkeypatch.setattr(History, "bound_hides_steps", lambda history: history._evidence.bounding.rises < 4)
+    found = climb(LiveTerms(), within=math.inf, max_work=100, workers=1)
+    assert (found.bound.argument, found["live"].outcome) == ("server.term=4", Outcome.HOLDS)

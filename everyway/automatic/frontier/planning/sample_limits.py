@@ -12,6 +12,7 @@ from everyway.automatic.frontier.checks.work import WorkBudget, work_of
 from everyway.automatic.frontier.knowledge.bounding import UNBOUNDED
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.space.configurations import Configuration
+from everyway.explorer.tables.search import NARROW_LEVEL
 
 from .requests import CONTINUED_WORK, MAX_DEPTH, SAMPLE_WIDTH, Batches, History, Request
 
@@ -74,7 +75,8 @@ class SampleLimits:
         if not self._evidence.bounding.is_endless(config):
             return SAMPLE_WIDTH
         stopped = self._history.stopped_samples[config]
-        states = stopped.states * ENDLESS_SAMPLE_WORK / work_of(evolve(stopped.effort, levels=0))
+        levels = min(stopped.effort.levels, stopped.states // NARROW_LEVEL)
+        states = stopped.states * ENDLESS_SAMPLE_WORK / work_of(evolve(stopped.effort, levels=levels))
         return min(max(int(states / MAX_DEPTH), MIN_CONTINUED_WIDTH), SAMPLE_WIDTH)
 
     @property

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from attrs import evolve
 
-from everyway.automatic.frontier.knowledge.bounding import FIRST_RISES, RISES, UNBOUNDED
+from everyway.automatic.frontier.knowledge.bounding import RISES, UNBOUNDED
 from everyway.automatic.frontier.planning.requests import Batches, Request
-from everyway.automatic.frontier.planning.state import EXPECTED_GROWTH, MIN_SLICE_WORK, PlanState
+from everyway.automatic.frontier.planning.state import EXPECTED_GROWTH, PlanState
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.inference import REPAIRABLE
 from everyway.explorer.portfolio.methods import Method
+
+from .safety import lacks_safety
 
 EARLY_RISES, CHEAP_WORK = (3, 4), 0.3
 """Before the table is filled, the level rises to these, as long as the last one has taken at most this much work."""
@@ -19,28 +21,14 @@ FAR_RISES = (64, 256)
 """The levels at which only the model without faults is checked."""
 
 
-def cover_samples(state: PlanState, *, omits_progress: bool = False) -> Batches:
+def cover_samples(state: PlanState) -> Batches:
     """Raise the level until it allows what the samples have seen, such as a commit after every fifth record."""
     for rises in RISES:
         if not state.history.bound_hides_steps():
             return
-        for batch in _raise_to(state, rises, CHEAP_WORK):
-            yield [evolve(request, omits_progress=omits_progress) for request in batch]
+        yield from _raise_to(state, rises, CHEAP_WORK)
         if state.evidence.bounding.rises < rises:
             return
-
-
-def catch_up_progress(state: PlanState) -> Batches:
-    """Keep a level that checks of safety alone have reached only as far as the promises of progress can follow."""
-    bounding, default = state.evidence.bounding, state.space.default
-    reached = [rises for rises in RISES if FIRST_RISES < rises <= bounding.rises]
-    if not (reached and state.evidence.open_promises(default)):
-        return
-    bounding.rises = FIRST_RISES
-    yield [Request(default, MIN_SLICE_WORK)]
-    for rises in [reached[-1], *reached[:-1]]:  # the highest usually succeeds, and then spares the others
-        if not state.evidence.open_promises(default):
-            yield from _raise_to(state, rises, CHEAP_WORK)
 
 
 def raise_early(state: PlanState) -> Batches:
@@ -87,6 +75,7 @@ def raise_late(state: PlanState) -> Batches:
     yield from state.for_slices(3, _raise_all(state))
     yield from state.for_slices(2, _raise_cells(state))
     yield from _lift(state)
+    yield from _reduce_without_bound(state)
 
 
 def _raise_all(state: PlanState) -> Batches:
@@ -128,16 +117,28 @@ def _raise_cells(state: PlanState) -> Batches:
             yield [Request(config, state.slice, rises=rises) for config in endless]
 
 
+def _reduce_without_bound(state: PlanState) -> Batches:
+    """Look for a far bug that needs a fault. In a narrow model, no other search gets as deep with all faults."""
+    evidence, default = state.evidence, state.space.default
+    if evidence.bounding.has_counter and not lacks_safety(evidence, default, RISES[-1]):
+        requests = state.reduced([default, *state.with_all_faults(default)], state.cell_work / 2)
+        yield from ([evolve(request, is_deep=True)] for request in requests)
+
+
 def _lift(state: PlanState) -> Batches:
     """Search without the bound, the smallest configuration first, in case a counter only has a high limit.
 
-    Such a search includes that at the highest level. So it is tried only if that level takes a fraction of its work.
+    Such a search includes that at the highest level. So it is tried only if that level takes a fraction of its work,
+    and if no continued sample has spent as much without coming to an end.
     """
     evidence, highest = state.evidence, RISES[-1]
+    continued = {one.config for one in state.history.started if one.is_continued and not one.is_deep}
     configs = {*evidence.bounding.endless, *evidence.bounded_passes()}
     for config in sorted(configs, key=lambda config: (sum(config), config)):
+        if not evidence.open_promises(config, UNBOUNDED):
+            continue
         yield [Request(config, state.cell_work / EXPECTED_GROWTH, rises=highest)]
-        if evidence.open_promises(config, highest):
+        if evidence.open_promises(config, highest) or config in continued:
             return
         yield [Request(config, state.cell_work, is_deep=True)]
         if config in evidence.bounded_passes() or evidence.open_promises(config, UNBOUNDED):

@@ -65,6 +65,6 @@ def _within_bound(state: PlanState, configs: Iterable[Configuration], rises: flo
     return [evolve(request, rises=rises) for request in state.reduced(configs, state.cell_work)]
 
 
-def lacks_safety(evidence: Evidence, config: Configuration) -> bool:
-    """Return whether some safety promise is undecided in a configuration."""
-    return any(evidence.properties[name].kind in SAFETY for name in evidence.open_promises(config))
+def lacks_safety(evidence: Evidence, config: Configuration, rises: float = 0) -> bool:
+    """Return whether some safety promise is undecided in a configuration, up to some level of the bound."""
+    return any(evidence.properties[name].kind in SAFETY for name in evidence.open_promises(config, rises))

@@ -35,7 +35,9 @@ def sample_single_faults(state: PlanState) -> Batches:
             )
         if evidence.bounding.is_endless(default):  # its size is that within the bound
             yield [Request(default, MIN_SLICE_WORK, omits_progress=state.puts_safety_first)]
-            yield from cover_samples(state, omits_progress=state.puts_safety_first)
+            if state.history.bound_hides_steps():  # the level may rise only as far as progress can follow
+                yield [Request(default, MIN_SLICE_WORK)]
+                yield from cover_samples(state)
         state.is_large = default in evidence.cut
     if evidence.is_timed:  # zones have no beam that reaches deep states, so a small instance stands in
         yield explicit([state.space.smallest], state.cell_work)

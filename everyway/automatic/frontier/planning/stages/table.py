@@ -23,7 +23,6 @@ from everyway.automatic.frontier.space.configurations import Configuration, is_b
 from everyway.automatic.frontier.space.inference import REPAIRABLE
 from everyway.explorer.portfolio.methods import Method
 
-from .bounds import catch_up_progress
 from .safety import lacks_safety, reduce_open_cells
 from .samples import deep_samples
 
@@ -37,8 +36,6 @@ WIDE_SAMPLE_SCALE = 8
 
 def try_cells(state: PlanState) -> Batches:
     """Decide the cells that take less than a search for deep bugs, or one with any number of faults."""
-    if state.puts_safety_first:
-        yield from catch_up_progress(state)
     bounding, used_before = state.evidence.bounding, state.budget.used
     for cells in state.cells_by_size():
         requests = explicit(cells, state.scale * MIN_SLICE_WORK)
