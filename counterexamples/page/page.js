@@ -18,7 +18,7 @@ function headlineOf(visited) {
   const { title, name } = promise()
   if (!isOffTrace()) return [title, markNameOf(promise())]
   const broken = visited.find((state) => state.distance === 0)
-  if (broken) return [broken.reason || `Your run violates “${name}”.`, 'violated']
+  if (broken) return [broken.reason || `Your run violates “${name}”.`, markNameOf({ ...promise(), outcome: 'violated' })]
   if (!taken.length) return ['Choose the first step.', 'unknown']
   if (visited.at(-1).distance === NEVER) return [`Your run keeps “${name}”.`, 'holds']
   return [`Your run, after ${counted(taken.length, 'step')}.`, 'unknown']

@@ -67,11 +67,13 @@ function foldedRow(first, last, words) {
     el('span', { class: 'number' }, '+'), el('span', { class: 'text' }, el('span', { class: 'say' }, words))))
 }
 
+const violationIcon = () => (promise().mark === '!' ? 'exclamation' : 'cross')
+
 function verdictOn(end) {
   const { kind, title, outcome, name } = promise()
   if (!isOffTrace() && taken.length && outcome === 'unknown') return el('p', { class: 'end' }, icon('question'), title)
-  if (!isOffTrace() && taken.length) return el('p', { class: outcome === 'violated' ? 'end bad' : 'end good' }, icon(outcome === 'violated' ? 'cross' : 'tick'), title)
-  if (end.distance === 0) return el('p', { class: 'end bad' }, icon('cross'), end.reason || `“${name}” is violated.`)
+  if (!isOffTrace() && taken.length) return el('p', { class: outcome === 'violated' ? 'end bad' : 'end good' }, icon(outcome === 'violated' ? violationIcon() : 'tick'), title)
+  if (end.distance === 0) return el('p', { class: 'end bad' }, icon(violationIcon()), end.reason || `“${name}” is violated.`)
   if (end.distance === NEVER && outcome === 'violated') return el('p', { class: 'end good' }, icon('tick'), `Avoided: from here “${name}” cannot be violated.`)
   if (end.next && !end.next.length) return el('p', { class: 'end' }, 'The run ends here.')
   return el('p', { class: 'end' }, kind === 'over time' ? 'Continue: choose what happens next.' : 'Choose what happens next.')
@@ -83,14 +85,14 @@ function statusOf(state) {
   const isFound = !isOffTrace() && taken.length > 0, isEnd = isFound && position === taken.length
   const left = counted(taken.length - position, 'step')
   const say = (mark, words, tone = '') => el('p', { class: `fate ${tone}` }, icon(mark), words)
-  if (state.distance === 0 || (isEnd && loop === null && outcome === 'violated')) return say('cross', state.reason || title, 'bad')
+  if (state.distance === 0 || (isEnd && loop === null && outcome === 'violated')) return say(violationIcon(), state.reason || title, 'bad')
   if (state.distance === NEVER) return say('tick', outcome === 'violated' ? 'Safe: no violation is reachable from here' : 'It holds on every path from here', 'good')
   if (state.distance !== UNKNOWN) return say('clock', `Not violated yet; a violation is ${counted(state.distance, 'step')} away`)
   if (isFound && kind === 'possible') return isEnd ? say('tick', 'Reached', 'good') : say('clock', `Reached in ${left}`)
   if (isFound && loop === taken.length) return say('clock', isEnd ? 'The run may end here' : `The run may end in ${left}`)
   if (isFound && loop !== null) return say('clock', position > loop ? `In the loop: after step ${taken.length} comes step ${loop + 1}` : 'Before the loop')
   if (isFound && outcome === 'violated') return say('clock', `Not violated yet; this run violates it in ${left}`)
-  if (kind === 'possible' && outcome !== 'unknown') return outcome === 'holds' ? say('clock', 'Some run from the start reaches this goal') : say('cross', 'No run reaches this goal', 'bad')
+  if (kind === 'possible' && outcome !== 'unknown') return outcome === 'holds' ? say('clock', 'Some run from the start reaches this goal') : say(violationIcon(), 'No run reaches this goal', 'bad')
   if (outcome === 'holds') return say('tick', kind === 'over time' ? 'It holds on every fair run' : 'It holds on every run', 'good')
   return say('question', 'Not computed whether a violation is reachable from here')
 }

@@ -52,10 +52,12 @@ from everyway.reports.frontier_wording import (
 from everyway.reports.notices import describe_notices
 from everyway.reports.scope import describe_heading, describe_restrictions, other_assumptions
 from everyway.reports.unreached import describe_unreached_in
+from everyway.reports.wording import KNOWN_LIMIT_MARK
 
 from .frontier_grid import mark_of, table_lines
 from .options import ReportOptions
 from .summary import (
+    KNOWN_LIMIT_STYLE,
     MORE_HINT,
     ResultLine,
     Sections,
@@ -258,9 +260,11 @@ def _results(
         return
     is_short &= has_row or bool(standing.breaks)
     for text, kind in describe_standing(frontier, standing, is_beside_table=is_short, drawn=drawn):
-        if not (is_short and has_row and kind is LineKind.KNOWN_LIMIT):
+        if kind is not LineKind.KNOWN_LIMIT:
             lead = " " if (standing.breaks or standing.unconfirmed) and kind is LineKind.PLAIN else mark
             yield ResultLine(lead, style, name, "reached in some run" if text == "possible" else text)
+        elif not (is_short and has_row):
+            yield ResultLine(KNOWN_LIMIT_MARK, f"bold {KNOWN_LIMIT_STYLE}", name, text)
 
 
 def _changed_rows(earlier: Frontier, frontier: Frontier) -> list[Standing]:

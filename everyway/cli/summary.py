@@ -135,13 +135,21 @@ def _print_results(results: Sequence[ResultLine], out: Console) -> None:
     groups: dict[tuple[str, str, str], list[str]] = {}
     for result in results:
         groups.setdefault((result.mark, result.style, result.text), []).append(result.name)
+    names_above: list[str] = []
     for (mark, style, text), names in groups.items():
         words = ", ".join(names)
         if len(names) > 1:
             text = re.sub(r"^(hold|survive|need)s ", r"\1 ", text)
         if len(names) > 1 and mark == KNOWN_LIMIT_MARK:
             text = re.sub(r"\b(breaks?) it\b", r"\1 them", text)
-        say(out, f"{words}: {text}" if text else words, lead=mark, lead_style=style, column=2)
+        line = f"{words}: {text}" if text else words
+        if mark.strip():
+            names_above = names
+        if set(names) <= set(names_above):
+            say(out, line, lead=mark, lead_style=style, column=2)
+        else:  # if indented, it would seem to continue the line of another promise
+            say(out, line)
+            names_above = []
 
 
 def print_run(

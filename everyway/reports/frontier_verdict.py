@@ -115,15 +115,7 @@ def _without_bug(frontier: Frontier) -> Iterator[str]:
     if limits:
         yield f"{limits}, as the model declares"
     if unrepaired:
-        faults = {
-            kind
-            for one in unrepaired
-            if one.despite_repairs
-            for kind in one.despite_repairs.combination.faults
-        }
-        has_crash = "crashes" in faults
-        verb = "fails" if len(unrepaired) == 1 else "fail"
-        yield f"{_names(unrepaired)} also {verb} if {'the nodes restart' if has_crash else 'the network heals'}"
+        yield _describe_unrepaired(unrepaired)
     if frontier.is_interrupted:
         yield f"{'interrupted: no other violation' if limits else 'Interrupted: no bug'} found so far{scope}"
         yield from open_clauses
@@ -133,6 +125,16 @@ def _without_bug(frontier: Frontier) -> Iterator[str]:
         yield "with --strict, the notices fail the check"
     elif frontier.fails_on_scope:
         yield "with --strict, undecided faults fail the check"
+
+
+def _describe_unrepaired(standings: Sequence[Standing]) -> str:
+    """Return a clause on the promises that fail in spite of repairs, which says whether the model declares that."""
+    breaks = [standing.despite_repairs for standing in standings if standing.despite_repairs]
+    has_crash = any("crashes" in found.combination.faults for found in breaks)
+    repair = "the nodes restart" if has_crash else "the network heals"
+    if any(found.is_mistake for found in breaks):
+        return f"{_names(standings)} also {'fails' if len(standings) == 1 else 'fail'} if {repair}"
+    return f"a declared limit of {_names(standings)} remains if {repair}"
 
 
 def _describe_undecided(frontier: Frontier, undecided: Sequence[Standing]) -> str:

@@ -405,12 +405,13 @@ def _why_undecided(frontier: Frontier, standing: Standing) -> str:
         return f"undecided: {standing.why}"
     if not frontier.checks:
         return "undecided: no check finished within the limits"
-    if standing.known_limits:
-        return "undecided within the protocol's assumptions"
+    status = "undecided within the protocol's assumptions" if standing.known_limits else "undecided"
+    if standing.known_limits and _exceeded_assumptions(frontier):
+        return f"{status}: the search started with more faults than they allow"
     if frontier.ended_by is Ending.BUG:
-        return "undecided: the search ended soon after finding a bug"
-    if frontier.growth is not None:
-        return "undecided: no violation in the states that were searched"
+        return f"{status}: the search ended soon after finding a bug"
+    if frontier.growth is not None or standing.known_limits:
+        return f"{status}: no violation in the states that were searched"
     return "undecided: no violation in a sample, but there are too many states to search them all"
 
 

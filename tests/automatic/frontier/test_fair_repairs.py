@@ -6,7 +6,8 @@ import shlex
 from unittest import mock
 
 import pytest
-from attrs import frozen
+from attrs import evolve, frozen
+from rich.console import Console
 from typer.testing import CliRunner
 
 from everyway import (
@@ -30,6 +31,8 @@ from everyway import (
 )
 from everyway.api import repairs
 from everyway.automatic.frontier.checks import tasks
+from everyway.automatic.frontier.frontier import Ending
+from everyway.cli.frontier_summary import summarize_standings
 from everyway.cli.program import app
 from everyway.invariants import atomic_commit
 from everyway.invariants.atomic_commit import Decision, Vote
@@ -152,7 +155,25 @@ def test_a_declared_limit_does_not_hide_the_run_with_a_restart():
     text = " ".join(result.stdout.split())
     assert result.exit_code == 0, text
     assert "! ends: violated by 1 crash with restart" in text
-    assert text.endswith('as the model declares. "ends" also fails if the nodes restart.')
+    assert text.endswith('as the model declares. A declared limit of "ends" remains if the nodes restart.')
+
+
+class WithoutRestarts(Wrong):
+    assumes = (assume("ends", restarts=0),)
+
+
+def test_a_declared_limit_is_no_part_of_the_bug():
+    assert describe_outcome(search(WithoutRestarts)).endswith("never restarts.")
+
+
+@pytest.mark.parametrize("outcome", [Outcome.VIOLATED, Outcome.UNKNOWN])
+def test_a_known_limit_has_its_own_mark_whatever_the_outcome_of_its_promise(outcome):
+    found = search(Limited)
+    found = evolve(found, standings=(evolve(found["ends"], outcome=outcome),), ended_by=Ending.BUG)
+    results = summarize_standings(found, Console(), is_verbose=True).results
+    assert {line.mark for line in results if line.text.startswith("known limit")} == {"!"}
+    reason = "undecided within the protocol's assumptions: the search ended soon after finding a bug"
+    assert (reason in [line.text for line in results]) == (outcome is Outcome.UNKNOWN)
 
 
 def test_one_line_of_advice_names_each_promise_and_keeps_the_declared_fairness():
