@@ -125,6 +125,8 @@ class Statistics:
     waiting_timers: frozenset[Timer] = field(default=frozenset(), eq=False, repr=False)
     """After a complete search: the timers that are kept waiting until a run leaves the boundary. A check removes
     those whose waits end beyond it."""
+    is_lookahead_cut: bool = field(default=False, eq=False, repr=False, kw_only=True)
+    """Whether the table engine has given up a look-ahead for late timeouts beyond the states that were ``cut``."""
     is_cut_after_violation: bool = field(default=False, eq=False, repr=False, kw_only=True)
     """Whether a long search was ended because of its violations, with states or promises left open."""
     work: float = field(default=0.0, eq=False, repr=False, kw_only=True)

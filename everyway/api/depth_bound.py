@@ -28,7 +28,7 @@ from .report import Report
 _SAFETY_KINDS = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.EVERY_STEP, PropertyKind.NO_DEADLOCK)
 _CYCLES_NOT_SEARCHED = (
     "a late timeout may be due in an endless exchange of messages that crosses the depth limit, and too many states "
-    "lie at that limit to rule this out. Pass engine='reference', which is slower, or timeouts='early'"
+    "lie beyond it to rule this out. Pass engine='reference', which is slower, or timeouts='early'"
 )
 
 
@@ -126,11 +126,10 @@ class DepthBound:
 
 
 def _may_miss_late_timeouts(report: Report) -> bool:
-    """Return whether the table engine has cut off too many states to search them for livelocks."""
+    """Return whether the table engine has skipped or given up the search for livelocks beyond the depth."""
     from everyway.explorer.tables.search import MAX_STATES_BEYOND_DEPTH
 
     system, statistics = report.system, report.statistics
     has_late_timeouts = isinstance(system, System) and system.has_late_timeouts
-    return (
-        has_late_timeouts and report.check.engine != "reference" and statistics.cut > MAX_STATES_BEYOND_DEPTH
-    )
+    has_given_up = statistics.is_lookahead_cut or statistics.cut > MAX_STATES_BEYOND_DEPTH
+    return has_late_timeouts and report.check.engine != "reference" and has_given_up

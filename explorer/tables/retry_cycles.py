@@ -41,6 +41,8 @@ class RetryTable:
         self._probed = self._model.row_set()
         self._fingerprints, self._fingerprinted = RowSet(1), (0, 0)
         """With symmetry: the fingerprints of the states, and the numbers of states and parts at that time."""
+        self.has_given_up = False
+        """Whether a look-ahead has stopped at its limit, so that it may have missed a cycle."""
         self.undecided: Timer | None = None
         """A timer that is held in a cycle with more states than the reference semantics explores."""
 
@@ -119,6 +121,7 @@ class RetryTable:
             held.at = numbers[held.at]
             held_blocks.append(held)
             done += len(numbers)
+        self.has_given_up |= done < ahead.count
         before, after, moves = (np.concatenate(column) for column in zip(*edges, strict=True))
         cycle_of = number_bottom_components(ahead.count, before, after)
         held = Steps.joined(held_blocks)

@@ -86,6 +86,16 @@ def test_cycles_that_were_not_searched_for_late_timeouts_fail_the_assertion(monk
     assert_holds("2pc", "agreement", crashes=1, up_to_depth=6, timeouts="early")
 
 
+def test_a_look_ahead_that_gives_up_fails_the_assertion(monkeypatch):
+    system = automata([*CHAIN, (5, "choice", 0)], [(0, "timeout", 1)])
+    patient = never(in_phase("B", 1), name="patient")
+    with pytest.raises(CounterexampleFound, match="violated in 1 step"):
+        assert_holds(system, patient, up_to_depth=2)
+    monkeypatch.setattr("everyway.explorer.tables.search.MAX_STATES_BEYOND_DEPTH", 2)
+    with pytest.raises(CounterexampleFound, match="crosses the depth limit"):
+        assert_holds(system, patient, up_to_depth=2)
+
+
 @pytest.mark.parametrize("kind", [eventually, recoverable])
 def test_a_promise_of_progress_is_refused(kind):
     with pytest.raises(UsageError, match="up_to_depth cannot decide 'ends'"):
