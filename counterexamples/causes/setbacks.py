@@ -19,6 +19,7 @@ from everyway.counterexamples.parts import values_of
 from everyway.counterexamples.trace import Kind, Setback, SetbackKind, Trace, TraceStep
 from everyway.language.action import is_repair
 from everyway.language.semantics.livelocks import LookaheadLimitError
+from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.support.errors import EverywayError
 from everyway.support.naming import counted
@@ -49,7 +50,8 @@ def find_setbacks(
         # A step that only makes the goal due, such as a request, is rarely the wrong one.
         is_request = _undoing_step(trace, [step], goal) is not None
         if not (step.is_fault or is_repair(step.action) or is_request):
-            return (point,)
+            dead_end = _dead_end(system, trace, point.step)
+            return (point,) if dead_end is None else (point, dead_end)
         owed_from = point.step
     steps = whole.steps[whole.repeated[0] - 1 if whole.repeated else owed_from :]
     goes_on = whole.loop != len(whole.steps)
@@ -59,6 +61,10 @@ def find_setbacks(
         own_steps = () if is_built_in(type(model_of(system))) else steps
         branching = _branching_steps(system, whole, own_steps) if own_steps else []
         setback = setback or _refusal(whole, own_steps, branching)
+        if setback is None and found:
+            # If the run ends with its crash, the other nodes have already begun to wait.
+            ends_with_crash = not steps and trace.steps[-1].crashed
+            setback = _dead_end(system, trace, 0 if ends_with_crash else owed_from)
         if setback is None and goes_on and may_search:
             setback = _detour(whole, steps, prospects)
         if setback is None and whole.repeated and branching:
@@ -66,7 +72,7 @@ def find_setbacks(
             setback = Setback(branching[-1].number, SetbackKind.REFUSAL, note)
         if setback is not None:
             found.append(setback)
-    return tuple(found)
+    return tuple(sorted(found, key=lambda setback: setback.step))
 
 
 def _point_of_no_return(trace: Trace, goal: MissedGoal, prospects: Prospects) -> Setback | None:
@@ -81,9 +87,8 @@ def _point_of_no_return(trace: Trace, goal: MissedGoal, prospects: Prospects) ->
         if goal.demand is not Demand.ONCE and not is_fault:
             number = _first_hopeless(trace.states, trace.loop, prospects.may_end_well)
             if number and (found is None or number < found.step):
-                note = (
-                    f"After this step, the promise cannot be kept{_proviso(prospects, trace.states[number])}."
-                )
+                proviso = _proviso(prospects, trace.states[number])
+                note = f"After this step, the goal can hold only temporarily{proviso}."
                 found = Setback(number, SetbackKind.NO_RETURN, note)
     return found
 
@@ -99,7 +104,11 @@ def _first_hopeless(states: Sequence[Any], loop: int, has_hope: Callable[[Any], 
 def _proviso(prospects: Prospects, state: Any) -> str:
     if not (unused := prospects.unused_actions(state)):
         return ""
-    return " while the fault lasts" if all(map(is_repair, unused)) else " by fair steps"
+    if all(map(is_repair, unused)):
+        return " while the fault lasts"
+    if any(map(is_repair, unused)):
+        return " while the fault lasts and no optional step is taken"
+    return " if no optional step is taken"
 
 
 def _undoing_step(trace: Trace, steps: Sequence[TraceStep], goal: MissedGoal) -> Setback | None:
@@ -140,6 +149,23 @@ def _refusal(trace: Trace, steps: Sequence[TraceStep], branching: Sequence[Trace
     if step.is_ignored:
         return Setback(step.number, SetbackKind.IGNORED, "This message has no effect.")
     return Setback(step.number, SetbackKind.REFUSAL, f"This message leaves {step.node} unchanged.")
+
+
+def _dead_end(system: TransitionSystem, trace: Trace, after: int) -> Setback | None:
+    """In a run that stops, return the last step after a given one in which a guard leaves a node silent for good."""
+    if (
+        trace.loop != len(trace.steps)
+        or not isinstance(system, System)
+        or is_built_in(type(model_of(system)))
+    ):
+        return None
+    last_steps = {step.node: step for step in trace.steps[after:] if step.node and not step.is_ignored}
+    with suppress(*_UNKNOWN):
+        for step in sorted(last_steps.values(), key=lambda step: -step.number):
+            if not (step.sent or step.crashed) and _branching_steps(system, trace, [step]):
+                note = f"{step.node} takes a branch that sends nothing."
+                return Setback(step.number, SetbackKind.REFUSAL, note)
+    return None
 
 
 def _is_surplus(ignored: TraceStep, steps: Sequence[TraceStep]) -> bool:

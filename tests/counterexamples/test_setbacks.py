@@ -32,6 +32,7 @@ from everyway.counterexamples.rounds import find_round
 from everyway.counterexamples.terminal import to_text
 from everyway.counterexamples.trace import Round
 from everyway.models import two_phase_commit
+from everyway.reports.wording import describe_violation
 from everyway.testing import load_module
 
 UNREACHABLE = "After this step, the goal is unreachable."
@@ -69,7 +70,7 @@ def arrived(state):
             "aH ab bG Gc",
             eventually_always,
             "never becomes true again",
-            {1: "After this step, the promise cannot be kept."},
+            {1: "After this step, the goal can hold only temporarily."},
         ),
         ("aH ab bG Gb Gc", always_eventually, "never becomes true again", {3: UNREACHABLE}),
     ],
@@ -190,6 +191,61 @@ class Resigning(Dispatch):
 def test_a_trap_that_ends_with_a_fault_cites_the_handlers_that_fail_to_recover():
     trace = counterexample(Resigning(), recoverable(leader_finishes.predicate), losses=1)
     assert "Later, for example, leader runs give_up (:" in to_text(trace)
+
+
+class HesitantLeader(Leader):
+    def give_up(self):
+        if self.phase == "waiting":
+            step = self.become(phase="retried")
+            if self.attempt > 0:
+                step = step.send("worker", Assign(self.attempt))
+            return step
+
+
+class Hesitant(Dispatch):
+    def nodes(self):
+        return {"leader": HesitantLeader(0), "worker": Worker()}
+
+
+def test_a_run_that_stops_marks_the_branch_that_sends_nothing():
+    trace = counterexample(Hesitant(), leader_finishes, losses=1)
+    assert [(setback.step, setback.note) for setback in trace.setbacks] == [
+        (2, UNREACHABLE),
+        (3, "leader takes a branch that sends nothing."),
+    ]
+    assert list(map(str, trace.steps[2].deciding)) == ["self.attempt > 0 is false: 0 > 0"]
+    assert "3 steps: “Leader finishes” never becomes true" in describe_violation(leader_finishes, trace)
+
+
+@frozen
+class Collector(Node):
+    can_crash = False
+    replies: int = durable(0)
+    phase: str = durable("idle")
+
+    @choice
+    def assign(self):
+        if self.phase == "idle":
+            return self.become(phase="waiting").send(["A", "B"], Assign(0))
+
+    @on(Done)
+    def count(self):
+        if self.replies < 1:
+            return self.become(replies=1)
+        return self.become(phase="finished")
+
+
+class Unanimous(Protocol):
+    def nodes(self):
+        return {"leader": Collector(), "A": Worker(), "B": Worker()}
+
+
+def test_a_wait_that_precedes_the_final_crash_is_marked():
+    trace = counterexample(Unanimous(), leader_finishes, crashes=1)
+    assert [setback.note for setback in trace.setbacks] == [
+        "leader takes a branch that sends nothing.",
+        UNREACHABLE,
+    ]
 
 
 class PassiveLeader(Leader):
