@@ -7,7 +7,21 @@ from attrs import evolve, frozen
 from testkit.planning import keep_stages, set_limits
 from typer.testing import CliRunner
 
-from everyway import Node, Outcome, Protocol, always, check, choice, climb, durable, recoverable, restart
+from everyway import (
+    Faults,
+    Node,
+    Outcome,
+    Protocol,
+    always,
+    check,
+    choice,
+    climb,
+    durable,
+    eventually,
+    recoverable,
+    restart,
+)
+from everyway.automatic.frontier.checks.cached_checker import CachedChecker
 from everyway.automatic.frontier.checks.result import CheckResult
 from everyway.automatic.frontier.checks.tasks import CheckTemplate
 from everyway.automatic.frontier.checks.work import Effort, work_of
@@ -16,7 +30,9 @@ from everyway.automatic.frontier.planning.requests import MAX_DEPTH, History, Re
 from everyway.automatic.frontier.planning.sample_limits import ENDLESS_SAMPLE_WORK
 from everyway.automatic.frontier.planning.stages import samples
 from everyway.cli.program import app
+from everyway.explorer.check import Check
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.verdict import Verdict
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_table import cell, columns, footnotes
 
@@ -138,3 +154,26 @@ def test_the_level_does_not_rise_for_safety_alone(monkeypatch):
     monkeypatch.setattr(History, "bound_hides_steps", lambda history: history._evidence.bounding.rises < 4)
     found = climb(LiveTerms(), within=math.inf, max_work=100, workers=1)
     assert (found.bound.argument, found["live"].outcome) == ("server.term=4", Outcome.HOLDS)
+
+
+@pytest.mark.parametrize(
+    ("is_quick", "rises", "searches"), [(True, 3, False), (True, 2, True), (False, 3, True)]
+)
+def test_a_quick_search_does_not_follow_the_same_waits_again_at_a_higher_level(is_quick, rises, searches):
+    goal = eventually(lambda world: world["server"].term > 5, name="goal")
+    search = Climb(Terms(), CheckTemplate((goal,), ()))
+    evidence, default = search.evidence, search.evidence.space.default
+    evidence.boundary_notes["goal"] = {default: Verdict(goal, Outcome.HOLDS, rests_on_boundary=True)}
+    evidence.bounding.set_level("goal", default, 2)
+    search.plan.state.is_quick = is_quick
+    assert (
+        search.tasks.build(Request(default, 1.0, rises=rises), {"goal"}, math.inf).searches_waits == searches
+    )
+
+
+@pytest.mark.parametrize("searches", [True, False])
+def test_waits_that_are_not_searched_get_no_tick(searches):
+    goal = eventually(lambda world: world["server"].term > 5, name="goal")
+    checker = CachedChecker(Check.of(Terms(), [goal], bound={"server.term": 2}))
+    [verdict] = checker.run(Faults(), searches_waits=searches).verdicts
+    assert (verdict.outcome, verdict.is_partial) == (Outcome.HOLDS, not searches)

@@ -93,6 +93,7 @@ class CachedChecker:
         known_moves: int = 0,
         known_parts: KnownParts | None = None,
         finds_growth: bool = True,
+        searches_waits: bool = True,
     ) -> CheckResult:
         """Search until every promise that is not skipped is decided.
 
@@ -112,6 +113,7 @@ class CachedChecker:
             known_moves: how many moves count as cached in that.
             known_parts: unless this is None, the search ends if a part of the state seems to grow without end.
             finds_growth: whether a search that runs out of work names the part that has grown.
+            searches_waits: see ``Allowance``.
 
         Raises ``ModelError`` if the model raises an exception or is impure, and ``NotSymmetricError``.
         """
@@ -127,7 +129,7 @@ class CachedChecker:
             SharedTableEngine(
                 self._system, faults, self._worker, width, known_moves, counts_evaluations, known_parts
             ),
-            Allowance(max_work, on_progress=on_progress),
+            Allowance(max_work, on_progress=on_progress, searches_waits=searches_waits),
             audit_level=self._audit_level(tested, samples_predicates=samples_predicates),
             starts=initial_states(self._system, faults),
         )

@@ -127,6 +127,8 @@ class Task:
     """What the probes of other checks have found; None if this one does not look for growth."""
     finds_growth: bool = field(default=True, kw_only=True)
     """Whether an unfinished search names the part that has grown in it. That reads all its states again."""
+    searches_waits: bool = field(default=True, kw_only=True)
+    """See ``Allowance``."""
     is_first: bool = field(default=False, kw_only=True)
     """Whether it is the first check of the search."""
     attempt: Attempt | None = None
@@ -237,6 +239,7 @@ def _run_search(checker: CachedChecker, task: Task, on_progress: ProgressCallbac
             known_moves=task.known_moves,
             known_parts=task.known_parts,
             finds_growth=task.finds_growth,
+            searches_waits=task.searches_waits,
         )
     except NotSymmetricError:
         if not task.symmetry:

@@ -184,7 +184,7 @@ class Evidence:
     ) -> bool:
         name = verdict.property.name
         verdict = evolve(verdict, property=self.properties[name])
-        if verdict.is_partial and not self._needs_partial_pass(name, config, rises):
+        if verdict.is_partial and not self._needs_partial_pass(name, config):
             verdict = evolve(verdict, outcome=Outcome.UNKNOWN)
         is_news = False
         if verdict.outcome is Outcome.VIOLATED:
@@ -205,7 +205,7 @@ class Evidence:
         self._withdraw_bounded_passes(name)
         return is_news
 
-    def _needs_partial_pass(self, name: str, config: Configuration, rises: float) -> bool:
+    def _needs_partial_pass(self, name: str, config: Configuration) -> bool:
         """Return whether to count a pass whose waits could not be followed. It marks the whole promise as partial.
 
         The search grows until something is too large, so it would otherwise end with such a pass for most promises.
@@ -213,8 +213,6 @@ class Evidence:
         notes = self.boundary_notes.get(name, {})
         if any(note.is_partial for note in notes.values()):
             return True
-        if rises < self.bounding.rises and self.held[name]:
-            return False  # one cell would cost the whole row its tick, and the report its bound
         is_asked_for = self._has_given_axes or self.space.has_at_most_one_fault(config)
         return is_asked_for and not self.is_held(name, config)
 

@@ -11,6 +11,7 @@ from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.growth_probe import KnownParts, is_library_model
 from everyway.explorer.portfolio.methods import Method
+from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import EverywayError
 from everyway.language.arguments import with_parameters
 
@@ -71,11 +72,22 @@ class TaskBuilder:
             is_first=not self._state.history.started,
             known_parts=self._known_parts(request),
             finds_growth=not (is_short_sample and bounding.is_endless(config)),
+            searches_waits=not (self._state.is_quick and self._has_too_many_waits(request, names)),
             counts_evaluations=is_wide or not known_moves,
             samples_predicates=self._needs_purity_test(request),
             # In a small check, these cost more than they save.
             reduces=is_wide and self.removes_dead_messages and not has_free_counter,
             symmetry=self._uses_symmetry and not request.is_sample and self._evidence.has_many_states(config),
+        )
+
+    def _has_too_many_waits(self, request: Request, names: set[str]) -> bool:
+        """Return whether the waits of all temporal promises were too many to follow even within a smaller bound."""
+        evidence, config = self._evidence, request.config
+        temporal = [name for name in names if evidence.properties[name].kind is PropertyKind.TEMPORAL]
+        notes = {name: evidence.boundary_notes.get(name, {}).get(config) for name in temporal}
+        return bool(notes) and all(
+            note is not None and note.is_partial and evidence.bounding.level(name, config) < request.rises
+            for name, note in notes.items()
         )
 
     def _known_parts(self, request: Request) -> KnownParts | None:
