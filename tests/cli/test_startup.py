@@ -29,7 +29,6 @@ NEVER_NEEDED = (
     "everyway.cli.description",
     "everyway.counterexamples.closest_run",
     "everyway.counterexamples.comparison",
-    "everyway.counterexamples.divergence",
     "everyway.counterexamples.drawing.canvas",
     "everyway.counterexamples.drawing.theme",
     "everyway.counterexamples.invocation",
@@ -47,6 +46,7 @@ NEVER_NEEDED = (
     "everyway.models.raft",
 )
 FOR_COUNTEREXAMPLES = ("everyway.counterexamples.replay", "everyway.counterexamples.terminal")
+FOR_COPIES = ("everyway.counterexamples.divergence",)
 FOR_USERS_CODE = ("everyway.counterexamples.sample_runs", "everyway.explorer.mistakes.slips.detection")
 
 
@@ -55,7 +55,7 @@ FOR_USERS_CODE = ("everyway.counterexamples.sample_runs", "everyway.explorer.mis
     [
         ("2pc --crashes 0", ()),
         ("2pc --crashes 1", FOR_COUNTEREXAMPLES),
-        ("own.py:TwoPhaseCommit --crashes 1", (*FOR_COUNTEREXAMPLES, *FOR_USERS_CODE)),
+        ("own.py:TwoPhaseCommit --crashes 1", (*FOR_COUNTEREXAMPLES, *FOR_USERS_CODE, *FOR_COPIES)),
     ],
 )
 def test_a_small_check_loads_only_what_it_needs(arguments, expected, tmp_path):
@@ -68,4 +68,9 @@ def test_a_small_check_loads_only_what_it_needs(arguments, expected, tmp_path):
     command = [sys.executable, "-P", "-c", script]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True)
     assert "agreement" in done.stdout
-    assert set(done.stderr.split()) & {*NEVER_NEEDED, *FOR_COUNTEREXAMPLES, *FOR_USERS_CODE} == set(expected)
+    assert set(done.stderr.split()) & {
+        *NEVER_NEEDED,
+        *FOR_COUNTEREXAMPLES,
+        *FOR_USERS_CODE,
+        *FOR_COPIES,
+    } == set(expected)
