@@ -90,13 +90,15 @@ def frame_of(trace: Trace) -> Frame:
             ending = "Undecided: what follows the timeout was not checked."
         if trace.round is not None:
             ending = f"{describe_ending(trace)} {ending}"
-        return Frame(trace.headline, trace.expectation, ending, notes, scope, is_violation=None)
+        return Frame(trace.headline, trace.expectation, ending, notes, scope, mark="?")
     if trace.is_unconfirmed:
         notes += ("The promise is undecided: this violation may depend on the bound on copies of a message.",)
-        return Frame(f"Unconfirmed run: {headline}", promise, ending, notes, scope, is_violation=None)
+        return Frame(f"Unconfirmed run: {headline}", promise, ending, notes, scope, mark="?")
     if not trace.is_violation:
         headline += ": an example"
-    return Frame(headline, promise, ending, notes, scope, trace.is_violation, is_warning=trace.is_warning)
+    return Frame(
+        headline, promise, ending, notes, scope, trace.is_violation, mark="!" if trace.is_warning else ""
+    )
 
 
 def _named_promise(trace: Trace) -> str:

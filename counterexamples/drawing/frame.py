@@ -30,8 +30,8 @@ class Frame:
     """Selects the symbol beside the headline: a cross, a tick, or for None no symbol."""
     remark: str = ""
     """Small print above the scope."""
-    is_warning: bool = False
-    """Whether an exclamation mark replaces the cross."""
+    mark: str = ""
+    """A character that replaces that symbol: "!" for a warning, or "?" if the promise is undecided."""
 
     def around(self, picture: Canvas, width: float, height: float, theme: ThemeName) -> str:
         """Return the SVG document of a picture of this size in its frame."""
@@ -49,8 +49,8 @@ class Frame:
                     y += size + _LEADING
                     canvas.text(x, y, line, size, colour, "start", bold=bold)
 
-        if self.is_warning:
-            canvas.text(PAD + 8, PAD + 16, "!", _HEADLINE_SIZE, colours.fault, "middle", bold=True)
+        if self.mark:
+            canvas.text(PAD + 8, PAD + 16, self.mark, _HEADLINE_SIZE, colours.fault, "middle", bold=True)
         elif self.is_violation:
             canvas.cross(PAD + 8, PAD + 9, 6, colours.fault, 3.4)
         elif self.is_violation is not None:

@@ -45,6 +45,8 @@ function shorten(words, width, size, weight) {
 function inTwoLines(text, width, size, weight) {
   const first = text.split(' '), second = []
   while (first.length > 1 && widthOf(first.join(' '), size, weight) > width) second.unshift(first.pop())
+  // The last words say what happens, as in "never sent". Shortening them could reverse the meaning.
+  while (second.length > 2 && widthOf(second.join(' '), size, weight) > width) first.push(second.shift())
   return [first, second].filter((words) => words.length).map((words) => shorten(words.join(' '), width, size, weight))
 }
 

@@ -168,6 +168,7 @@ def trace_as_json(trace: Trace) -> dict[str, Any]:
         "evidence": list(trace.evidence),
         "guilty": list(trace.guilty),
         "steps": [_step(step) for step in trace.steps],
+        "continuation": [_step(step) for step in trace.continuation.steps] if trace.continuation else [],
         "diverges_at": trace.divergence and trace.divergence.step,
         "setbacks": [
             {"step": setback.step, "kind": setback.kind.value, "note": setback.note}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import base64
 import math
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
 
@@ -82,7 +82,11 @@ def draw_runs(frontier: Frontier, must_abort: Callable[[], bool] | None = None) 
     )
     if not breaks:
         return Runs("", ())
-    first, *others = {id(found): found for found in breaks}.values()
+    distinct: dict[Hashable, Break] = {}
+    for found in breaks:  # the search with fair repairs may have found the same run again
+        steps = tuple(str(visit.action) for visit in found.verdict.path or ())
+        distinct.setdefault((found.verdict.property.name, str(found.combination), steps), found)
+    first, *others = distinct.values()
     leading = _diagram(first, must_abort, is_open=True)
     diagrams = [_diagram(found, must_abort) for found in others]
     if not frontier.is_interrupted and run_of(first, must_abort) is not None:

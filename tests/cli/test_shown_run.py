@@ -10,6 +10,8 @@ from typing import NamedTuple
 import pytest
 
 from everyway import check, climb
+from everyway.json_report import as_json
+from everyway.reports.frontier_table import cell, columns
 from everyway.testing import CounterexampleFound, assert_holds
 
 TESTS = Path(__file__).parents[1]
@@ -95,6 +97,7 @@ def test_every_output_has_the_same_run_and_mark(everyway, tmp_path, row):
         assert row.promise in words
         assert row.step in words
         assert ("undecided" in words, " ! " in words) == (row.mark == "?", row.mark == "!")
+    assert (">?<" in diagram.read_text("utf-8")) == (row.mark == "?")
     if row.mark != "✓":
         assert row.promise in " ".join(terminal.stdout.splitlines()[-3:])
 
@@ -117,6 +120,19 @@ def test_a_run_that_the_model_excludes_does_not_hide_the_advice_on_a_dead_majori
 def test_a_run_with_an_excluded_loss_is_not_the_second_answer():
     found = climb(f"{DELIVERIES}:Quorum", max_work=10, workers=1, stop_at_bug=True)
     assert found["finishes"].despite_repairs.combination.faults == {"crashes": 2, "restarts": 2}
+
+
+@pytest.mark.slow
+def test_each_open_cell_beside_a_stall_has_a_reason():
+    found = climb(str(DISPATCH), max_work=2, workers=1, fairness="restarts=none")
+    cells = {kind: cell(found["leader finishes"], kind).text for kind in columns(found)}
+    assert {kind for kind, text in cells.items() if text == "?"} == set(found.undecided_reasons)
+
+
+def test_json_has_the_steps_that_the_round_of_a_stall_refers_to():
+    report = check(str(DISPATCH), "leader finishes", losses=1, bound={"leader.attempt": 4})
+    run = as_json(report)["verdicts"][0]["unconfirmed_run"]
+    assert [*run["steps"], *run["continuation"]][-1]["number"] == run["round"]["last"]
 
 
 def test_the_graph_of_a_report_shows_its_stall(tmp_path):

@@ -184,12 +184,19 @@ def _undecided_reasons(
         if standing.outcome is not Outcome.UNKNOWN or standing.stalls
         if standing.property.kind is not PropertyKind.POSSIBLE
     ]
-    return {
-        axis.name: why_undecided(climb, climb.evidence.space.alone(axis, 1))
-        for axis in climb.evidence.axes
-        if axis.is_fault and axis.name not in impossible
-        if any(_has_open_cell(standing, axis.name) for standing in rows)
-    }
+    reasons = {}
+    for axis in climb.evidence.axes:
+        if not axis.is_fault or axis.name in impossible:
+            continue
+        searches = [
+            climb if row.deciding(axis.name) is row else climb.with_repairs[row.property.name]
+            for row in rows
+            if _has_open_cell(row.deciding(axis.name), axis.name)
+        ]
+        if searches:
+            search = climb if climb in searches else searches[0]
+            reasons[axis.name] = why_undecided(search, search.evidence.space.alone(axis, 1))
+    return reasons
 
 
 def _has_open_cell(standing: Standing, kind: str) -> bool:
