@@ -36,7 +36,7 @@ ENVIRONMENTS = (".venv", ".venv-everyway")
 MARKER = "everyway-launcher.lock"
 """Marks an environment as created here. It is locked during an installation."""
 STATE = "everyway-launcher.json"
-BUILD_INPUTS = ("pyproject.toml", "setup.py", "explorer/*/*.[ch]", "everyway/live/shim.c")
+BUILD_INPUTS = ("pyproject.toml", "setup.py", "explorer/engines/*/*.[ch]", "everyway/live/shim.c")
 """Patterns of the files that the installation depends on."""
 PROGRESS = "everyway-launcher.progress"
 """The file in which setup.py lists the steps of the build."""
@@ -155,7 +155,7 @@ def build_digest() -> str:
 
 def has_kernels() -> bool:
     """Return whether each kernel has been compiled."""
-    return all(any(source.parent.glob("_kernel.*")) for source in ROOT.glob("explorer/*/kernel.c"))
+    return all(any(source.parent.glob("_kernel.*")) for source in ROOT.glob("explorer/engines/*/kernel.c"))
 
 
 def is_ready(environment: Path, extras: set[str]) -> bool:

@@ -54,7 +54,9 @@ AREAS = {
             "tests/invariants/test_needs.py",
         ],
     ),
-    "copies": Area(["explorer/copies/*.py"], ["tests/explorer/copies", "tests/api/test_more_copies.py"]),
+    "copies": Area(
+        ["explorer/safeguards/copies/*.py"], ["tests/explorer/copies", "tests/api/test_more_copies.py"]
+    ),
     "faults": Area(
         ["language/semantics/fault_steps.py"],
         [
@@ -108,8 +110,8 @@ AREAS = {
         [
             "language/semantics/bound.py",
             "explorer/liveness/pending.py",
-            "explorer/stalls/*.py",
-            "explorer/regions/*.py",
+            "explorer/safeguards/stalls/*.py",
+            "explorer/safeguards/regions/*.py",
             "explorer/conclusion/early_timeouts.py",
             "everyway/automatic/frontier/knowledge/bounding.py",
         ],

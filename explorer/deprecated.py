@@ -15,11 +15,11 @@ from everyway.support.deprecation import (
 )
 
 from .check import Check
+from .control.statistics import CountedAction, Statistics
+from .control.time_limit import ProgressCallback
 from .engine import Explored
+from .engines.reference.exploration import Exploration
 from .portfolio import explore
-from .reference import Exploration
-from .statistics import CountedAction, Statistics
-from .time_limit import ProgressCallback
 
 THREADS_ADVICE = "it has no effect. A search runs on one thread; --on mpi:N spreads it over N processes"
 _EXPLORE_KEYWORDS = {

@@ -54,4 +54,6 @@ os.environ["EVERYWAY_INTERPRETERS"] = "0"
 @pytest.fixture
 def without_reduced_search(monkeypatch):
     """Makes the automatic search leave all promises to the other engines, as it does for a model with calls."""
-    monkeypatch.setattr("everyway.explorer.engines.reduced.ReducedEngine.obstacle", lambda *_: "it is off")
+    monkeypatch.setattr(
+        "everyway.explorer.portfolio.adapters.reduced.ReducedEngine.obstacle", lambda *_: "it is off"
+    )

@@ -86,6 +86,9 @@ PARTS = {
 }
 """The packages and modules of each part. The core is the rest, except for the library and the manual."""
 
+LAYERED_PACKAGES = ["everyway.explorer"]
+"""The packages whose README lists their entries, the lowest layer first."""
+
 HEAVY = {
     "graphviz",
     "hypothesis",
@@ -193,19 +196,20 @@ def test_only_engines_start_searches() -> None:
 
 
 def test_only_the_portfolio_chooses_an_engine_for_a_check() -> None:
-    engines = {module for module in FILES if module.startswith("everyway.explorer.engines.")}
+    engines = {module for module in FILES if module.startswith("everyway.explorer.portfolio.adapters.")}
     assert {module.removeprefix("everyway.") for module in FILES if imports_of(module) & engines} == {
         "explorer.portfolio.methods",
         "explorer.portfolio.routes",
         "explorer.portfolio.runner",
-        "explorer.engines.diagrams",  # these two ask the reference explorer whether to give up
-        "explorer.engines.reduced",
+        # These two ask the reference explorer whether to give up.
+        "explorer.portfolio.adapters.decision_diagrams",
+        "explorer.portfolio.adapters.reduced",
         "api.simulate",  # the user has asked for random walks
     }
 
 
 def test_only_decide_audits_a_search() -> None:
-    assert users_of({"audit"}, "everyway.explorer.audit") == {"explorer.decide"}
+    assert users_of({"audit"}, "everyway.explorer.safeguards.audit") == {"explorer.decide"}
 
 
 def test_no_verdict_comes_from_an_unaudited_search() -> None:
@@ -314,7 +318,17 @@ def map_of(package: str) -> str:
     """Return the text that introduces a package to those who work on it."""
     if package == "everyway":  # its docstring is for users
         return (ROOT / "CONTRIBUTING.md").read_text(encoding="utf-8").replace("everyway/", "")
+    if package in LAYERED_PACKAGES:
+        return FILES[package].with_name("README.md").read_text(encoding="utf-8").replace("`", "``")
     return ast.get_docstring(ast.parse(FILES[package].read_text(encoding="utf-8"))) or ""
+
+
+@pytest.mark.parametrize("package", LAYERED_PACKAGES)
+def test_an_entry_imports_only_those_before_it_in_the_map(package: str) -> None:
+    order = re.findall(r"^\| ``(\w+)", map_of(package), re.MULTILINE)
+    rank = {name: order.index(name.split(".")[2]) for name in FILES if name.startswith(f"{package}.")}
+    imports = [(module, target) for module in rank for target in imports_of(module) if target in rank]
+    assert [(module, target) for module, target in imports if rank[target] > rank[module]] == []
 
 
 def test_the_map_of_a_package_names_every_subpackage() -> None:

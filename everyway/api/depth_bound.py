@@ -14,7 +14,7 @@ from attrs import evolve, frozen
 from everyway.explorer import Check, Finding, Outcome, Verdict
 from everyway.explorer.conclusion.more_copies import PROBE_STATES
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.copies import has_reached_bound
+from everyway.explorer.safeguards.copies import has_reached_bound
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import System, UsageError
 from everyway.language.finding import Basis
@@ -127,7 +127,7 @@ class DepthBound:
 
 def _may_miss_late_timeouts(report: Report) -> bool:
     """Return whether the table engine has skipped or given up the search for livelocks beyond the depth."""
-    from everyway.explorer.tables.search import MAX_STATES_BEYOND_DEPTH
+    from everyway.explorer.engines.tables.search import MAX_STATES_BEYOND_DEPTH
 
     system, statistics = report.system, report.statistics
     has_late_timeouts = isinstance(system, System) and system.has_late_timeouts

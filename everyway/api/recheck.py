@@ -6,7 +6,7 @@ from attrs import evolve
 
 from everyway.automatic.frontier.frontier import Break, Ending, Frontier
 from everyway.explorer import Check
-from everyway.explorer.growth_probe import MAX_SECONDS, is_library_model, probe_growth
+from everyway.explorer.growth.probe import MAX_SECONDS, is_library_model, probe_growth
 from everyway.language import System
 from everyway.language.boundary import parts_of
 from everyway.language.transition_system import fault_budgets, has_parts

@@ -11,15 +11,7 @@ from typing import TYPE_CHECKING, Any
 from attrs import evolve, field, frozen
 
 from everyway.deprecated import OldReportAttributes, accept_old_report_arguments
-from everyway.explorer import (
-    Check,
-    Explored,
-    Finding,
-    Growth,
-    Outcome,
-    Statistics,
-    Verdict,
-)
+from everyway.explorer import Check, Explored, Finding, Growth, Outcome, Statistics, Verdict
 from everyway.explorer.check import NO_FAULT_TRIED, find_property
 from everyway.explorer.conclusion.rules import fails_strict
 from everyway.explorer.control.stop_reason import StopReason
@@ -35,7 +27,7 @@ if TYPE_CHECKING:
     from everyway.counterexamples.drawing.theme import ThemeName
     from everyway.counterexamples.explanation import Explanation
     from everyway.counterexamples.trace import Trace
-    from everyway.explorer.distance import ViolationDistances
+    from everyway.explorer.engines.distance import ViolationDistances
     from everyway.explorer.verdict import Unconfirmed
 
 MAX_STAGE_SECONDS = 60.0
@@ -226,7 +218,7 @@ class Report(OldReportAttributes):
     @cached_property
     def dangers(self) -> ViolationDistances:
         """The distance to violation of each searched state, for each property."""
-        from everyway.explorer.distance import ViolationDistances
+        from everyway.explorer.engines.distance import ViolationDistances
 
         from .explanation import decide_further, further_limits
 

@@ -13,9 +13,9 @@ from everyway.counterexamples.roles.machines import RoleMachine, resolve_fields,
 from everyway.counterexamples.trace import Tone, Trace
 from everyway.explorer.check import SystemOptions, as_system
 from everyway.explorer.control.limits import Limits
-from everyway.explorer.copies import has_reached_bound
+from everyway.explorer.engines.simulation.role_search import NodeSteps, NodeStepSearch, add_run
 from everyway.explorer.resolvers.keywords import recording_keywords
-from everyway.explorer.simulation.role_search import NodeSteps, NodeStepSearch, add_run
+from everyway.explorer.safeguards.copies import has_reached_bound
 from everyway.language import FAULT_KINDS, Faults, Network, System, UsageError
 from everyway.language.assumption import check_assumptions
 from everyway.language.transition_system import SearchedSystem

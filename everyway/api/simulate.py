@@ -20,13 +20,13 @@ from everyway.explorer.conclusion.single_check import search_and_conclude
 from everyway.explorer.control.building import build_within
 from everyway.explorer.control.interrupts import interruptible
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.copies import confirm, has_reached_bound
 from everyway.explorer.deprecated import progress_callback
 from everyway.explorer.engine import Allowance
-from everyway.explorer.engines.walks import WalkEngine
-from everyway.explorer.implicit import reported
+from everyway.explorer.portfolio.adapters.walks import WalkEngine
+from everyway.explorer.resolvers.implicit import reported
 from everyway.explorer.resolvers.keywords import recording_keywords
 from everyway.explorer.resolvers.targets import resolve_model
+from everyway.explorer.safeguards.copies import confirm, has_reached_bound
 from everyway.inspection.places import forbid_exit
 from everyway.language import UsageError
 from everyway.support.quantity import Count, Duration, parse_count, parse_duration
@@ -34,7 +34,7 @@ from everyway.support.quantity import Count, Duration, parse_count, parse_durati
 from .report import Report
 
 if TYPE_CHECKING:
-    from everyway.explorer.simulation.walks import Walks
+    from everyway.explorer.engines.simulation.walks import Walks
 
 DEFAULT_WALKS = 10_000
 DEFAULT_STEPS = 200

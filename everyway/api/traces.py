@@ -47,8 +47,8 @@ def _stalled_trace(check: Check, verdict: Verdict) -> Trace:
     """Replay a run that has stalled. If no continuation reaches the goal, that is confirmed as for a trap."""
     from everyway.counterexamples.stalls import replayed_lockout, replayed_stall
     from everyway.explorer.liveness.pending import Obligation
-    from everyway.explorer.stalls.beyond import NO_BOUNDARY
-    from everyway.explorer.stalls.held_timers import SHOWN_STEPS
+    from everyway.explorer.safeguards.stalls.beyond import NO_BOUNDARY
+    from everyway.explorer.safeguards.stalls.held_timers import SHOWN_STEPS
 
     assert verdict.stall is not None
     prop, region = without_boundary(verdict.property), verdict.stall.region

@@ -13,9 +13,9 @@ from weakref import WeakKeyDictionary
 
 import numpy as np
 
-from everyway.explorer.tables.arrays import GrowingArray, slices
-from everyway.explorer.tables.kernel import Numbers, Rows
-from everyway.explorer.tables.transitions import Part, TransitionTables
+from everyway.explorer.engines.tables.arrays import GrowingArray, slices
+from everyway.explorer.engines.tables.kernel import Numbers, Rows
+from everyway.explorer.engines.tables.transitions import Part, TransitionTables
 from everyway.language.network import Link
 
 WORK_PER_MESSAGE = 1.5e-5

@@ -14,8 +14,8 @@ from attrs import evolve
 from everyway.api.report import Report, is_safety, run_of_verdict, verdict_to_show
 from everyway.explorer import Outcome, Verdict
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.copies import needs_copies
 from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED, Unused, established
+from everyway.explorer.safeguards.copies import needs_copies
 from everyway.invariants.machinery.needs import qualifier_of
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import System

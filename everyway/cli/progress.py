@@ -10,7 +10,7 @@ from typing import Protocol
 
 from everyway.explorer import Growth, ProgressCallback, Statistics
 from everyway.explorer.control.memory import format_size
-from everyway.explorer.growth_probe import describe_growth
+from everyway.explorer.growth.probe import describe_growth
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.glyphs import has_symbols
 from everyway.support.naming import counted, enumerated

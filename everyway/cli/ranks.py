@@ -18,7 +18,7 @@ from everyway.language import UsageError
 from everyway.reports.exit_codes import ALL_CODES, USAGE_ERROR
 
 if TYPE_CHECKING:
-    from everyway.explorer.large.ranks import Ranks
+    from everyway.explorer.engines.large.ranks import Ranks
 
 MPI_PREFIX = "mpi:"
 """The prefix of ``--on mpi:N``, which starts N ranks for one search."""
@@ -85,7 +85,7 @@ def ranks_of_search(again: str) -> Ranks | None:
     Args:
         again: the command that resumes the search; empty without a checkpoint.
     """
-    from everyway.explorer.large.ranks import Ranks
+    from everyway.explorer.engines.large.ranks import Ranks
 
     ranks = Ranks()
     if ranks.count == 1 and _has_several_ranks():

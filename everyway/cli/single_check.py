@@ -56,8 +56,8 @@ from everyway.explorer.control.deadline import AbortedError, overtime, run_until
 from everyway.explorer.control.interrupts import interruptible
 from everyway.explorer.control.memory import limiting_setting
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.searching import RESUMABLE_REASONS
-from everyway.explorer.time_limit import reserving
+from everyway.explorer.control.time_limit import reserving
+from everyway.explorer.engines.bounded_search import RESUMABLE_REASONS
 from everyway.language import Protocol
 from everyway.language.transition_system import TransitionSystem, fault_budgets
 from everyway.reports.check_json import exit_code
@@ -67,7 +67,7 @@ from everyway.support.printable import printable
 from everyway.support.shell import wrap_command
 
 if TYPE_CHECKING:
-    from everyway.explorer.large.ranks import Ranks
+    from everyway.explorer.engines.large.ranks import Ranks
 
 
 class NeedsBoundError(BaseException):

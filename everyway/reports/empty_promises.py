@@ -15,8 +15,8 @@ from attrs import evolve
 
 from everyway.explorer import Check, Limits, Outcome
 from everyway.explorer.check import promised
+from everyway.explorer.conclusion.saw_nothing import random_steps
 from everyway.explorer.control.deadline import try_until
-from everyway.explorer.mistakes.saw_nothing import random_steps
 from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
 from everyway.language import Action, Kind, ModelError, System, World
 from everyway.language.arguments import with_parameters

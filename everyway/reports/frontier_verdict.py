@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from everyway.api.shown_breaks import breaks_to_show, bugs_to_show, is_confirmed, lasting_in
 from everyway.automatic.frontier.frontier import Break, Combination, Ending, Frontier, Standing, plural
 from everyway.explorer import Outcome, Waits
-from everyway.explorer.audit import AUDIT_FAILED
+from everyway.explorer.safeguards.audit import AUDIT_FAILED
 from everyway.invariants.machinery.property import claim_of
 from everyway.support.naming import counted, enumerated
 

@@ -27,11 +27,11 @@ from everyway.automatic.frontier.space.axes import ANY, is_single
 from everyway.automatic.frontier.space.budgets import Counts, only
 from everyway.automatic.frontier.space.inference import is_about_dead_nodes
 from everyway.explorer import Check, Outcome, Waits
-from everyway.explorer.audit import AUDIT_FAILED
 from everyway.explorer.control.memory import limiting_setting
-from everyway.explorer.copies import MAX_COPIES
+from everyway.explorer.engines.timed.search import DECIDED
 from everyway.explorer.mistakes.vacuity import cannot_occur, depends_on_runs
-from everyway.explorer.timed.search import DECIDED
+from everyway.explorer.safeguards.audit import AUDIT_FAILED
+from everyway.explorer.safeguards.copies import MAX_COPIES
 from everyway.invariants.machinery.property import PropertyKind, claim_of
 from everyway.language import FAULT_KINDS, Network, System
 from everyway.language.arguments import adjustable_parameters, given_parameters, is_default

@@ -19,7 +19,18 @@ _MOVES = {
     ): "components deprecation duration errors naming printable quantity spelling units",
     ("language", "language.semantics"): "behaviour call_changes handler_outcome livelocks",
     ("language", "language.time"): "clocks timed_system timing",
-    ("explorer", "explorer.control"): "limits stop_reason",
+    ("explorer", "explorer.control"): "bottleneck limits statistics stop_reason time_limit",
+    (
+        "explorer",
+        "explorer.engines",
+    ): "dead_messages disagreement distance large reduction simulation tables timed",
+    ("explorer", "explorer.engines.reference"): "fault_branches sample",
+    ("explorer", "explorer.growth"): "weighted_runs",
+    ("explorer", "explorer.liveness"): "recoverability",
+    ("explorer", "explorer.resolvers"): "implicit",
+    ("explorer", "explorer.safeguards"): "audit copies",
+    ("explorer.mistakes", "explorer.conclusion"): "saw_nothing",
+    ("explorer.mistakes", "explorer.resolvers"): "unused_names",
     ("code", "code.databases"): "database",
     ("invariants", "invariants.machinery"): "automaton fair_runs progression state_constraint traps unused",
     ("api", "inspection"): "loading",
@@ -37,7 +48,13 @@ CURRENT_PATHS = {
 } | {
     "everyway.api.prove": "everyway.proofs.api",
     "everyway.counterexamples.requests": "everyway.live.pictures.log",
-    "everyway.explorer.tables.checkpoint": "everyway.explorer.tables.checkpoints.checkpoint",
+    "everyway.explorer.diagrams": "everyway.explorer.engines.decision_diagrams",
+    "everyway.explorer.growth_jumps": "everyway.explorer.growth.jumps",
+    "everyway.explorer.growth_probe": "everyway.explorer.growth.probe",
+    "everyway.explorer.reference": "everyway.explorer.engines.reference.exploration",
+    "everyway.explorer.reference_graph": "everyway.explorer.engines.reference.graph",
+    "everyway.explorer.searching": "everyway.explorer.engines.bounded_search",
+    "everyway.explorer.tables.checkpoint": "everyway.explorer.engines.tables.checkpoints.checkpoint",
 }
 """The current path of each module or package, by its former path."""
 ALIASES = {

@@ -4,6 +4,7 @@
 - ``doubts.py``: the violations that are not confirmed, and which passes outweigh them.
 - ``single_check.py``: the way there for one check or simulation, with the further searches of ``more_copies.py``.
 - ``early_timeouts.py``: decides safety although the boundary keeps a late timer waiting.
+- ``saw_nothing.py``: the notice for reusable promises that saw nothing.
 - ``admission.py``: the way there for the verdict of a solver.
 
 The automatic search plans its own searches, and passes their merged results to ``conclude``.

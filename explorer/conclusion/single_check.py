@@ -12,10 +12,10 @@ from everyway.explorer.control.memory import peak
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import Decision, decide
 from everyway.explorer.engine import Allowance, Explored, SearchEngine
-from everyway.explorer.implicit import is_implicit
+from everyway.explorer.engines.bounded_search import RESUMABLE_REASONS
 from everyway.explorer.mistakes.vacuity import assumptions, established, vacuity
 from everyway.explorer.portfolio import PORTFOLIO
-from everyway.explorer.searching import RESUMABLE_REASONS
+from everyway.explorer.resolvers.implicit import is_implicit
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.language.finding import Finding
 from everyway.support.errors import ModelError

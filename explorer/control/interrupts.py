@@ -28,7 +28,7 @@ SIGNAL_DEBOUNCE_SECONDS = 0.2
 """Signals closer together than this count as one. `timeout` sends SIGTERM to both the process and its group."""
 FORCED_EXIT_SECONDS = 10
 """Seconds after a deferred signal at which ``KeyboardInterrupt`` is raised anyway, in case no search notices it."""
-UNINTERRUPTIBLE_MODULES = ("everyway.explorer.tables.", "everyway.explorer.large.")
+UNINTERRUPTIBLE_MODULES = ("everyway.explorer.engines.tables.", "everyway.explorer.engines.large.")
 """Modules that the forced exit waits for: indexing and saving a billion states takes minutes."""
 
 

@@ -1,5 +1,9 @@
-"""The implementations of ``SearchEngine``. Each says when it does not apply, and starts its search.
+"""The searches. All extend ``bounded_search.py``, and must agree with ``reference/`` (``disagreement.py``).
 
-``reference.py`` is the shortest. The others are ``tables.py``, ``diagrams.py``, ``reduced.py``, ``zones.py`` and
-``walks.py``. They import their searches on demand, so that a check loads only what it runs.
+- ``tables/`` searches rows of integers. ``large/`` runs it on disk and on several processes, ``dead_messages/`` lets it
+  visit fewer states, and ``distance.py`` computes each state's distance to a violation.
+- ``decision_diagrams/`` searches sets of states.
+- ``reduction/`` decides promises about nodes, with exact reductions.
+- ``timed/`` searches zones of clock values.
+- ``simulation/`` takes random walks.
 """

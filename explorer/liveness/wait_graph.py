@@ -10,7 +10,7 @@ consists of steps that make progress, without faults and repairs. It ends in a s
 - the timer is off, while the system rests or another timeout fires; or
 - no run leaves the graph any more, so that the ordinary rule for late timeouts applies.
 
-It is not enough that the timer is off: one that goes on and off in a livelock does fire. ``explorer/stalls/`` follows
+It is not enough that the timer is off: one that goes on and off in a livelock does fire. ``stalls/`` follows
 the waits that have no end within the boundary.
 """
 

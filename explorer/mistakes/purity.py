@@ -16,10 +16,10 @@ from typing import Any
 
 from attrs import define, field, fields_dict
 
-from everyway.explorer.disagreement import impure_property
-from everyway.explorer.implicit import is_implicit
+from everyway.explorer.engines.disagreement import impure_property
+from everyway.explorer.engines.tables.action_cache import ActionCache
+from everyway.explorer.resolvers.implicit import is_implicit
 from everyway.explorer.search import Step
-from everyway.explorer.tables.action_cache import ActionCache
 from everyway.inspection.places import member_place
 from everyway.invariants.machinery.fair_runs import properties_to_evaluate
 from everyway.invariants.machinery.needs import getters_of

@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Container, Iterator
 from typing import TYPE_CHECKING
 
-from everyway.explorer.sample import Sample
+from everyway.explorer.engines.reference.sample import Sample
 from everyway.language.action import Action, Kind, is_fault, is_repair
 from everyway.language.finding import Finding
 from everyway.language.handler import Occasion, handlers_for

@@ -6,8 +6,9 @@ from collections.abc import Container, Iterable, Iterator, Sequence
 
 from attrs import asdict, fields_dict, frozen
 
-from everyway.explorer.implicit import is_implicit
-from everyway.explorer.statistics import Statistics
+from everyway.explorer.control.statistics import Statistics
+from everyway.explorer.resolvers.implicit import is_implicit
+from everyway.explorer.resolvers.unused_names import declared_unused
 from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
 from everyway.invariants.machinery.unused import unused_promises
 from everyway.language.action import Kind
@@ -26,7 +27,6 @@ from everyway.language.transition_system import TransitionSystem
 from everyway.support.naming import counted, enumerated, hyphenated, spaced
 
 from .slips import ineffective_declarations, unknown_promises_in_assumptions
-from .unused_names import declared_unused
 
 AT_LEAST_ONCE_ADVICE = (
     "If a caller may deliver twice, as webhooks and queues do, declare that on the protocol: "

@@ -7,10 +7,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+from everyway.explorer.control.statistics import describe_limit
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.engine import Explored, Recalled, TimerRun
-from everyway.explorer.growth import Growth
-from everyway.explorer.statistics import describe_limit
+from everyway.explorer.growth.parts import Growth
 from everyway.explorer.verdict import Verdict
 from everyway.invariants.machinery.property import Property
 from everyway.language.world import Timer

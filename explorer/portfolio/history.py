@@ -9,11 +9,11 @@ from attrs import define, evolve, field
 
 from everyway.explorer.check import Check
 from everyway.explorer.control.memory import release_freed_memory
+from everyway.explorer.control.statistics import EngineAttempt, Statistics
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.control.time_limit import TimeLimit
 from everyway.explorer.engine import Explored
-from everyway.explorer.growth import Growth
-from everyway.explorer.statistics import EngineAttempt, Statistics
-from everyway.explorer.time_limit import TimeLimit
+from everyway.explorer.growth.parts import Growth
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.machinery.property import Property
 

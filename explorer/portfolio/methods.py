@@ -7,7 +7,8 @@ from typing import NamedTuple
 
 from everyway.explorer.check import Check
 from everyway.explorer.engine import Explored, SearchEngine
-from everyway.explorer.engines import diagrams, reduced, zones
+from everyway.explorer.portfolio.adapters import decision_diagrams as diagrams
+from everyway.explorer.portfolio.adapters import reduced, zones
 
 
 class Method(Enum):

@@ -8,11 +8,11 @@ from attrs import frozen
 
 from everyway.explorer.check import Check
 from everyway.explorer.engine import Explored, SearchEngine
-from everyway.explorer.engines.diagrams import DIAGRAMS
-from everyway.explorer.engines.reduced import REDUCED
-from everyway.explorer.engines.reference import REFERENCE
-from everyway.explorer.engines.tables import TABLES
-from everyway.explorer.engines.zones import COVERING, ZONES
+from everyway.explorer.portfolio.adapters.decision_diagrams import DIAGRAMS
+from everyway.explorer.portfolio.adapters.reduced import REDUCED
+from everyway.explorer.portfolio.adapters.reference import REFERENCE
+from everyway.explorer.portfolio.adapters.tables import TABLES
+from everyway.explorer.portfolio.adapters.zones import COVERING, ZONES
 from everyway.language.network import Network
 from everyway.language.system import System
 from everyway.language.transition_system import has_parts

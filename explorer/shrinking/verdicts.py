@@ -8,8 +8,8 @@ from typing import Any
 from attrs import evolve
 
 from everyway.explorer.check import Check, promised
-from everyway.explorer.implicit import is_implicit
-from everyway.explorer.time_limit import TimeLimit
+from everyway.explorer.control.time_limit import TimeLimit
+from everyway.explorer.resolvers.implicit import is_implicit
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.fairness import fairness_classes

@@ -1,7 +1,8 @@
 """What a reusable promise needs from a model: attributes of nodes, observers, and something to look at.
 
 A predicate declares these with ``@needs``, so they stay with it when its promise is renamed or combined with another.
-``connection.py`` refuses a model that lacks an attribute, and adds the observers. ``explorer/mistakes/saw_nothing.py``
+``connection.py`` refuses a model that lacks an attribute, and adds the observers.
+``explorer/conclusion/saw_nothing.py``
 runs the probes. The prover interprets the methods of ``Attribute``, so they keep to the Python that it can read.
 """
 

@@ -11,7 +11,7 @@ import numpy as np
 
 from everyway.explorer import Limits, ProgressCallback
 from everyway.explorer.check import SystemOptions, as_system
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 
 from .evaluation import Column, Structures
 from .mapping import Abstraction, Bridge

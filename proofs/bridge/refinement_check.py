@@ -1,6 +1,6 @@
 """Refinement check: compares all reachable states and steps of a model with a theory at once.
 
-The table engine (``everyway.explorer.tables``) stores a state as a row with one number for each part. The bridge is
+The table engine stores a state as a row with one number for each part. The bridge is
 called once for each value of a part, so computing a state's facts takes a few look-ups. Many states map to the same
 structure, so only the distinct structures and pairs of structures are kept. They are stored as columns
 (``evaluation.py``), and each conjunct and action of the theory is evaluated once for all of them.
@@ -19,7 +19,7 @@ from attrs import frozen
 
 from everyway.explorer import Limits, Outcome, ProgressCallback, Verdict
 from everyway.explorer.check import SystemOptions
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.invariants.machinery.property import Property
 from everyway.language import EverywayError
 from everyway.proofs.language.specification import Conjunct

@@ -28,8 +28,8 @@ from everyway.cli.time_bounds import declared_timing, timing_of
 from everyway.explorer import DEFAULT_MAX_STATES, Limits
 from everyway.explorer.check import as_system
 from everyway.explorer.control.building import build_within
+from everyway.explorer.engines.timed.search import DECIDED
 from everyway.explorer.resolvers.promises import resolve_promises
-from everyway.explorer.timed.search import DECIDED
 from everyway.invariants.machinery.connection import connect
 from everyway.invariants.machinery.property import claim_of
 from everyway.language import UsageError

@@ -13,7 +13,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from everyway.explorer.searching import add_schedule_to_error
+from everyway.explorer.engines.bounded_search import add_schedule_to_error
 from everyway.explorer.verdict import Visit
 from everyway.language import Faults, Kind, ModelError, Protocol, System
 from everyway.language.boundary import boundary_of

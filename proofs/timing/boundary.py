@@ -13,7 +13,7 @@ from typing import Any
 from attrs import frozen
 
 from everyway.explorer import Limits, Outcome
-from everyway.explorer.timed.search import TimedSearch
+from everyway.explorer.engines.timed.search import TimedSearch
 from everyway.invariants.machinery.property import Property
 from everyway.language.system import System
 from everyway.language.time.timing import Timing

@@ -12,8 +12,8 @@ from typing import Any
 
 import numpy as np
 
-from everyway.explorer.timed.location import Invariant
-from everyway.explorer.timed.schedule import Leg, differences
+from everyway.explorer.engines.timed.location import Invariant
+from everyway.explorer.engines.timed.schedule import Leg, differences
 
 from .inequality import Cell, Inequality, Row, normalise
 

@@ -23,8 +23,8 @@ from attrs import define, evolve, field, frozen
 
 from everyway.explorer import Limits, Outcome
 from everyway.explorer.conclusion.admission import admit
-from everyway.explorer.copies import confirm, has_reached_bound
-from everyway.explorer.timed.search import Assumptions, TimedSearch
+from everyway.explorer.engines.timed.search import Assumptions, TimedSearch
+from everyway.explorer.safeguards.copies import confirm, has_reached_bound
 from everyway.invariants.machinery.property import Property
 from everyway.language.boundary import boundary_of
 from everyway.language.system import System

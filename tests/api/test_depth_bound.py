@@ -79,7 +79,7 @@ def test_what_needs_more_steps_gets_a_notice():
 
 
 def test_cycles_that_were_not_searched_for_late_timeouts_fail_the_assertion(monkeypatch):
-    monkeypatch.setattr("everyway.explorer.tables.search.MAX_STATES_BEYOND_DEPTH", 0)
+    monkeypatch.setattr("everyway.explorer.engines.tables.search.MAX_STATES_BEYOND_DEPTH", 0)
     with pytest.raises(CounterexampleFound, match="crosses the depth limit"):
         assert_holds("2pc", "agreement", crashes=1, up_to_depth=6)
     assert_holds("2pc", "agreement", crashes=1, up_to_depth=6, engine="reference")
@@ -91,7 +91,7 @@ def test_a_look_ahead_that_gives_up_fails_the_assertion(monkeypatch):
     patient = never(in_phase("B", 1), name="patient")
     with pytest.raises(CounterexampleFound, match="violated in 1 step"):
         assert_holds(system, patient, up_to_depth=2)
-    monkeypatch.setattr("everyway.explorer.tables.search.MAX_STATES_BEYOND_DEPTH", 2)
+    monkeypatch.setattr("everyway.explorer.engines.tables.search.MAX_STATES_BEYOND_DEPTH", 2)
     with pytest.raises(CounterexampleFound, match="crosses the depth limit"):
         assert_holds(system, patient, up_to_depth=2)
 

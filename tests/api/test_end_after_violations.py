@@ -78,8 +78,8 @@ def test_a_promise_that_is_violated_later_is_still_searched_for(little_work, kin
 def test_an_endless_search_ends_with_a_violation_of_progress_beside_an_open_promise(
     little_work, monkeypatch, kind
 ):
-    monkeypatch.setattr("everyway.explorer.growth_probe.PROBE_AFTER_WORK", (0,))
-    monkeypatch.setattr("everyway.explorer.time_limit.TICK_SECONDS", 1e-4)
+    monkeypatch.setattr("everyway.explorer.growth.probe.PROBE_AFTER_WORK", (0,))
+    monkeypatch.setattr("everyway.explorer.control.time_limit.TICK_SECONDS", 1e-4)
     positive = ew.always(lambda world: world["clock"].time >= 0, name="positive")
     report = ew.check(Tower, [kind(runs), positive], max_states=50_000)
     assert [verdict.outcome.value for verdict in report.verdicts] == ["violated", "unknown"]

@@ -184,7 +184,7 @@ def test_a_goal_in_a_large_system_is_refuted_node_by_node(kind, monkeypatch):
         def nodes(self):
             return {"client": Pinger(), "server": Deaf()}
 
-    monkeypatch.setattr("everyway.explorer.copies.unreachability.MAX_STATES", 0)
+    monkeypatch.setattr("everyway.explorer.safeguards.copies.unreachability.MAX_STATES", 0)
     assert result(WithoutVariables(), counts(kind, 1), crashes=1, restarts=1) == ("violated", None)
 
 
@@ -226,8 +226,8 @@ def test_a_trap_is_confirmed_after_the_other_nodes_have_stopped_retrying(monkeyp
         def nodes(self):
             return {"ann": Customer(), "bob": Customer(), "desk": Desk()}
 
-    monkeypatch.setattr("everyway.explorer.copies.unreachability.MAX_EXPANSIONS_WITH_SPARES", 100)
-    monkeypatch.setattr("everyway.explorer.copies.node_by_node.MAX_QUERIES", 100)
+    monkeypatch.setattr("everyway.explorer.safeguards.copies.unreachability.MAX_EXPANSIONS_WITH_SPARES", 100)
+    monkeypatch.setattr("everyway.explorer.safeguards.copies.node_by_node.MAX_QUERIES", 100)
     report = check(Office(), recoverable(lambda world: world["ann"].phase == "served", name="served"))
     verdict = report["served"]
     assert (verdict.outcome.value, verdict.is_shortest, report.system.copies) == ("violated", False, None)

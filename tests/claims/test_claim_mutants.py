@@ -10,7 +10,7 @@ from mutants import MUTANTS, mutated
 
 from everyway.claims import CLAIMS, Case, Expected
 from everyway.claims.deciding import decide
-from everyway.explorer import audit
+from everyway.explorer.safeguards import audit
 
 OPPOSITE = {
     Expected.HOLDS: Expected.VIOLATED,

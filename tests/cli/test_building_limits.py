@@ -9,7 +9,7 @@ from everyway import Limits, Protocol, UsageError, check
 from everyway.api.check import run
 from everyway.explorer import Check
 from everyway.explorer.control import building
-from everyway.explorer.tables.symmetry.symmetry import Symmetry
+from everyway.explorer.engines.tables.symmetry.symmetry import Symmetry
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 

@@ -23,5 +23,5 @@ def test_the_doctor_fits_the_terminal_where_dot_is_missing(everyway, monkeypatch
 
 def test_the_doctor_names_an_engine_that_cannot_be_loaded(everyway, monkeypatch):
     assert "tables" not in everyway("doctor").stdout
-    monkeypatch.setitem(sys.modules, "everyway.explorer.tables.kernel", None)
+    monkeypatch.setitem(sys.modules, "everyway.explorer.engines.tables.kernel", None)
     assert "missing  tables" in everyway("doctor").stdout

@@ -15,8 +15,8 @@ from everyway import Limits, Outcome, check, recoverable, simulate
 from everyway.explorer import Check, explore
 from everyway.explorer.control import interrupts, memory
 from everyway.explorer.control.interrupts import interruptible, propagating_interrupts
-from everyway.explorer.searching import BoundedSearch
-from everyway.explorer.tables.arrays import GrowingArray
+from everyway.explorer.engines.bounded_search import BoundedSearch
+from everyway.explorer.engines.tables.arrays import GrowingArray
 
 
 class Endless:

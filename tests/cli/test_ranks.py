@@ -13,7 +13,7 @@ MODEL = """
 import os, signal
 from attrs import frozen
 from everyway import Node, Protocol, always, choice, volatile
-from everyway.explorer.tables.checkpoints.checkpoint import Checkpoints
+from everyway.explorer.engines.tables.checkpoints.checkpoint import Checkpoints
 
 Checkpoints.is_due = True
 # Variables that a model reads by name must be unchanged when its search is resumed.

@@ -10,7 +10,7 @@ from everyway import Limits, Node, Protocol, always, check, choice, durable, pos
 from everyway.api.frontier import climb
 from everyway.cli import pictures
 from everyway.cli.program import app
-from everyway.explorer import time_limit
+from everyway.explorer.control import time_limit
 from everyway.reports.frontier_wording import describe_standing
 
 

@@ -15,9 +15,9 @@ from everyway.automatic.frontier.space.axes import axes_of
 from everyway.automatic.frontier.storage.journal import Journal, check_to_resume
 from everyway.cli.target import find_target
 from everyway.explorer import Check
+from everyway.explorer.engines.tables.checkpoints import checkpoint
+from everyway.explorer.engines.tables.states import MemoryStore
 from everyway.explorer.provenance import provenance
-from everyway.explorer.tables.checkpoints import checkpoint
-from everyway.explorer.tables.states import MemoryStore
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 

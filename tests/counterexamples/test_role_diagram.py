@@ -9,8 +9,8 @@ import pytest
 from attrs import frozen
 
 from everyway import Faults, Message, Node, Protocol, System, UsageError, choice, durable, on, role_diagram
+from everyway.explorer.engines.simulation.role_search import NodeStepSearch
 from everyway.explorer.search import StateSearch
-from everyway.explorer.simulation.role_search import NodeStepSearch
 from everyway.models import three_phase_commit, two_phase_commit
 from everyway.models.paxos import Paxos
 from everyway.models.split_brain import SplitBrain

@@ -172,7 +172,9 @@ REPAIRS = [
     ),
 ]
 
-EARLY_BOTTLENECK = {f"everyway.explorer.{name}.MIN_VALUES": 40 for name in ("bottleneck", "tables.diagnosis")}
+EARLY_BOTTLENECK = {
+    f"everyway.explorer.{name}.MIN_VALUES": 40 for name in ("control.bottleneck", "engines.tables.diagnosis")
+}
 WITH_BYSTANDERS = """\
 class Bystander(Node): ...
 def nodes(self): return super().nodes() | {f"N{n}": self.Bystander() for n in range(5)}
@@ -205,8 +207,8 @@ BOUNDS = [
         ADD_OPTIONS,
         waived="up to a bound",
         patches={
-            "everyway.explorer.growth_probe.PROBE_AFTER_WORK": (0, 0),
-            "everyway.explorer.time_limit.TICK_SECONDS": 1e-4,
+            "everyway.explorer.growth.probe.PROBE_AFTER_WORK": (0, 0),
+            "everyway.explorer.control.time_limit.TICK_SECONDS": 1e-4,
         },
         is_long=True,
     ),
@@ -284,7 +286,7 @@ BOUNDS = [
         Use(ONE_RESTART, body=SIX_WORKERS),
         r"Use (--no-symmetry)",
         ADD_OPTIONS,
-        patches={"everyway.explorer.tables.symmetry.symmetry.MAX_RENAMED_CALLS": 1},
+        patches={"everyway.explorer.engines.tables.symmetry.symmetry.MAX_RENAMED_CALLS": 1},
         is_long=True,
     ),
     Advice(
@@ -345,7 +347,7 @@ TIMEOUTS = [
         waived="Higher counts are then not checked",
         patches={
             f"everyway.{name}.MAX_RETRY_CYCLE_WORLDS": 30
-            for name in ("language.semantics.retry_cycles", "explorer.tables.retry_cycles")
+            for name in ("language.semantics.retry_cycles", "explorer.engines.tables.retry_cycles")
         },
     ),
     Advice(
@@ -599,7 +601,7 @@ ADVICE = [*REPAIRS, *BOUNDS, *TIMEOUTS, *COPIES, *CALLS, *FAULTS, *SETTINGS]
     "advice", [pytest.param(one, id=one.name, marks=CAMPAIGN if one.is_long else ()) for one in ADVICE]
 )
 def test_after_the_advice_only_the_wrong_design_fails(advice, tmp_path, monkeypatch):
-    monkeypatch.setattr("everyway.explorer.growth_probe.MAX_SECONDS", 600)  # the machine may be slow
+    monkeypatch.setattr("everyway.explorer.growth.probe.MAX_SECONDS", 600)  # the machine may be slow
     for name, value in advice.patches.items():
         monkeypatch.setattr(name, value)
     outputs = [run(advice.design, member, advice.first, tmp_path)[1] for member in advice.pair]

@@ -23,15 +23,16 @@ from everyway import (
 )
 from everyway.api.frontier import trace_of
 from everyway.automatic.frontier.checks import tasks
-from everyway.explorer import Check, audit, explore
-from everyway.explorer.dead_messages.guesses import DeadMessages
-from everyway.explorer.diagrams.space import StateSpace
-from everyway.explorer.sample import MAX_FIRST_STATES, Sample
-from everyway.explorer.tables.elements import recording
-from everyway.explorer.tables.expansion import Expander
-from everyway.explorer.tables.properties import FOUND, PropertyTables
-from everyway.explorer.tables.protocol import ProtocolTables
-from everyway.explorer.timed.search import TimedSearch
+from everyway.explorer import Check, explore
+from everyway.explorer.engines.dead_messages.guesses import DeadMessages
+from everyway.explorer.engines.decision_diagrams.space import StateSpace
+from everyway.explorer.engines.reference.sample import MAX_FIRST_STATES, Sample
+from everyway.explorer.engines.tables.elements import recording
+from everyway.explorer.engines.tables.expansion import Expander
+from everyway.explorer.engines.tables.properties import FOUND, PropertyTables
+from everyway.explorer.engines.tables.protocol import ProtocolTables
+from everyway.explorer.engines.timed.search import TimedSearch
+from everyway.explorer.safeguards import audit
 from everyway.language.recording import _WatchedState
 from everyway.models.two_phase_commit import TwoPhaseCommit
 from everyway.testing import CounterexampleFound, assert_holds

@@ -10,9 +10,10 @@ from testkit.counters import Counter, Number, Pair
 
 from everyway import Limits, Map, Node, Protocol, Shared, System, action, always, check, choice, each
 from everyway.cli.progress import ADVICE_SECONDS, progress
-from everyway.explorer import Statistics, bottleneck
-from everyway.explorer.bottleneck import Bottleneck, diagnose
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer import Statistics
+from everyway.explorer.control import bottleneck
+from everyway.explorer.control.bottleneck import Bottleneck, diagnose
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.language.message import Envelope
 from everyway.models.gray_lamport import TwoPhase
 from everyway.reports.wording import describe_coverage

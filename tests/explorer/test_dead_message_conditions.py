@@ -26,13 +26,13 @@ from everyway import (
 )
 from everyway.explorer import Exploration
 from everyway.explorer.check import Check
-from everyway.explorer.dead_messages import renamings, search, shortest, validation
-from everyway.explorer.dead_messages.runs import RealRun
-from everyway.explorer.dead_messages.validation import Validator
-from everyway.explorer.dead_messages.worker import ReducingExpander
 from everyway.explorer.engine import Allowance
-from everyway.explorer.engines.tables import TABLES
-from everyway.explorer.tables.expansion import Expander
+from everyway.explorer.engines.dead_messages import renamings, search, shortest, validation
+from everyway.explorer.engines.dead_messages.runs import RealRun
+from everyway.explorer.engines.dead_messages.validation import Validator
+from everyway.explorer.engines.dead_messages.worker import ReducingExpander
+from everyway.explorer.engines.tables.expansion import Expander
+from everyway.explorer.portfolio.adapters.tables import TABLES
 from everyway.invariants import no_deadlock
 from everyway.invariants.consistency import EverSeen
 from everyway.language import Kind

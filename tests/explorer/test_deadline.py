@@ -12,7 +12,7 @@ import pytest
 
 from everyway.explorer.control import deadline
 from everyway.explorer.control.deadline import AbortedError, overtime, run_until, try_until
-from everyway.explorer.time_limit import SearchAborted, TimeLimit
+from everyway.explorer.control.time_limit import SearchAborted, TimeLimit
 
 
 def spin():
@@ -75,7 +75,7 @@ def test_an_answer_is_discarded_if_the_model_caught_the_time_limit():
 
 TRACED_AFTER_THE_LIMIT = """
 import contextlib, sys
-from everyway.explorer.time_limit import SearchAborted, TimeLimit
+from everyway.explorer.control.time_limit import SearchAborted, TimeLimit
 
 limit = TimeLimit(0)
 with limit.running(), contextlib.suppress(SearchAborted), limit:

@@ -12,7 +12,7 @@ from attrs import frozen
 from everyway import check
 from everyway.explorer import Exploration
 from everyway.explorer.control.limits import Limits
-from everyway.explorer.distance import NEVER, UNKNOWN, ViolationDistances
+from everyway.explorer.engines.distance import NEVER, UNKNOWN, ViolationDistances
 from everyway.models.catalogue import model
 
 

@@ -21,8 +21,10 @@ from everyway import (
     possible,
     timeout,
 )
-from everyway.explorer import Check, growth_probe, time_limit
-from everyway.explorer.growth_probe import probe_growth
+from everyway.explorer import Check
+from everyway.explorer.control import time_limit
+from everyway.explorer.growth import probe as growth_probe
+from everyway.explorer.growth.probe import probe_growth
 from everyway.testing import CounterexampleFound, assert_holds
 
 ANYTHING = always(lambda world: world.is_up("A"), name="anything")

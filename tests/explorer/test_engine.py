@@ -5,7 +5,7 @@ from testkit.plain_systems import Graph
 
 from everyway import Faults, Limits, Outcome, System, UsageError, check, possible
 from everyway.explorer import Check, Exploration, explore
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.models.gray_lamport import TwoPhase
 from everyway.models.three_phase_commit import AsNoted
 from everyway.models.two_phase_commit import TwoPhaseCommit
@@ -92,8 +92,8 @@ def test_a_checkpoint_that_cannot_be_written_is_reported(tmp_path, monkeypatch):
     def refuse(*_):
         raise OSError(28, "No space left on device")
 
-    monkeypatch.setattr("everyway.explorer.tables.checkpoints.checkpoint._write_array", refuse)
-    monkeypatch.setattr("everyway.explorer.tables.checkpoints.checkpoint.MAX_INTERVAL_SECONDS", 0.0)
+    monkeypatch.setattr("everyway.explorer.engines.tables.checkpoints.checkpoint._write_array", refuse)
+    monkeypatch.setattr("everyway.explorer.engines.tables.checkpoints.checkpoint.MAX_INTERVAL_SECONDS", 0.0)
     limits = Limits(max_seconds=0)
     report = check(TwoPhase(2), limits=limits, checkpoints=tmp_path / "kept")
     assert "No space left on device" in report.statistics.checkpoint_error

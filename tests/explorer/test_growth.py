@@ -5,7 +5,7 @@ from testkit.agreement import WAYS
 from testkit.counters import Counter, Flooding, Pair
 
 from everyway import Limits, System
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.models.gray_lamport import TwoPhase
 
 

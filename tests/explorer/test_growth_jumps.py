@@ -6,9 +6,9 @@ import pytest
 from attrs import frozen
 
 from everyway import Faults, Node, Protocol, System, choice, durable, restart
-from everyway.explorer.growth import GrowingPart, Growth
-from everyway.explorer.growth_jumps import longest_jump
-from everyway.explorer.growth_probe import describe_growth, probe_growth, with_room_for_jumps
+from everyway.explorer.growth.jumps import longest_jump
+from everyway.explorer.growth.parts import GrowingPart, Growth
+from everyway.explorer.growth.probe import describe_growth, probe_growth, with_room_for_jumps
 from everyway.language.semantics.bound import Bound
 
 BY_ONE = GrowingPart("A.number", (0, 1, 2, 3))

@@ -25,8 +25,8 @@ from everyway import (
     volatile,
 )
 from everyway.explorer import Exploration, Statistics
+from everyway.explorer.control.statistics import describe_limit
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.statistics import describe_limit
 from everyway.invariants import no_deadlock
 
 never_seven = always(lambda state: state != 7, name="never seven")

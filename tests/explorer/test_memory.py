@@ -13,9 +13,9 @@ from attrs import frozen
 from everyway import Limits, Message, Node, Outcome, Protocol, always, check, choice, on, volatile
 from everyway.explorer import Check, explore
 from everyway.explorer.control import memory
-from everyway.explorer.tables import verdicts as deciding
-from everyway.explorer.tables.arrays import GrowingArray
-from everyway.explorer.tables.states import MemoryStore
+from everyway.explorer.engines.tables import verdicts as deciding
+from everyway.explorer.engines.tables.arrays import GrowingArray
+from everyway.explorer.engines.tables.states import MemoryStore
 from everyway.language.handler import Handler
 from everyway.models.duel import Duel
 from everyway.models.raft import Raft

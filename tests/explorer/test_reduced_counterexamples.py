@@ -3,7 +3,7 @@
 from attrs import frozen
 
 from everyway import Message, Node, Outcome, Protocol, check, choice, durable, eventually_always, on
-from everyway.explorer.dead_messages import search
+from everyway.explorer.engines.dead_messages import search
 
 WORKERS = [f"w{number}" for number in range(7)]
 

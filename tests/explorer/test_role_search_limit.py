@@ -5,7 +5,7 @@ import math
 from testkit.dispatch import Dispatch
 
 from everyway import Faults, Node, Protocol, System, choice
-from everyway.explorer.simulation import role_search
+from everyway.explorer.engines.simulation import role_search
 
 
 class Spinner(Node):

@@ -17,7 +17,7 @@ from everyway import (
     on,
     timeout,
 )
-from everyway.explorer.time_limit import NOT_REPLAYED
+from everyway.explorer.control.time_limit import NOT_REPLAYED
 
 
 class Ping(Message): ...

@@ -24,8 +24,9 @@ from everyway import (
     simulate,
     volatile,
 )
-from everyway.explorer import searching, time_limit
-from everyway.explorer.engines import tables
+from everyway.explorer.control import time_limit
+from everyway.explorer.engines import bounded_search as searching
+from everyway.explorer.portfolio.adapters import tables
 
 
 def think_if(is_time: bool) -> None:

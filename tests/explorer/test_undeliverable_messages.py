@@ -7,7 +7,7 @@ from testkit.automata import REPLY, Automata, Automaton, X, Y, in_phase
 from everyway import Faults, Outcome, System, always, check, eventually, every_step, never, recoverable
 from everyway.automatic.frontier.checks.cached_checker import CachedChecker
 from everyway.explorer import Check, Limits
-from everyway.explorer.undeliverable import pile_up
+from everyway.explorer.growth import pile_up
 
 ENGINES = [{}, {"engine": "reference"}, {"engine": "diagrams"}, {"reduce": True}, {"search": "dfs"}]
 
@@ -94,8 +94,10 @@ def test_later_checks_on_shared_tables_do_not_inherit_the_cap():
 
 
 def test_a_trap_is_confirmed_beside_a_retry_that_withholds_copies(monkeypatch):
-    monkeypatch.setattr("everyway.explorer.copies.unreachability.MAX_STATES", 50)
-    monkeypatch.setattr("everyway.explorer.copies.unreachability.is_locally_unreachable", lambda *_: False)
+    monkeypatch.setattr("everyway.explorer.safeguards.copies.unreachability.MAX_STATES", 50)
+    monkeypatch.setattr(
+        "everyway.explorer.safeguards.copies.unreachability.is_locally_unreachable", lambda *_: False
+    )
     sender = Sender((*ASKS.transitions, (1, "optional", REPLY, "B!z")))
     promise = recoverable(in_phase("A", 2), name="answered")
     assert check(Automata((sender, ANSWERS)), promise, crashes=1, copies=1).outcome is Outcome.VIOLATED

@@ -8,7 +8,7 @@ import pytest
 from everyway import check
 from everyway.explorer.control.deadline import run_until
 from everyway.explorer.control.unraisable import CallbackErrors, UnraisableFilter
-from everyway.explorer.diagrams.mdd import ANY, Manager
+from everyway.explorer.engines.decision_diagrams.mdd import ANY, Manager
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 pytestmark = pytest.mark.filterwarnings("error::pytest.PytestUnraisableExceptionWarning")

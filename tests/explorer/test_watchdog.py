@@ -13,8 +13,8 @@ import pytest
 
 from everyway.explorer.control import watchdog as watchdogs
 from everyway.explorer.control.deadline import AbortedError, run_until
+from everyway.explorer.control.time_limit import SearchAborted, TimeLimit
 from everyway.explorer.control.watchdog import Watchdog
-from everyway.explorer.time_limit import SearchAborted, TimeLimit
 
 
 @pytest.fixture

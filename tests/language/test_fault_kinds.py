@@ -7,7 +7,7 @@ from everyway import Action, Kind
 from everyway.api.schedules import spell
 from everyway.cli.options import FaultOptions
 from everyway.explorer.check import SystemOptions
-from everyway.explorer.simulation.rng import step_kind
+from everyway.explorer.engines.simulation.rng import step_kind
 from everyway.language.faults import FAULT_KINDS, FAULTS
 
 

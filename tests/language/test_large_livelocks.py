@@ -7,7 +7,7 @@ from attrs import frozen
 
 from everyway import Faults, Kind, Message, Node, Protocol, System, choice, durable, on, timeout
 from everyway.explorer import Exploration
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.language.semantics.livelocks import BottomComponents
 
 PLENTY = 10**6

@@ -24,7 +24,7 @@ from everyway import (
     timeout,
     volatile,
 )
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 
 engines = pytest.mark.parametrize("engine", ["auto", "reference"])
 
@@ -239,7 +239,7 @@ def test_a_busy_server_does_not_keep_others_from_asking_again(engine):
 
 
 def test_a_livelock_beyond_the_lookahead_limit_leaves_promises_unknown(monkeypatch):
-    monkeypatch.setattr("everyway.explorer.tables.livelocks.MAX_LOOKAHEAD_WORLDS", 2)
+    monkeypatch.setattr("everyway.explorer.engines.tables.livelocks.MAX_LOOKAHEAD_WORLDS", 2)
     report = check(Jobs(), faults=Faults(crashes=1))
     assert {verdict.outcome for verdict in report.verdicts} == {Outcome.UNKNOWN}
     assert "timeouts in that cycle were not explored" in report.verdicts[0].why
@@ -305,7 +305,7 @@ class Growing(Protocol):
 
 @pytest.mark.slow
 def test_a_depth_limit_ends_the_search_of_an_infinite_system(monkeypatch):
-    for place in ("language.semantics.livelocks", "explorer.tables.search"):
+    for place in ("language.semantics.livelocks", "explorer.engines.tables.search"):
         monkeypatch.setattr(f"everyway.{place}.MAX_LOOKAHEAD_WORLDS", 100)
     report = check(
         Growing(), [never(lambda world: world["caller"].has_called, name="waits")], limits=Limits(max_depth=3)

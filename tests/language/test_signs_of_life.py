@@ -22,8 +22,8 @@ from everyway import (
     on,
     timeout,
 )
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.explorer.provenance.provenance import Provenance
-from everyway.explorer.tables.search import TableSearch
 from everyway.language.finding import POLL_WITHHELD
 
 

@@ -37,9 +37,9 @@ from everyway import (
     possible,
     recoverable,
 )
-from everyway.explorer.copies import needs_copies
-from everyway.explorer.tables.elements import splitter
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.elements import splitter
+from everyway.explorer.engines.tables.search import TableSearch
+from everyway.explorer.safeguards.copies import needs_copies
 from everyway.invariants import no_deadlock
 from everyway.invariants.consistency import EverSeen
 
@@ -311,7 +311,7 @@ def small_thresholds() -> Iterator[None]:
     weight.cache_clear()
     with ExitStack() as patches:
         patches.enter_context(mock.patch.multiple(splitter, MIN_VALUES=2, MIN_VALUES_PER_ELEMENT=0.1))
-        for module in ("language.semantics.livelocks", "explorer.tables.livelocks"):
+        for module in ("language.semantics.livelocks", "explorer.engines.tables.livelocks"):
             patches.enter_context(mock.patch(f"everyway.{module}.MAX_LOOKAHEAD_WORLDS", 2 * MAX_STATES))
         yield
 

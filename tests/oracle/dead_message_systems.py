@@ -32,10 +32,10 @@ from everyway import (
 from everyway.counterexamples.replay import replayed
 from everyway.explorer import Exploration
 from everyway.explorer.check import Check
-from everyway.explorer.dead_messages import search as dead_messages
 from everyway.explorer.engine import Allowance
-from everyway.explorer.engines.tables import TABLES
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.dead_messages import search as dead_messages
+from everyway.explorer.engines.tables.search import TableSearch
+from everyway.explorer.portfolio.adapters.tables import TABLES
 from everyway.invariants import no_deadlock
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import Kind

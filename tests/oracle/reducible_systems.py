@@ -40,8 +40,8 @@ from everyway import (
     volatile,
 )
 from everyway.counterexamples.replay import replayed
-from everyway.explorer.reduction.search import ReducedSearch
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.reduction.search import ReducedSearch
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.invariants.consistency import EverSeen
 from everyway.language import Kind
 

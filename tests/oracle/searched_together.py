@@ -20,10 +20,10 @@ from testkit.random_cases import ignore_source_constants
 
 from everyway import Envelope, Limits, Node, Protocol, on
 from everyway.explorer import Check, explore
-from everyway.explorer.large import mpi_search as team
-from everyway.explorer.large import store
-from everyway.explorer.large.ranks import Ranks
-from everyway.explorer.tables import layout, search
+from everyway.explorer.engines.large import mpi_search as team
+from everyway.explorer.engines.large import store
+from everyway.explorer.engines.large.ranks import Ranks
+from everyway.explorer.engines.tables import layout, search
 from everyway.models.catalogue import model as library
 
 RANKS = Ranks()
@@ -105,12 +105,12 @@ def drawn(count):
     return found
 
 
-@mock.patch("everyway.explorer.large.ranks.SPIN_SECONDS", 0)  # there are more ranks than cores
-@mock.patch("everyway.explorer.large.ranks.POLL_SECONDS", 0.0002)
+@mock.patch("everyway.explorer.engines.large.ranks.SPIN_SECONDS", 0)  # there are more ranks than cores
+@mock.patch("everyway.explorer.engines.large.ranks.POLL_SECONDS", 0.0002)
 @mock.patch.object(store, "MAX_BATCH", 20)
 @mock.patch.object(layout, "BITS_PER_WORD", 20)
 @mock.patch.object(team, "sources", mock.Mock(return_value={}))
-@mock.patch("everyway.explorer.tables.livelocks.MAX_LOOKAHEAD_WORLDS", 1_000)
+@mock.patch("everyway.explorer.engines.tables.livelocks.MAX_LOOKAHEAD_WORLDS", 1_000)
 @mock.patch("everyway.language.semantics.livelocks.MAX_LOOKAHEAD_WORLDS", 1_000)
 def compare_all(count):
     for case, question, depth, spills, stops_at in drawn(count):

@@ -25,8 +25,8 @@ from everyway import (
     possible,
     timeout,
 )
-from everyway.explorer.reduction.search import ReducedSearch
-from everyway.explorer.reduction.tables import Tables
+from everyway.explorer.engines.reduction.search import ReducedSearch
+from everyway.explorer.engines.reduction.tables import Tables
 from everyway.language.semantics.bound import Bound
 from everyway.language.transition_system import with_bound
 

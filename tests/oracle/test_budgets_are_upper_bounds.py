@@ -33,7 +33,7 @@ from everyway import (
     timeout,
 )
 from everyway.explorer import Exploration
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.language.fairness import fairness_classes
 from everyway.language.faults import FAULT_KINDS, Budget
 

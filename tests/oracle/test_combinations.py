@@ -6,7 +6,7 @@ from combinations import Combination, Indebted, combinations, compare
 from hypothesis import assume
 from testkit.random_cases import tried
 
-from everyway.explorer.tables.expansion import Expander
+from everyway.explorer.engines.tables.expansion import Expander
 
 
 @tried(3, 20, combination=combinations())

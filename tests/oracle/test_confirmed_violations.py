@@ -11,9 +11,9 @@ from testkit.stages import NAMES, Stage
 
 from everyway import Protocol, always, eventually, eventually_always, possible, recoverable, timeout
 from everyway.explorer import Check, Outcome
-from everyway.explorer.copies import confirm
-from everyway.explorer.copies.node_by_node import is_locally_unreachable
 from everyway.explorer.portfolio import explore
+from everyway.explorer.safeguards.copies import confirm
+from everyway.explorer.safeguards.copies.node_by_node import is_locally_unreachable
 
 SETTINGS = [{}, {"losses": 1}, {"crashes": "1:C"}, {"crashes": "1:D", "restarts": 1}, {"premature": 1}]
 LAST_PHASE = 4

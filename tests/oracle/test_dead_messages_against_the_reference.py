@@ -18,7 +18,7 @@ from testkit.random_cases import tried
 
 from everyway import Limits, Outcome
 from everyway.explorer import Exploration
-from everyway.explorer.dead_messages.search import DeadMessageSearch
+from everyway.explorer.engines.dead_messages.search import DeadMessageSearch
 
 
 @tried(3, 12, case=UNORDERED_CASES, seed=st.integers(0, 1000))

@@ -7,7 +7,7 @@ from testkit.random_cases import tried
 
 from everyway import Limits, System, always, every_step, never, possible, recoverable
 from everyway.explorer import Check, Exploration, explore
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.invariants import no_deadlock
 from everyway.models.gray_lamport import TwoPhase
 

@@ -17,9 +17,9 @@ from testkit.shared_variable_systems import Ruled, promises, rules
 from everyway import Faults, Limits, Network, Protocol, System, Timeouts, always, every_step, recoverable
 from everyway.code import client, service
 from everyway.explorer import Exploration
-from everyway.explorer.diagrams import mdd, predicates, search
-from everyway.explorer.diagrams.adapter import UnsupportedError
-from everyway.explorer.diagrams.search import DiagramSearch
+from everyway.explorer.engines.decision_diagrams import mdd, predicates, search
+from everyway.explorer.engines.decision_diagrams.adapter import UnsupportedError
+from everyway.explorer.engines.decision_diagrams.search import DiagramSearch
 from everyway.invariants import PropertyKind, no_deadlock
 from everyway.invariants.consistency import EverSeen
 

@@ -32,11 +32,11 @@ from everyway.api.schedules import replay_schedule, spell, unknown_name
 from everyway.counterexamples.render import save
 from everyway.counterexamples.terminal import to_text
 from everyway.explorer.check import as_system
-from everyway.explorer.dead_messages import applicability as dead_messages
-from everyway.explorer.diagrams import search as diagrams
-from everyway.explorer.reduction.conditions import obstacle_for_system
+from everyway.explorer.engines.dead_messages import applicability as dead_messages
+from everyway.explorer.engines.decision_diagrams import search as diagrams
+from everyway.explorer.engines.reduction.conditions import obstacle_for_system
+from everyway.explorer.engines.tables.symmetry import symmetry
 from everyway.explorer.shrinking.steps import shrink_path
-from everyway.explorer.tables.symmetry import symmetry
 from everyway.language.action import EFFECTS
 from everyway.language.faults import FAULTS
 from everyway.proofs.api import ProofOutcome, prove_protocol

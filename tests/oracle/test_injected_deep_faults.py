@@ -22,7 +22,7 @@ from everyway import (
     suspect,
     volatile,
 )
-from everyway.explorer.reduction.tables import NetworkMove
+from everyway.explorer.engines.reduction.tables import NetworkMove
 
 pytestmark = pytest.mark.slow
 
@@ -110,7 +110,7 @@ def has_paid(tables, local):
     return isinstance(state, Voter) and state.payments > 0
 
 
-TABLES = "explorer.reduction.tables"
+TABLES = "explorer.engines.reduction.tables"
 
 
 @fault(TABLES, "Tables.network_moves")

@@ -27,9 +27,10 @@ from everyway import (
     simulate,
     timeout,
 )
-from everyway.explorer import Check, audit, explore
-from everyway.explorer.tables.arrays import NONE
-from everyway.explorer.tables.elements import splitter
+from everyway.explorer import Check, explore
+from everyway.explorer.engines.tables.arrays import NONE
+from everyway.explorer.engines.tables.elements import splitter
+from everyway.explorer.safeguards import audit
 from everyway.models.catalogue import model
 
 pytestmark = pytest.mark.slow
@@ -42,85 +43,85 @@ def no_moves(tables):
 # The tables.
 
 
-@fault("explorer.tables.protocol", "ProtocolTables._crash")
+@fault("explorer.engines.tables.protocol", "ProtocolTables._crash")
 def last_node_never_crashes(original, tables, node):
     return no_moves(tables) if node == len(tables.names) - 1 else original(tables, node)
 
 
-@fault("explorer.tables.protocol", "ProtocolTables._restart")
+@fault("explorer.engines.tables.protocol", "ProtocolTables._restart")
 def first_node_never_restarts(original, tables, node):
     return no_moves(tables) if node == 0 else original(tables, node)
 
 
-@fault("explorer.tables.protocol", "ProtocolTables._message_faults")
+@fault("explorer.engines.tables.protocol", "ProtocolTables._message_faults")
 def one_channel_is_reliable(original, tables, sender, to):
     return no_moves(tables) if (sender, to) == (1, 0) else original(tables, sender, to)
 
 
-@fault("explorer.tables.protocol", "ProtocolTables._drop")
+@fault("explorer.engines.tables.protocol", "ProtocolTables._drop")
 def messages_to_crashed_nodes_stay(original, tables, sender, to):
     return no_moves(tables)
 
 
-@fault("explorer.tables.expansion", "Expander._late")
+@fault("explorer.engines.tables.expansion", "Expander._late")
 def late_timeouts_never_fire(original, expander, rows, is_quiet, *others):
     return original(expander, rows, np.zeros_like(is_quiet), *others)
 
 
-@fault("explorer.tables.expansion", "Expander._late")
+@fault("explorer.engines.tables.expansion", "Expander._late")
 def late_timeouts_fire_early(original, expander, rows, is_quiet, *others):
     return original(expander, rows, np.ones_like(is_quiet), *others)
 
 
-@fault("explorer.tables.search", "TableSearch._finds_new_livelocks")
+@fault("explorer.engines.tables.search", "TableSearch._finds_new_livelocks")
 def livelocks_are_missed(original, search):
     return False
 
 
-@fault("explorer.tables.steps", "_sleep_table")
+@fault("explorer.engines.tables.steps", "_sleep_table")
 def dependent_steps_sleep(original, sources):
     lines, sleeps = original(sources)
     sleeps[1:] = True
     return lines, sleeps
 
 
-@fault("explorer.tables.states", "MemoryStore.add")
+@fault("explorer.engines.tables.states", "MemoryStore.add")
 def the_store_loses_states(original, store, successors):
     is_kept = (successors.rows[:, 0] % 101 != 0) | (store.count == 0)
     original(store, successors.only(np.flatnonzero(is_kept)))
 
 
-@fault("explorer.tables.observers", "ObserverTable.see")
+@fault("explorer.engines.tables.observers", "ObserverTable.see")
 def observers_see_nothing(original, table, rows, moves):
     pass
 
 
-@fault("explorer.tables.property_cache", "PropertyCache.note")
+@fault("explorer.engines.tables.property_cache", "PropertyCache.note")
 def reads_of_one_node_are_forgotten(original, cache, reads):
     return original(cache, [read for read in reads if read.position != 1])
 
 
-@fault("explorer.tables.expansion", "Expander.are_ends")
+@fault("explorer.engines.tables.expansion", "Expander.are_ends")
 def no_state_is_terminal(original, expander, rows, steps):
     return np.zeros(len(rows), np.bool_)
 
 
-@fault("explorer.tables.verdicts", "_free")
+@fault("explorer.engines.tables.verdicts", "_free")
 def every_state_can_recover(original, search, prop, is_trapped):
     is_trapped[:] = False
 
 
-@fault("explorer.tables.verdicts", "_free")
+@fault("explorer.engines.tables.verdicts", "_free")
 def only_goals_can_recover(original, search, prop, is_trapped):
     pass
 
 
-@fault("explorer.tables.elements.hooks", "_selected")
+@fault("explorer.engines.tables.elements.hooks", "_selected")
 def a_loop_skips_an_element(original, reader, items, accepts):
     return original(reader, items[1:], accepts)
 
 
-@fault("explorer.tables.symmetry.canonical", "Canonicalizer.canonical")
+@fault("explorer.engines.tables.symmetry.canonical", "Canonicalizer.canonical")
 def unrelated_states_are_symmetric(original, canonicalizer, rows):
     canonical = original(canonicalizer, rows)
     merged = np.flatnonzero(canonical[1:, 0] % 7 == 0) + 1
@@ -131,7 +132,7 @@ def unrelated_states_are_symmetric(original, canonicalizer, rows):
 # Searches on disk.
 
 
-@fault("explorer.large.disk", "FileRowSet._numbers_of")
+@fault("explorer.engines.large.disk", "FileRowSet._numbers_of")
 def new_states_are_found_on_disk(original, rows, wanted):
     numbers = original(rows, wanted)
     numbers[np.flatnonzero(numbers == NONE)[9::10]] = 0
@@ -141,29 +142,29 @@ def new_states_are_found_on_disk(original, rows, wanted):
 # Decision diagrams.
 
 
-@fault("explorer.diagrams.events", "Events._add_event")
+@fault("explorer.engines.decision_diagrams.events", "Events._add_event")
 def some_events_are_not_learned(original, events, source, branch, guards):
     events.offered = getattr(events, "offered", 0) + 1
     if events.offered % 25:
         original(events, source, branch, guards)
 
 
-@fault("explorer.diagrams.timeouts", "LateTimeouts.add")
+@fault("explorer.engines.decision_diagrams.timeouts", "LateTimeouts.add")
 def diagrams_have_no_late_timeouts(original, timeouts, states):
     pass
 
 
-@fault("explorer.diagrams.predicates", "_Evaluator._class_of")
+@fault("explorer.engines.decision_diagrams.predicates", "_Evaluator._class_of")
 def all_values_look_alike(original, evaluator, level, value):
     return original(evaluator, level, 0)
 
 
-@fault("explorer.diagrams.space", "Transitions.reaching")
+@fault("explorer.engines.decision_diagrams.space", "Transitions.reaching")
 def every_set_is_reachable(original, transitions, target, within):
     return within
 
 
-@fault("explorer.diagrams.space", "Transitions.reaching")
+@fault("explorer.engines.decision_diagrams.space", "Transitions.reaching")
 def no_set_is_reachable(original, transitions, target, within):
     return target
 
@@ -189,12 +190,12 @@ def fairness_is_ignored(original, graph, strength):
 # Clock zones.
 
 
-@fault("explorer.timed.zone", "Zone.later")
+@fault("explorer.engines.timed.zone", "Zone.later")
 def time_stands_still(original, zone):
     return zone
 
 
-@fault("explorer.timed.zone", "Zone.is_within")
+@fault("explorer.engines.timed.zone", "Zone.is_within")
 def every_zone_is_known(original, zone, other):
     return True
 

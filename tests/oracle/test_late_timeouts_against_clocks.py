@@ -10,7 +10,7 @@ from waiting_systems import Waiters
 
 from everyway import Kind, Observer, System, Timing
 from everyway.explorer import Exploration
-from everyway.explorer.timed.search import TimedSearch
+from everyway.explorer.engines.timed.search import TimedSearch
 
 
 @frozen

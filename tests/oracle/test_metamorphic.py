@@ -33,10 +33,10 @@ from everyway import (
     until,
 )
 from everyway.explorer import Check
-from everyway.explorer.dead_messages.search import DeadMessageSearch
 from everyway.explorer.decide import AuditLevel, decide
+from everyway.explorer.engines.dead_messages.search import DeadMessageSearch
+from everyway.explorer.engines.tables.symmetry.permutations import NotSymmetricError, Permutations
 from everyway.explorer.portfolio import engine_for
-from everyway.explorer.tables.symmetry.permutations import NotSymmetricError, Permutations
 from everyway.invariants.machinery.property import no_deadlock
 
 

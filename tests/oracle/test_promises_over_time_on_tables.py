@@ -9,8 +9,8 @@ from testkit.temporal_promises import promises
 
 from everyway import Limits, System
 from everyway.explorer import Exploration, Outcome
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.explorer.liveness import candidates as arena
-from everyway.explorer.tables.search import TableSearch
 from everyway.invariants.machinery.fair_runs import lasso_satisfies, unfairness
 from everyway.language.fairness import fairness_classes
 

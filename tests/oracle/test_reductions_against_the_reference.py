@@ -9,13 +9,13 @@ from testkit.generated_systems import Ping, Pong, Reply, Rule, Script, Scripted,
 from testkit.random_cases import CAMPAIGN
 
 from everyway import Faults, Kind, Network, Outcome, System, always, at_most, check
-from everyway.explorer.reduction import events
-from everyway.explorer.reduction.events import Events
-from everyway.explorer.reduction.kernel import Command, Kernel
-from everyway.explorer.reduction.search import ReducedSearch
-from everyway.explorer.reduction.symmetry import Symmetry
-from everyway.explorer.reduction.tables import LOUD, RESENDS, Link, Tables
-from everyway.explorer.reduction.unhandled import UnhandledCache
+from everyway.explorer.engines.reduction import events
+from everyway.explorer.engines.reduction.events import Events
+from everyway.explorer.engines.reduction.kernel import Command, Kernel
+from everyway.explorer.engines.reduction.search import ReducedSearch
+from everyway.explorer.engines.reduction.symmetry import Symmetry
+from everyway.explorer.engines.reduction.tables import LOUD, RESENDS, Link, Tables
+from everyway.explorer.engines.reduction.unhandled import UnhandledCache
 from everyway.invariants.consistency import EverSeen
 
 MAX_STATES = 400

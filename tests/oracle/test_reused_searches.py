@@ -10,9 +10,9 @@ from testkit.random_cases import tried
 
 from everyway import Outcome
 from everyway.explorer import Exploration
-from everyway.explorer.simulation import table_walks
-from everyway.explorer.simulation.engine import walk
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.simulation import table_walks
+from everyway.explorer.engines.simulation.engine import walk
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.invariants import PropertyKind
 
 SAFETY = (PropertyKind.ALWAYS, PropertyKind.NEVER, PropertyKind.EVERY_STEP)

@@ -7,11 +7,11 @@ import pytest
 from attrs import frozen
 
 from everyway import Node, Protocol, Shared, action, always, choice, durable, each
+from everyway.explorer.engines.reference.sample import Sample
+from everyway.explorer.engines.tables.search import TableSearch
+from everyway.explorer.engines.tables.symmetry.action_orbits import ActionOrbits
+from everyway.explorer.engines.tables.symmetry.symmetry import NotSymmetricError
 from everyway.explorer.mistakes.purity import Purity
-from everyway.explorer.sample import Sample
-from everyway.explorer.tables.search import TableSearch
-from everyway.explorer.tables.symmetry.action_orbits import ActionOrbits
-from everyway.explorer.tables.symmetry.symmetry import NotSymmetricError
 from everyway.language.shared import acts, layout_of
 from everyway.language.system import System
 from everyway.language.variables import run_with_each_pick

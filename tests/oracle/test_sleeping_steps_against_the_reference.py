@@ -12,7 +12,7 @@ from testkit.random_cases import tried
 
 from everyway import Limits
 from everyway.explorer import Exploration
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.language import Faults, at_most
 
 FEW = Limits(max_states=1_500)

@@ -27,9 +27,9 @@ from testkit.split_variables import (
 
 from everyway import Limits
 from everyway.explorer import Check, Exploration, explore
+from everyway.explorer.engines.tables.elements import splitter
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.explorer.renaming import rename_nodes
-from everyway.explorer.tables.elements import splitter
-from everyway.explorer.tables.search import TableSearch
 from everyway.support.errors import ModelError
 
 

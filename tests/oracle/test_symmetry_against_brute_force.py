@@ -13,7 +13,7 @@ from testkit.symmetric_systems import SymmetricCase, orbits, symmetric_cases
 from everyway import Limits, Outcome
 from everyway.counterexamples.replay import replayed
 from everyway.explorer import Exploration
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 
 FEW = Limits(max_states=1_500)
 

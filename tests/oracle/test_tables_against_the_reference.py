@@ -14,13 +14,13 @@ from testkit.random_cases import tried
 
 from everyway import Limits, Outcome
 from everyway.explorer import Check, Exploration, explore
-from everyway.explorer.large import disk, store
-from everyway.explorer.tables import search as table_search
-from everyway.explorer.tables import transitions as table_model
-from everyway.explorer.tables import worker
-from everyway.explorer.tables.checkpoints import checkpoint
-from everyway.explorer.tables.checkpoints.checkpoint import Checkpoints
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.large import disk, store
+from everyway.explorer.engines.tables import search as table_search
+from everyway.explorer.engines.tables import transitions as table_model
+from everyway.explorer.engines.tables import worker
+from everyway.explorer.engines.tables.checkpoints import checkpoint
+from everyway.explorer.engines.tables.checkpoints.checkpoint import Checkpoints
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.invariants import PropertyKind
 
 WAYS = {

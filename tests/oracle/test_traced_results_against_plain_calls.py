@@ -13,9 +13,9 @@ from testkit.random_cases import tried
 from testkit.symmetric_systems import symmetric_cases
 
 from everyway import Limits, Node
-from everyway.explorer.tables import property_cache
-from everyway.explorer.tables.elements import splitter
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables import property_cache
+from everyway.explorer.engines.tables.elements import splitter
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.invariants import PropertyKind
 from everyway.invariants.machinery.fair_runs import properties_to_evaluate
 from everyway.invariants.quantified import every
@@ -25,7 +25,7 @@ from everyway.invariants.quantified import every
 def trace_every_call(monkeypatch):
     monkeypatch.setattr(property_cache, "MANY_EVALUATIONS", 0)
     monkeypatch.setattr(property_cache, "EVALUATIONS_PER_TRACE", 1)
-    monkeypatch.setattr("everyway.explorer.tables.properties.MISSES_PER_PASS", 8)
+    monkeypatch.setattr("everyway.explorer.engines.tables.properties.MISSES_PER_PASS", 8)
 
 
 @every(Node)

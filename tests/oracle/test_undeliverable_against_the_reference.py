@@ -10,7 +10,7 @@ from testkit.random_cases import CAMPAIGN
 
 from everyway import Kind, Observer, Outcome, always, check, eventually, never, recoverable
 from everyway.explorer import Check, Limits, explore
-from everyway.explorer.undeliverable import pile_up
+from everyway.explorer.growth import pile_up
 from everyway.language.semantics.configuration import UndeliverableCap
 from everyway.language.semantics.undeliverable import relevant_state
 

@@ -8,7 +8,7 @@ from testkit.random_cases import tried
 from testkit.temporal_promises import promises
 
 from everyway import Faults, Outcome, Timeouts
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.language.faults import FAULTS
 
 BUDGETS = [

@@ -7,11 +7,11 @@ from testkit.random_cases import CAMPAIGN
 from testkit.unread_counters import ALLOWED_ANSWERS, compare_twins, random_twins
 
 from everyway import Faults, System
-from everyway.explorer.regions.region import ReferenceRegion
-from everyway.explorer.regions.tables import TableRegion
-from everyway.explorer.stalls.beyond import Beyond
-from everyway.explorer.stalls.goal_waits import WaitSearch
-from everyway.explorer.time_limit import TimeLimit
+from everyway.explorer.control.time_limit import TimeLimit
+from everyway.explorer.safeguards.regions.region import ReferenceRegion
+from everyway.explorer.safeguards.regions.tables import TableRegion
+from everyway.explorer.safeguards.stalls.beyond import Beyond
+from everyway.explorer.safeguards.stalls.goal_waits import WaitSearch
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.semantics.bound import Bound
 

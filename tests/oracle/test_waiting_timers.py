@@ -12,10 +12,10 @@ from testkit.random_cases import CAMPAIGN
 
 from everyway import Faults, Kind, Message, Node, Protocol, System, choice, durable, on, timeout
 from everyway.explorer.control.limits import Limits
-from everyway.explorer.dead_messages.search import DeadMessageSearch
-from everyway.explorer.reference import Exploration
-from everyway.explorer.stalls.held_timers import find_waiting_timers
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.dead_messages.search import DeadMessageSearch
+from everyway.explorer.engines.reference.exploration import Exploration
+from everyway.explorer.engines.tables.search import TableSearch
+from everyway.explorer.safeguards.stalls.held_timers import find_waiting_timers
 from everyway.language.action import is_fault, is_repair
 from everyway.language.semantics.due_timeouts import timer_of, without_due
 

@@ -19,8 +19,8 @@ from testkit.random_cases import tried
 
 from everyway import Faults, Limits, Network, System, Timeouts, always, at_most
 from everyway.explorer import Exploration
-from everyway.explorer.timed.covering import CoveringSearch, obstacle_to_covering
-from everyway.explorer.timed.search import TimedSearch
+from everyway.explorer.engines.timed.covering import CoveringSearch, obstacle_to_covering
+from everyway.explorer.engines.timed.search import TimedSearch
 from everyway.language.handler import Occasion, handlers_for
 from everyway.language.time.timed_system import TICK, TimedSystem
 from everyway.language.time.timing import Rule, Timing

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from everyway.explorer.tables import kernel
+from everyway.explorer.engines.tables import kernel
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -54,9 +54,11 @@ def test_a_working_compiler_is_used_even_if_the_one_in_cc_is_missing(monkeypatch
     assert run_setup(monkeypatch)["setup_requires"] == []
 
 
-@pytest.mark.skipif(not list(ROOT.glob("explorer/tables/_kernel.*")), reason="needs an editable installation")
+@pytest.mark.skipif(
+    not list(ROOT.glob("explorer/engines/tables/_kernel.*")), reason="needs an editable installation"
+)
 def test_the_launcher_fetches_no_compiler_while_the_kernels_are_current(monkeypatch, tmp_path):
-    for pattern in ("explorer/*/*.[ch]", "explorer/*/_kernel.*", "everyway/live/*shim.*"):
+    for pattern in ("explorer/engines/*/*.[ch]", "explorer/engines/*/_kernel.*", "everyway/live/*shim.*"):
         for path in ROOT.glob(pattern):
             (tmp_path / path.relative_to(ROOT)).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(path, tmp_path / path.relative_to(ROOT))
@@ -65,7 +67,7 @@ def test_the_launcher_fetches_no_compiler_while_the_kernels_are_current(monkeypa
     monkeypatch.delenv("CC", raising=False)
     monkeypatch.setenv("EVERYWAY_LAUNCHER_PROGRESS", "steps")
     assert run_setup(monkeypatch)["setup_requires"] == []
-    Path("explorer/reduction/model.h").write_text("/* edited */")
+    Path("explorer/engines/reduction/model.h").write_text("/* edited */")
     assert run_setup(monkeypatch)["setup_requires"] == ["ziglang>=0.13,<0.18"]
     assert Path("steps").read_text().startswith("downloading and unpacking the C compiler")
 

@@ -22,7 +22,7 @@ for name in everyway pytest; do
   printf '#!/bin/sh\\necho "%s $*"\\nexit 7\\n' $name > "$bin/$name"
   chmod +x "$bin/$name"
 done
-touch explorer/tables/_kernel.so explorer/diagrams/_kernel.so
+touch explorer/engines/tables/_kernel.so explorer/engines/decision_diagrams/_kernel.so
 """
 INSTALL = "--reinstall-package everyway --editable {} pip --only-binary=z3-solver"
 
@@ -30,15 +30,15 @@ INSTALL = "--reinstall-package everyway --editable {} pip --only-binary=z3-solve
 class Clone:
     def __init__(self, folder):
         self.root, self.tools = folder / "a clone", folder / "tools"
-        for engine in ("tables", "diagrams"):
-            (self.root / "explorer" / engine).mkdir(parents=True)
+        for engine in ("tables", "decision_diagrams"):
+            (self.root / "explorer/engines" / engine).mkdir(parents=True)
         (self.root / "everyway" / "live").mkdir(parents=True)
         for name in (
             "launch.py",
             "pyproject.toml",
             "setup.py",
-            "explorer/tables/kernel.c",
-            "explorer/diagrams/kernel.c",
+            "explorer/engines/tables/kernel.c",
+            "explorer/engines/decision_diagrams/kernel.c",
             "everyway/live/shim.c",
         ):
             shutil.copy(ROOT / name, self.root / name)
@@ -106,11 +106,11 @@ def test_extras_are_added_on_demand_and_kept(clone):
 
 def test_a_changed_build_input_or_a_missing_kernel_reinstalls(clone):
     clone.run("list")
-    for name in ("pyproject.toml", "setup.py", "explorer/tables/kernel.c"):
+    for name in ("pyproject.toml", "setup.py", "explorer/engines/tables/kernel.c"):
         with open(clone.root / name, "a") as file:
             file.write("\n")
         clone.run("list")
-    (clone.root / "explorer/tables/_kernel.so").unlink()
+    (clone.root / "explorer/engines/tables/_kernel.so").unlink()
     clone.run("list")
     assert clone.installations == [INSTALL.format(".")] * 5
 

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from everyway import Faults, Outcome, System, at_most
-from everyway.explorer.timed.search import TimedSearch
+from everyway.explorer.engines.timed.search import TimedSearch
 from everyway.invariants.atomic_commit import agreement
 from everyway.language.time.timing import Timing
 from everyway.models.three_phase_commit import ThreePhaseCommit

@@ -223,8 +223,8 @@ def test_a_file_that_cannot_be_imported_is_reported_as_pytest_does(session):
 
 def test_the_advice_on_an_endless_search_is_not_captured(session):
     source = """
-from everyway.explorer.growth import GrowingPart, Growth
-from everyway.explorer.growth_probe import log_growth
+from everyway.explorer.growth.parts import GrowingPart, Growth
+from everyway.explorer.growth.probe import log_growth
 
 def test_endless():
     log_growth(Growth("n", 4, "3", parts=(GrowingPart("n", (0, 1, 2, 3)),)), None)

@@ -1,7 +1,7 @@
 """Asserts that the table engine, in every configuration, agrees with the reference explorer."""
 
 from everyway.explorer import Exploration
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 
 WAYS = [
     {},

@@ -34,8 +34,8 @@ from everyway.explorer.control.memory import release_freed_memory
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import AuditLevel
 from everyway.explorer.engine import Allowance
-from everyway.explorer.implicit import is_implicit
 from everyway.explorer.portfolio.methods import Method
+from everyway.explorer.resolvers.implicit import is_implicit
 from everyway.language import Budget, EverywayError, Faults, Model, System
 from everyway.language.world import World
 from everyway.support.naming import enumerated, shown

@@ -15,10 +15,10 @@ from typing import Any
 import attrs
 import numpy as np
 
+from everyway.explorer.engines.tables.kernel import Array, Numbers, Rows
+from everyway.explorer.engines.tables.parts import NodeValue
+from everyway.explorer.engines.tables.protocol import ProtocolTables
 from everyway.explorer.renaming import CachingSerializer, digest, serialize
-from everyway.explorer.tables.kernel import Array, Numbers, Rows
-from everyway.explorer.tables.parts import NodeValue
-from everyway.explorer.tables.protocol import ProtocolTables
 from everyway.language.faults import without_unused_kinds
 from everyway.language.message import Envelope
 from everyway.language.network import Link

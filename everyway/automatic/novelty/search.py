@@ -18,16 +18,16 @@ from attrs import frozen
 
 from everyway.automatic.link_work import LinkWork
 from everyway.explorer.control.limits import Limits
-from everyway.explorer.searching import BoundedSearch, add_schedule_to_error
+from everyway.explorer.control.time_limit import ProgressCallback
+from everyway.explorer.engines.bounded_search import BoundedSearch, add_schedule_to_error
+from everyway.explorer.engines.tables import kernel
+from everyway.explorer.engines.tables.arrays import NONE, GrowingArray
+from everyway.explorer.engines.tables.kernel import Mask, Numbers
+from everyway.explorer.engines.tables.layout import RowOverflowError
+from everyway.explorer.engines.tables.properties import FOUND, PropertyTables
+from everyway.explorer.engines.tables.steps import Steps
+from everyway.explorer.engines.tables.worker import Worker
 from everyway.explorer.shrinking.violations import SAFETY, explain_violation
-from everyway.explorer.tables import kernel
-from everyway.explorer.tables.arrays import NONE, GrowingArray
-from everyway.explorer.tables.kernel import Mask, Numbers
-from everyway.explorer.tables.layout import RowOverflowError
-from everyway.explorer.tables.properties import FOUND, PropertyTables
-from everyway.explorer.tables.steps import Steps
-from everyway.explorer.tables.worker import Worker
-from everyway.explorer.time_limit import ProgressCallback
 from everyway.explorer.verdict import Path, Visit, as_path
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language.semantics.runs import (

@@ -12,12 +12,12 @@ from typing import Any
 import numpy as np
 from attrs import frozen
 
-from everyway.explorer.dead_messages.guesses import DeadMessages
+from everyway.explorer.engines.dead_messages.guesses import DeadMessages
+from everyway.explorer.engines.tables.arrays import GrowingArray
+from everyway.explorer.engines.tables.kernel import Mask, Numbers, Rows
+from everyway.explorer.engines.tables.protocol import ProtocolTables
+from everyway.explorer.engines.tables.steps import Steps
 from everyway.explorer.renaming import serialize
-from everyway.explorer.tables.arrays import GrowingArray
-from everyway.explorer.tables.kernel import Mask, Numbers, Rows
-from everyway.explorer.tables.protocol import ProtocolTables
-from everyway.explorer.tables.steps import Steps
 from everyway.language.action import Action, Kind
 from everyway.language.handler import Occasion
 from everyway.language.system import System

@@ -28,8 +28,8 @@ def doctor() -> None:
 
 def _missing_kernels() -> Iterator[tuple[str, bool, str]]:
     """Yield each engine whose C library is absent or outdated, with the remedy."""
-    for engine, module in (("tables", "kernel"), ("diagrams", "mdd")):
+    for engine, module in (("tables", "tables.kernel"), ("diagrams", "decision_diagrams.mdd")):
         try:
-            importlib.import_module(f"everyway.explorer.{engine}.{module}")
+            importlib.import_module(f"everyway.explorer.engines.{module}")
         except ImportError as error:
             yield engine, False, str(error)

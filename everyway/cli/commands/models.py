@@ -63,7 +63,7 @@ def show(
     from everyway.cli.pictures import validate_picture_paths
     from everyway.cli.progress import print_note
     from everyway.explorer.check import as_system
-    from everyway.explorer.growth_probe import GrowthWatch
+    from everyway.explorer.growth.probe import GrowthWatch
 
     validate_picture_paths(PictureOptions(graph=diagram))  # state machines have the formats of a graph
     subject = subject_of(context, model)

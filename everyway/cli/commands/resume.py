@@ -29,8 +29,8 @@ from everyway.cli.options import (
 )
 from everyway.cli.preparation import warn_of_threads
 from everyway.cli.trust import Resumption
+from everyway.explorer.engines.tables.checkpoints.checkpoint import POINTER, stored_request
 from everyway.explorer.resolvers.targets import split_target
-from everyway.explorer.tables.checkpoints.checkpoint import POINTER, stored_request
 from everyway.language import UsageError
 from everyway.support.spelling import is_python_file
 

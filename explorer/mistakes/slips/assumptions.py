@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from everyway.explorer.implicit import promises_of_nodes
+from everyway.explorer.resolvers.implicit import promises_of_nodes
 from everyway.inspection.source import current_source
 from everyway.invariants.machinery.property import Property
 from everyway.language.finding import Basis, Finding

@@ -32,11 +32,11 @@ from everyway import (
     timeout,
 )
 from everyway.automatic.frontier.planning.stages import bounds, samples
-from everyway.explorer.growth import GrowingPart
-from everyway.explorer.growth_probe import GrowthProbe, KnownParts
+from everyway.explorer.control.statistics import Statistics
+from everyway.explorer.engines.reference.sample import Sample
+from everyway.explorer.growth.parts import GrowingPart
+from everyway.explorer.growth.probe import GrowthProbe, KnownParts
 from everyway.explorer.mistakes import vacuity
-from everyway.explorer.sample import Sample
-from everyway.explorer.statistics import Statistics
 from everyway.language.semantics.bound import size_of
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_table import cell

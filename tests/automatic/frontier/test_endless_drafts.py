@@ -23,7 +23,7 @@ from everyway import (
     timeout,
 )
 from everyway.automatic.frontier.knowledge.bounding import Bounding
-from everyway.explorer.growth import MessageCount, steadily_growing
+from everyway.explorer.growth.parts import MessageCount, steadily_growing
 from everyway.reports.frontier_verdict import describe_outcome
 from everyway.reports.frontier_wording import deciding_commands, undecided_faults
 

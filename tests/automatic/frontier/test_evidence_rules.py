@@ -14,9 +14,9 @@ from everyway.automatic.frontier.results.undecided import weakest_at_boundary
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.storage.stored_results import from_stored, to_stored
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.growth import GrowingPart
-from everyway.explorer.implicit import ImplicitPromise
+from everyway.explorer.growth.parts import GrowingPart
 from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED, SEARCH_PRUNED
+from everyway.explorer.resolvers.implicit import ImplicitPromise
 from everyway.explorer.verdict import Stall, Unconfirmed, Verdict, Visit, Waits
 from everyway.language.finding import COPY_WITHHELD, Finding
 from everyway.language.semantics.bound import Bound

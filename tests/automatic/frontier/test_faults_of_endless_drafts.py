@@ -123,7 +123,9 @@ def test_a_bug_at_the_end_of_a_long_run_is_found(monkeypatch):
             stages.append(progress.stage)
 
     low = always(lambda world: world["clock"].count < 400, name="low")
-    monkeypatch.setattr("everyway.explorer.engines.reduced.ReducedEngine.obstacle", lambda *_: "it is off")
+    monkeypatch.setattr(
+        "everyway.explorer.portfolio.adapters.reduced.ReducedEngine.obstacle", lambda *_: "it is off"
+    )
     found = search(draft(Counter(400)), low, 100, on_progress=note_stage)
     assert (found.mistakes[0].length, stages[0]) == (400, "long runs")
 

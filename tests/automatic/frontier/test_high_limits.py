@@ -9,7 +9,7 @@ from everyway import Node, Outcome, Protocol, always, always_eventually, choice,
 from everyway.automatic.frontier.checks.tasks import CheckTemplate
 from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.planning.stages.high_limits import search_without_bound
-from everyway.explorer.growth import GrowingPart
+from everyway.explorer.growth.parts import GrowingPart
 from everyway.language.semantics.bound import Bound
 
 pytestmark = pytest.mark.slow

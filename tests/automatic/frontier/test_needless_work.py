@@ -7,7 +7,7 @@ from everyway import Node, Protocol, always, choice, durable
 from everyway.automatic.frontier.checks import tasks
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.planning.requests import History, Request
-from everyway.explorer.regions.region import OutOfWorkError, ReferenceRegion
+from everyway.explorer.safeguards.regions.region import OutOfWorkError, ReferenceRegion
 from everyway.language import System
 from everyway.models.two_phase_commit import TwoPhaseCommit
 

@@ -11,7 +11,7 @@ from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.planning.plan import Stage
 from everyway.automatic.frontier.planning.requests import Request
 from everyway.automatic.frontier.planning.stages import bounds, safety, table
-from everyway.explorer.growth import GrowingPart
+from everyway.explorer.growth.parts import GrowingPart
 
 
 class Order(Message):

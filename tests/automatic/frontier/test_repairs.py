@@ -6,8 +6,8 @@ from attrs import frozen
 import everyway as ew
 from everyway import Fairness, Faults, Message, Node, Outcome, Protocol, choice, durable, on, volatile
 from everyway.automatic.frontier.space.axes import ANY
+from everyway.explorer.engines.reference.sample import Sample
 from everyway.explorer.mistakes.satisfied_by_fault import SATISFIED_BY_FAULT, find_satisfied_by_fault
-from everyway.explorer.sample import Sample
 from everyway.language import System
 from everyway.models.catalogue import model
 from everyway.reports.frontier_table import cell

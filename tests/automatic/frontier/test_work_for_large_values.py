@@ -12,7 +12,7 @@ from everyway.automatic.frontier.checks.shared_tables import SharedTableSearch
 from everyway.automatic.novelty.search import NoveltySearch
 from everyway.explorer import Check
 from everyway.explorer.control.limits import Limits
-from everyway.explorer.reduction.search import ReducedSearch
+from everyway.explorer.engines.reduction.search import ReducedSearch
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 

@@ -10,7 +10,7 @@ from everyway.automatic.frontier.space.novelty_bounds import Bounds, choose_boun
 from everyway.automatic.frontier.space.novelty_schedule import FIRST_WORK, STRATEGIES, Schedule
 from everyway.automatic.novelty.search import NoveltySearch
 from everyway.automatic.novelty.strategy import Strategy
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.models.alternating_bit import AlternatingBit
 from everyway.models.job_table import JobTable, ReadThenWrite
 from everyway.models.paxos import AdoptLowest, Paxos

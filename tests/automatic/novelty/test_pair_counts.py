@@ -6,7 +6,7 @@ from itertools import combinations
 import numpy as np
 import pytest
 
-from everyway.explorer.tables.kernel import count_pairs
+from everyway.explorer.engines.tables.kernel import count_pairs
 
 
 @pytest.mark.parametrize("seed", range(3))

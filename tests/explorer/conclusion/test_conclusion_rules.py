@@ -21,14 +21,14 @@ from everyway.explorer import Check
 from everyway.explorer.conclusion import admission
 from everyway.explorer.conclusion.admission import admit
 from everyway.explorer.conclusion.rules import conclude, fails_strict
+from everyway.explorer.conclusion.saw_nothing import SAW_NOTHING
 from everyway.explorer.conclusion.single_check import search_and_conclude
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.engine import Allowance
-from everyway.explorer.implicit import ImplicitPromise
 from everyway.explorer.mistakes.awaited_choices import TIMEOUT_WAITED
-from everyway.explorer.mistakes.saw_nothing import SAW_NOTHING
 from everyway.explorer.mistakes.vacuity import IDLE_HANDLER, IDLE_TIMEOUTS, UNMET_PREMISE, UNUSED_BUDGET
 from everyway.explorer.portfolio import PORTFOLIO
+from everyway.explorer.resolvers.implicit import ImplicitPromise
 from everyway.explorer.verdict import Verdict
 from everyway.invariants.quantified import every_pair
 from everyway.language.finding import Basis, Finding

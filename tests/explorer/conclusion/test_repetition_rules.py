@@ -8,13 +8,13 @@ from testkit.automata import automata, run_of
 
 from everyway import Outcome, always, eventually, possible
 from everyway.explorer import Check
-from everyway.explorer.audit import Audit
 from everyway.explorer.conclusion import more_copies
 from everyway.explorer.conclusion.more_copies import Searches
 from everyway.explorer.control.limits import Limits
-from everyway.explorer.copies import UnconfirmedError, as_unconfirmed
 from everyway.explorer.decide import AuditLevel, Decision
 from everyway.explorer.engine import Allowance
+from everyway.explorer.safeguards.audit import Audit
+from everyway.explorer.safeguards.copies import UnconfirmedError, as_unconfirmed
 from everyway.explorer.verdict import Verdict
 from everyway.language.finding import POLL_WITHHELD, copies_bounded
 

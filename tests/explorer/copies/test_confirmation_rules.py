@@ -16,8 +16,14 @@ from everyway import (
     possible,
     recoverable,
 )
-from everyway.explorer.copies import UnconfirmedError, confirm, confirm_error, has_reached_bound, needs_copies
-from everyway.explorer.searching import add_schedule_to_error
+from everyway.explorer.engines.bounded_search import add_schedule_to_error
+from everyway.explorer.safeguards.copies import (
+    UnconfirmedError,
+    confirm,
+    confirm_error,
+    has_reached_bound,
+    needs_copies,
+)
 from everyway.explorer.verdict import Unconfirmed, Verdict
 from everyway.invariants import Property, PropertyKind
 from everyway.language.finding import copies_bounded

@@ -6,7 +6,7 @@ import pytest
 from testkit.automata import MESSAGES, REPLY, automata, names_in, run_of, world_after
 
 from everyway import Envelope
-from everyway.explorer.copies.real_run import RealRun, find_surplus
+from everyway.explorer.safeguards.copies.real_run import RealRun, find_surplus
 
 BATCHER = [(0, "choice", 0, "B!x", "B!y")]
 WITHHOLDS_Y = "A choice, B x, A choice"

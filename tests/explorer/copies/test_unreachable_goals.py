@@ -4,9 +4,9 @@ import pytest
 from testkit.automata import RAISE, Automata, X, Y, automata, in_phase, world_after
 
 from everyway import LATER, Kind, Message
-from everyway.explorer.copies import node_by_node, unreachability
-from everyway.explorer.copies.node_by_node import is_locally_unreachable
-from everyway.explorer.copies.unreachability import can_arrive, is_unreachable
+from everyway.explorer.safeguards.copies import node_by_node, unreachability
+from everyway.explorer.safeguards.copies.node_by_node import is_locally_unreachable
+from everyway.explorer.safeguards.copies.unreachability import can_arrive, is_unreachable
 
 POLLER = [(0, "choice", 0, "B!x")]
 SENDER = [(0, "choice", 1, "B!x")]

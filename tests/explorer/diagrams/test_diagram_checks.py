@@ -20,8 +20,8 @@ from everyway import (
     possible,
 )
 from everyway.cli.program import app
-from everyway.explorer.diagrams import events, mdd, search, verdicts
-from everyway.explorer.diagrams.search import DiagramSearch
+from everyway.explorer.engines.decision_diagrams import events, mdd, search, verdicts
+from everyway.explorer.engines.decision_diagrams.search import DiagramSearch
 from everyway.explorer.portfolio import roles, routes
 from everyway.invariants.atomic_commit import agreement
 from everyway.invariants.consistency import EverSeen

@@ -5,9 +5,9 @@ import random
 
 import pytest
 
-from everyway.explorer.diagrams import mdd
-from everyway.explorer.diagrams.counting import count
-from everyway.explorer.diagrams.mdd import ANY, Change, Manager, WorkLimitError, rows_of
+from everyway.explorer.engines.decision_diagrams import mdd
+from everyway.explorer.engines.decision_diagrams.counting import count
+from everyway.explorer.engines.decision_diagrams.mdd import ANY, Change, Manager, WorkLimitError, rows_of
 
 DEPTH, VALUES = 4, 3
 ALL = list(itertools.product(range(VALUES), repeat=DEPTH))

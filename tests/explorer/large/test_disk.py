@@ -10,8 +10,8 @@ import numpy as np
 import pytest
 
 from everyway import Limits, UsageError, check
-from everyway.explorer.large import disk
-from everyway.explorer.tables.checkpoints.checkpoint import checkpoints_in
+from everyway.explorer.engines.large import disk
+from everyway.explorer.engines.tables.checkpoints.checkpoint import checkpoints_in
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 

@@ -4,8 +4,8 @@ import numpy as np
 from hypothesis import strategies as st
 from testkit.random_cases import tried
 
-from everyway.explorer.large.store import SortedColumn
-from everyway.explorer.tables.arrays import GrowingArray
+from everyway.explorer.engines.large.store import SortedColumn
+from everyway.explorer.engines.tables.arrays import GrowingArray
 
 
 @tried(

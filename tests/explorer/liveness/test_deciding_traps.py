@@ -24,8 +24,8 @@ from everyway import (
     parameter,
     volatile,
 )
-from everyway.explorer.tables.checkpoints.checkpoint import Checkpoints
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.checkpoints.checkpoint import Checkpoints
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.models.duel import Duel
 
 

@@ -4,8 +4,8 @@ import pytest
 from attrs import frozen
 
 from everyway import Limits, ModelError, Node, Outcome, Protocol, UsageError, always, check, choice, possible
-from everyway.explorer.engines.diagrams import DiagramEngine
 from everyway.explorer.portfolio import roles, routes
+from everyway.explorer.portfolio.adapters.decision_diagrams import DiagramEngine
 from everyway.models.abd import Abd
 from everyway.models.multi_paxos import MultiPaxos
 from everyway.models.paxos import Paxos
@@ -114,7 +114,7 @@ def test_the_limits_on_time_and_memory_stop_it_and_leave_every_promise_unknown()
 
 
 def test_a_progress_callback_can_interrupt_it(monkeypatch):
-    monkeypatch.setattr("everyway.explorer.time_limit.TICK_SECONDS", 0.001)
+    monkeypatch.setattr("everyway.explorer.control.time_limit.TICK_SECONDS", 0.001)
 
     def interrupt(statistics, waiting):
         raise KeyboardInterrupt
@@ -124,8 +124,8 @@ def test_a_progress_callback_can_interrupt_it(monkeypatch):
 
 
 def test_the_table_engine_takes_over_when_the_work_is_used_up(monkeypatch):
-    monkeypatch.setattr("everyway.explorer.engines.reduced.MIN_OPERATIONS", 1)
-    monkeypatch.setattr("everyway.explorer.engines.reduced.OPERATIONS_PER_ALLOWED_STATE", 0)
+    monkeypatch.setattr("everyway.explorer.portfolio.adapters.reduced.MIN_OPERATIONS", 1)
+    monkeypatch.setattr("everyway.explorer.portfolio.adapters.reduced.OPERATIONS_PER_ALLOWED_STATE", 0)
     report = check(Raft(), "election safety", reduce=True)
     assert (report.outcome, report.statistics.states) == (Outcome.HOLDS, 1_032)
     assert "the reduced search gave up" in report.statistics.engine_note

@@ -5,9 +5,9 @@ from attrs import evolve
 
 from everyway import Outcome, check, recoverable
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.engines.diagrams import DIAGRAMS
-from everyway.explorer.engines.reduced import REDUCED
 from everyway.explorer.portfolio import roles
+from everyway.explorer.portfolio.adapters.decision_diagrams import DIAGRAMS
+from everyway.explorer.portfolio.adapters.reduced import REDUCED
 from everyway.models.two_phase_commit import TwoPhaseCommit
 
 

@@ -9,9 +9,9 @@ from attrs import frozen
 from everyway import Limits, Message, Node, Outcome, Protocol, Timing, always, check, choice, on
 from everyway.explorer import Verdict
 from everyway.explorer.engine import SearchEngine
-from everyway.explorer.engines.tables import TABLES, TableEngine
+from everyway.explorer.engines.bounded_search import BoundedSearch
 from everyway.explorer.portfolio import roles, routes, runner
-from everyway.explorer.searching import BoundedSearch
+from everyway.explorer.portfolio.adapters.tables import TABLES, TableEngine
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.models.two_phase_commit import TwoPhaseCommit

@@ -4,8 +4,8 @@ import pytest
 from attrs import frozen
 
 from everyway import Faults, Node, Protocol, System, durable, suspect
-from everyway.explorer.simulation.table_walks import TableWalks
-from everyway.explorer.simulation.walks import ReferenceWalks
+from everyway.explorer.engines.simulation.table_walks import TableWalks
+from everyway.explorer.engines.simulation.walks import ReferenceWalks
 
 
 @frozen

@@ -3,8 +3,8 @@
 from attrs import frozen
 
 from everyway import Node, Protocol, choice, durable, possible, timeout
-from everyway.explorer.simulation import table_walks
-from everyway.explorer.simulation.engine import walk
+from everyway.explorer.engines.simulation import table_walks
+from everyway.explorer.engines.simulation.engine import walk
 from everyway.language import System
 
 

@@ -29,10 +29,10 @@ from everyway import (
 )
 from everyway.api.simulate import simulate
 from everyway.explorer.check import promised
-from everyway.explorer.simulation import table_walks as table_walks
-from everyway.explorer.simulation import walks as walks_module
-from everyway.explorer.simulation.engine import walk
-from everyway.explorer.simulation.rng import (
+from everyway.explorer.engines.simulation import table_walks as table_walks
+from everyway.explorer.engines.simulation import walks as walks_module
+from everyway.explorer.engines.simulation.engine import walk
+from everyway.explorer.engines.simulation.rng import (
     KINDS,
     choose_step,
     choose_steps,

@@ -30,9 +30,9 @@ from everyway.cli.check_summary import printing_report
 from everyway.cli.frontier_grid import mark_of
 from everyway.cli.options import ReportOptions
 from everyway.explorer import Check, Waits
-from everyway.explorer.regions.region import OutOfWorkError
-from everyway.explorer.regions.tables import TableRegion
-from everyway.explorer.stalls.beyond import Beyond
+from everyway.explorer.safeguards.regions.region import OutOfWorkError
+from everyway.explorer.safeguards.regions.tables import TableRegion
+from everyway.explorer.safeguards.stalls.beyond import Beyond
 from everyway.reports.check_json import as_json
 from everyway.reports.frontier_verdict import describe_outcome
 
@@ -195,7 +195,7 @@ def test_a_stall_stands_if_its_run_cannot_be_built(monkeypatch):
     def fail(*_):
         raise MemoryError
 
-    monkeypatch.setattr("everyway.explorer.stalls.goal_waits.GoalWaits.endless_run", fail)
+    monkeypatch.setattr("everyway.explorer.safeguards.stalls.goal_waits.GoalWaits.endless_run", fail)
     assert waits_of(Steps(lambda n, phase: {"count": (n + 1, phase), "end": n % 2 and DONE})) is Waits.GROWING
 
 

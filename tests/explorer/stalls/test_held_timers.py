@@ -5,8 +5,8 @@ from types import SimpleNamespace
 import pytest
 
 from everyway import Outcome, recoverable
-from everyway.explorer.stalls.held_timers import WaitingTimers, doubt_if_held
-from everyway.explorer.statistics import Statistics
+from everyway.explorer.control.statistics import Statistics
+from everyway.explorer.safeguards.stalls.held_timers import WaitingTimers, doubt_if_held
 from everyway.explorer.verdict import Verdict, Visit
 from everyway.language.finding import Finding
 from everyway.language.semantics.timeout_steps import TIMEOUT_HELD

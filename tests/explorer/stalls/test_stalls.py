@@ -23,8 +23,8 @@ from everyway import (
 )
 from everyway.explorer import Check, Waits, explore
 from everyway.explorer.liveness.boundary import NOT_FOLLOWED
-from everyway.explorer.stalls import beyond
-from everyway.explorer.stalls.examination import examine
+from everyway.explorer.safeguards.stalls import beyond
+from everyway.explorer.safeguards.stalls.examination import examine
 from everyway.language.semantics.livelocks import LookaheadLimitError
 
 LEVEL = (Outcome.HOLDS, "waits did not get longer when the bound was doubled to n ≤ 64")
@@ -107,7 +107,7 @@ def test_a_search_beyond_the_bound_that_reaches_a_limit_decides_nothing(monkeypa
 
 
 def test_a_promise_is_undecided_if_the_work_runs_out_beyond_the_bound(monkeypatch):
-    monkeypatch.setattr("everyway.explorer.stalls.examination.MAX_SEARCH_WORK", 0)
+    monkeypatch.setattr("everyway.explorer.safeguards.stalls.examination.MAX_SEARCH_WORK", 0)
     assert decide(Counter(), recoverable(is_done)) == (Outcome.UNKNOWN, NOT_FOLLOWED)
 
 

@@ -27,8 +27,8 @@ from everyway.api.frontier import trace_of
 from everyway.cli.frontier_summary import printing_frontier
 from everyway.cli.options import ReportOptions
 from everyway.explorer import Waits
-from everyway.explorer.regions.region import OutOfWorkError
-from everyway.explorer.regions.tables import TableRegion
+from everyway.explorer.safeguards.regions.region import OutOfWorkError
+from everyway.explorer.safeguards.regions.tables import TableRegion
 from everyway.reports.frontier_verdict import describe_outcome
 
 ENGINES = [{}, {"engine": "reference"}, {"reduce": True}, {"search": "dfs"}]
@@ -38,7 +38,7 @@ REASON = "timeout ring of alarm does not fire in some runs"
 @pytest.fixture(autouse=True)
 def narrow_regions(monkeypatch):
     """Four doublings of these small bounds are enough."""
-    monkeypatch.setattr("everyway.explorer.regions.doubling.MIN_LAST_RISE", 0)
+    monkeypatch.setattr("everyway.explorer.safeguards.regions.doubling.MIN_LAST_RISE", 0)
 
 
 class Beat(Message): ...

@@ -6,7 +6,7 @@ import pytest
 from attrs import frozen
 
 from everyway import Message, Node, Protocol, check, choice, durable, on, recoverable
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 
 
 class Order(Message):

@@ -27,14 +27,16 @@ from everyway import (
     recoverable,
     volatile,
 )
-from everyway.explorer import Check, explore, searching, time_limit
+from everyway.explorer import Check, explore
+from everyway.explorer.control import time_limit
+from everyway.explorer.control.time_limit import SearchAborted, TimeLimit
+from everyway.explorer.engines import bounded_search as searching
+from everyway.explorer.engines.tables import search as table_search
+from everyway.explorer.engines.tables.checkpoints import checkpoint
+from everyway.explorer.engines.tables.checkpoints.checkpoint import Checkpoints
+from everyway.explorer.engines.tables.states import MemoryStore
 from everyway.explorer.provenance import sources
 from everyway.explorer.provenance.provenance import Provenance
-from everyway.explorer.tables import search as table_search
-from everyway.explorer.tables.checkpoints import checkpoint
-from everyway.explorer.tables.checkpoints.checkpoint import Checkpoints
-from everyway.explorer.tables.states import MemoryStore
-from everyway.explorer.time_limit import SearchAborted, TimeLimit
 from everyway.invariants import PropertyKind
 from everyway.models.catalogue import model
 from everyway.models.duel import Duel
@@ -386,7 +388,7 @@ def test_the_checkpoint_of_another_check_is_refused(kept, other):
 
 def test_the_digest_of_the_answers_does_not_depend_on_how_they_are_stored(tmp_path, monkeypatch):
     with monkeypatch.context() as patch:
-        patch.setattr("everyway.explorer.tables.transitions.MAX_DENSE_ENTRIES", 16)
+        patch.setattr("everyway.explorer.engines.tables.transitions.MAX_DENSE_ENTRIES", 16)
         assert any(part.is_sparse for part in commit(tmp_path / "kept", states=120).model.parts)
     assert text(commit(tmp_path / "kept", resumes=True)) == uninterrupted()
 

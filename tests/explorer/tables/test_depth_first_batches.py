@@ -5,8 +5,8 @@ from unittest import mock
 from attrs import frozen
 
 from everyway import Limits, Shared, action, always, each
-from everyway.explorer.tables import order
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables import order
+from everyway.explorer.engines.tables.search import TableSearch
 
 
 @frozen

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from everyway.explorer import Limits
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.language import Faults, System
 from everyway.models.gray_lamport import TwoPhase
 from everyway.models.raft import Raft

@@ -6,9 +6,9 @@ import pytest
 from attrs import frozen
 
 from everyway import Faults, Message, Node, Observer, Protocol, choice, volatile
-from everyway.explorer.reference import Exploration
-from everyway.explorer.tables.search import TableSearch
-from everyway.explorer.tables.states import MemoryStore
+from everyway.explorer.engines.reference.exploration import Exploration
+from everyway.explorer.engines.tables.search import TableSearch
+from everyway.explorer.engines.tables.states import MemoryStore
 from everyway.language import System
 from everyway.models.gray_lamport import TwoPhase
 

@@ -9,7 +9,7 @@ from attrs import frozen
 
 from everyway import Limits, Shared, action, each
 from everyway.explorer import Exploration
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.language.shared import ActionRunner
 
 

@@ -3,8 +3,8 @@
 import pytest
 
 from everyway.explorer.control.limits import Limits
-from everyway.explorer.dead_messages.search import DeadMessageSearch
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.dead_messages.search import DeadMessageSearch
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import Faults, System
 from everyway.models.two_phase_commit import TwoPhaseCommit

@@ -10,7 +10,7 @@ from everyway import (
     always,
     never,
 )
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.models.paxos_commit import PaxosCommit
 
 

@@ -24,9 +24,9 @@ from everyway import (
     timeout,
 )
 from everyway.explorer import Exploration
-from everyway.explorer.tables.scout import Scout
-from everyway.explorer.tables.search import TableSearch
-from everyway.explorer.tables.worker import Worker
+from everyway.explorer.engines.tables.scout import Scout
+from everyway.explorer.engines.tables.search import TableSearch
+from everyway.explorer.engines.tables.worker import Worker
 
 TOP = 300
 

@@ -3,7 +3,7 @@
 from attrs import evolve, frozen
 
 from everyway import Message, Node, Observer, Protocol, System, check, choice, on, possible
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 
 
 class Coin(Message): ...

@@ -20,8 +20,8 @@ from everyway import (
     every_step,
     never,
 )
-from everyway.explorer.tables.symmetry import property_orbits, symmetry
-from everyway.explorer.tables.symmetry.orbits import find_orbit, generators_of
+from everyway.explorer.engines.tables.symmetry import property_orbits, symmetry
+from everyway.explorer.engines.tables.symmetry.orbits import find_orbit, generators_of
 from everyway.models.gray_lamport import RM, TwoPhase
 
 NAMES = tuple("ABCDEF")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from everyway import Protocol, System
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.models.paxos import AcceptUnchecked, Paxos, agreement
 
 

@@ -5,7 +5,7 @@ from testkit.agreement import WAYS
 from testkit.markets import market
 
 from everyway import System, every_step, possible
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.models.gray_lamport import TwoPhase
 
 

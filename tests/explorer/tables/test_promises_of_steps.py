@@ -17,7 +17,7 @@ from everyway import (
     every_step,
     volatile,
 )
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.models.gray_lamport import TwoPhase
 
 

@@ -5,7 +5,7 @@ from attrs import frozen
 from testkit.agreement import WAYS, assert_agree
 
 from everyway import ModelError, Node, Protocol, System, always, choice, never, possible, volatile
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.models.gray_lamport import RM, TM, TwoPhase, states
 
 

@@ -7,7 +7,7 @@ from testkit.markets import Order, Shop, market
 
 from everyway import ModelError, always, every_step, on, possible, recoverable
 from everyway.explorer import Exploration
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 
 
 @pytest.mark.parametrize("way", WAYS)

@@ -9,8 +9,9 @@ from testkit.counters import Pair
 from testkit.markets import PROMISES, Starting, busy, calm, in_debt, market
 
 from everyway import Limits, System, always, never, possible
-from everyway.explorer import Exploration, time_limit
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer import Exploration
+from everyway.explorer.control import time_limit
+from everyway.explorer.engines.tables.search import TableSearch
 
 
 class Interrupted(System):

@@ -3,7 +3,7 @@
 from unittest import mock
 
 from everyway import Outcome, Shared, action, check, eventually
-from everyway.explorer.tables import verdicts
+from everyway.explorer.engines.tables import verdicts
 
 
 class Retrying(Shared):

@@ -11,9 +11,9 @@ from itertools import product
 import pytest
 
 from everyway import Map
-from everyway.explorer.tables.elements.maps import ElementParts, EntriesView, MapView, join_map
-from everyway.explorer.tables.elements.variables import elements_of, marker_of, view_of
-from everyway.explorer.tables.elements.views import NeedsWholeValues, Reader, SetView
+from everyway.explorer.engines.tables.elements.maps import ElementParts, EntriesView, MapView, join_map
+from everyway.explorer.engines.tables.elements.variables import elements_of, marker_of, view_of
+from everyway.explorer.engines.tables.elements.views import NeedsWholeValues, Reader, SetView
 from everyway.support.naming import order_key
 
 EMPTY, ONE, BOTH = frozenset(), frozenset({1}), frozenset({1, 2})

@@ -3,8 +3,8 @@
 import numpy as np
 import pytest
 
-from everyway.explorer.tables import arrays
-from everyway.explorer.tables.arrays import RowSet
+from everyway.explorer.engines.tables import arrays
+from everyway.explorer.engines.tables.arrays import RowSet
 
 
 def test_more_rows_than_state_numbers_are_refused(monkeypatch):

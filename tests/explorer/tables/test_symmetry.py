@@ -33,8 +33,8 @@ from everyway import (
     volatile,
 )
 from everyway.explorer import Exploration
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.explorer.renaming import rename_nodes, serialize
-from everyway.explorer.tables.search import TableSearch
 from everyway.language import REMOVED
 from everyway.models.gray_lamport import TwoPhase
 from everyway.models.two_phase_commit import TwoPhaseCommit
@@ -133,7 +133,7 @@ class Friends(Protocol):
 @pytest.mark.parametrize("in_kernel", [True, False])
 def test_ties_that_matter_are_resolved(monkeypatch, in_kernel):
     if not in_kernel:
-        monkeypatch.setattr("everyway.explorer.tables.symmetry.canonical.MAX_TIED_ORDERS", 0)
+        monkeypatch.setattr("everyway.explorer.engines.tables.symmetry.canonical.MAX_TIED_ORDERS", 0)
     everyone_has_chosen = possible(lambda world: all(node.likes for node in world), name="all chose")
     found = searched(Friends(), properties=[everyone_has_chosen])
     plain = Exploration(System(Friends()), limits=Everything).run()

@@ -6,7 +6,7 @@ from itertools import product
 import pytest
 
 from everyway import Shared, System, action, each
-from everyway.explorer.tables.search import TableSearch
+from everyway.explorer.engines.tables.search import TableSearch
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language.recording import Recorder
 from everyway.language.shared import ActionRunner

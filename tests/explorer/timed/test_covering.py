@@ -23,8 +23,8 @@ from everyway import (
     timeout,
 )
 from everyway.api.frontier import trace_of
-from everyway.explorer.timed.covering import CoveringSearch, obstacle_to_covering
-from everyway.explorer.timed.search import TimedSearch
+from everyway.explorer.engines.timed.covering import CoveringSearch, obstacle_to_covering
+from everyway.explorer.engines.timed.search import TimedSearch
 from everyway.reports.frontier_json import as_json
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from everyway import Faults, System, check, possible
 from everyway.counterexamples.replay import ReplayError, replayed
-from everyway.explorer.timed.search import TimedSearch
+from everyway.explorer.engines.timed.search import TimedSearch
 from everyway.invariants.atomic_commit import agreement
 from everyway.language.time.timed_system import TimedSystem
 from everyway.language.time.timing import Timing

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from everyway import Faults, Kind, System, Timing
-from everyway.explorer.timed.search import TimedSearch
-from everyway.explorer.timed.ways_out import ways_out
+from everyway.explorer.engines.timed.search import TimedSearch
+from everyway.explorer.engines.timed.ways_out import ways_out
 from everyway.invariants.atomic_commit import agreement
 from everyway.language.time.timed_system import TICK, TimedSystem
 from everyway.models.three_phase_commit import ThreePhaseCommit

@@ -24,12 +24,12 @@ from everyway.explorer.conclusion.early_timeouts import (
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.memory import reduced_gc
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.control.time_limit import ProgressCallback
 from everyway.explorer.decide import AuditLevel, Decision, decide
 from everyway.explorer.engine import Allowance
-from everyway.explorer.growth_probe import KnownParts
-from everyway.explorer.sample import MAX_FIRST_STATES, MAX_WALK_STATES
-from everyway.explorer.tables.properties import PropertyTables
-from everyway.explorer.time_limit import ProgressCallback
+from everyway.explorer.engines.reference.sample import MAX_FIRST_STATES, MAX_WALK_STATES
+from everyway.explorer.engines.tables.properties import PropertyTables
+from everyway.explorer.growth.probe import KnownParts
 from everyway.explorer.verdict import Path, Visit
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.invariants.machinery.state_constraint import apply_boundary, without_boundary

@@ -9,6 +9,7 @@ from typing import Any
 from attrs import evolve, field, frozen
 
 from everyway.explorer.check import Check
+from everyway.explorer.control.statistics import CountedAction, Statistics
 from everyway.explorer.mistakes.slips import INEFFECTIVE_CODE, SLIP
 from everyway.explorer.mistakes.vacuity import (
     DEAD_ACTION,
@@ -21,7 +22,6 @@ from everyway.explorer.mistakes.vacuity import (
     notices,
     vacuity,
 )
-from everyway.explorer.statistics import CountedAction, Statistics
 from everyway.inspection.references import names_in
 from everyway.invariants.machinery.promise_code import names_used
 from everyway.invariants.machinery.property import Property

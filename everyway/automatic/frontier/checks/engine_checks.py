@@ -12,8 +12,8 @@ from everyway.explorer.check import Check
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.decide import AuditLevel, decide
 from everyway.explorer.engine import Allowance
+from everyway.explorer.engines.reference.sample import MAX_FIRST_STATES
 from everyway.explorer.portfolio.methods import Method, engine_for_method
-from everyway.explorer.sample import MAX_FIRST_STATES
 from everyway.invariants.machinery.property import Property
 from everyway.language.reads import Read
 

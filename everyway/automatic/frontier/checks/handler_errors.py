@@ -9,7 +9,7 @@ from __future__ import annotations
 from attrs import evolve
 
 from everyway.explorer.check import Check
-from everyway.explorer.implicit import ImplicitPromise
+from everyway.explorer.resolvers.implicit import ImplicitPromise
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import System, World
 

@@ -12,11 +12,11 @@ from everyway.automatic.novelty.strategy import Strategy
 from everyway.explorer.check import Check
 from everyway.explorer.conclusion.early_timeouts import with_passes
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.copies import needs_copies
 from everyway.explorer.decide import Decision
 from everyway.explorer.engine import Explored
-from everyway.explorer.growth import GrowingPart, Growth
+from everyway.explorer.growth.parts import GrowingPart, Growth
 from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED, SEARCH_PRUNED
+from everyway.explorer.safeguards.copies import needs_copies
 from everyway.explorer.verdict import Outcome, Path, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import System

@@ -14,17 +14,17 @@ from attrs import evolve, frozen
 
 from everyway.automatic.link_work import LinkWork
 from everyway.explorer.check import Check
+from everyway.explorer.control.statistics import Statistics
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.dead_messages.search import DeadMessageSearch
 from everyway.explorer.engine import Allowance, SearchEngine
-from everyway.explorer.growth import FREE_ELEMENTS, Growth, extra_work_per_call, steadily_growing
-from everyway.explorer.growth_probe import GrowthProbe, KnownParts
-from everyway.explorer.statistics import Statistics
-from everyway.explorer.tables.arrays import slices
-from everyway.explorer.tables.order import Beam
-from everyway.explorer.tables.search import FIRST_SCOUTED_LEVEL, NARROW_LEVEL, TableSearch
-from everyway.explorer.tables.symmetry.symmetry import MAX_FULL_PROPERTY_GROUP, interchangeable
-from everyway.explorer.tables.worker import Worker
+from everyway.explorer.engines.dead_messages.search import DeadMessageSearch
+from everyway.explorer.engines.tables.arrays import slices
+from everyway.explorer.engines.tables.order import Beam
+from everyway.explorer.engines.tables.search import FIRST_SCOUTED_LEVEL, NARROW_LEVEL, TableSearch
+from everyway.explorer.engines.tables.symmetry.symmetry import MAX_FULL_PROPERTY_GROUP, interchangeable
+from everyway.explorer.engines.tables.worker import Worker
+from everyway.explorer.growth.parts import FREE_ELEMENTS, Growth, extra_work_per_call, steadily_growing
+from everyway.explorer.growth.probe import GrowthProbe, KnownParts
 from everyway.explorer.verdict import Path, Verdict
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import FAULT_KINDS, Budget, Faults, System

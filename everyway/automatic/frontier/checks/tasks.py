@@ -24,12 +24,12 @@ from everyway.explorer.control.interrupts import is_cancelled, raise_if_interrup
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.memory import in_use, release_freed_memory
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.control.time_limit import ProgressCallback
 from everyway.explorer.decide import AuditLevel
 from everyway.explorer.engine import Allowance
-from everyway.explorer.growth_probe import MAX_SECONDS, GrowthProbe, KnownParts
+from everyway.explorer.engines.tables.symmetry.symmetry import NotSymmetricError
+from everyway.explorer.growth.probe import MAX_SECONDS, GrowthProbe, KnownParts
 from everyway.explorer.portfolio.methods import Method
-from everyway.explorer.tables.symmetry.symmetry import NotSymmetricError
-from everyway.explorer.time_limit import ProgressCallback
 from everyway.inspection.inputs import recording_inputs
 from everyway.inspection.places import forbid_exit
 from everyway.language import EverywayError, Faults, System

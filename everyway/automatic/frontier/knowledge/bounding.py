@@ -13,8 +13,8 @@ from collections.abc import Iterable, Mapping
 
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.configurations import Configuration, is_below
-from everyway.explorer.growth import GrowingPart, bound_after
-from everyway.explorer.growth_probe import KnownParts
+from everyway.explorer.growth.parts import GrowingPart, bound_after
+from everyway.explorer.growth.probe import KnownParts
 from everyway.explorer.verdict import Path
 from everyway.language.semantics.bound import MESSAGES, Bound, StateParts
 

@@ -23,9 +23,9 @@ from everyway.automatic.frontier.space.inference import REPAIRABLE, is_about_dea
 from everyway.explorer.check import Check
 from everyway.explorer.conclusion.doubts import Doubts
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.copies import needs_copies
-from everyway.explorer.implicit import is_implicit
-from everyway.explorer.timed.search import DECIDED as DECIDED_BY_ZONES
+from everyway.explorer.engines.timed.search import DECIDED as DECIDED_BY_ZONES
+from everyway.explorer.resolvers.implicit import is_implicit
+from everyway.explorer.safeguards.copies import needs_copies
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.machinery.promise_code import names_used
 from everyway.invariants.machinery.property import Property, PropertyKind

@@ -7,9 +7,9 @@ fault budgets, so it shares no cache with the checks.
 from __future__ import annotations
 
 from everyway.automatic.frontier.space.configurations import Configuration, is_below, is_unlimited
-from everyway.explorer.audit import compare
 from everyway.explorer.control.deadline import try_until
-from everyway.explorer.sample import Sample
+from everyway.explorer.engines.reference.sample import Sample
+from everyway.explorer.safeguards.audit import compare
 from everyway.explorer.verdict import Outcome, Verdict
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language.semantics.bound import Bound

@@ -16,7 +16,7 @@ from everyway.automatic.frontier.space.configurations import Configuration, is_b
 from everyway.automatic.novelty.search import Sample
 from everyway.explorer.check import Check, find_property
 from everyway.explorer.control.deadline import try_until
-from everyway.explorer.copies import as_unconfirmed
+from everyway.explorer.safeguards.copies import as_unconfirmed
 from everyway.explorer.shrinking.bounds import (
     CheckFactory,
     Counterexample,

@@ -10,7 +10,7 @@ from everyway.automatic.frontier.checks.result import CheckResult
 from everyway.automatic.frontier.space.configurations import Configuration
 from everyway.explorer.check import find_property
 from everyway.explorer.control.deadline import try_until
-from everyway.explorer.copies import as_unconfirmed, confirm
+from everyway.explorer.safeguards.copies import as_unconfirmed, confirm
 from everyway.explorer.shrinking.bounds import Counterexample
 from everyway.explorer.shrinking.violations import SAFETY
 from everyway.explorer.verdict import Outcome, Verdict

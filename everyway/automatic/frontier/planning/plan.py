@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from everyway.automatic.frontier.checks.work import DEFAULT_WORK
-from everyway.explorer.copies import needs_copies
+from everyway.explorer.safeguards.copies import needs_copies
 from everyway.invariants.machinery.property import PropertyKind
 
 from .requests import Batches

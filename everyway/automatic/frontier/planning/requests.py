@@ -16,10 +16,10 @@ from everyway.automatic.frontier.space.configurations import Configuration, is_b
 from everyway.automatic.frontier.space.inference import REPAIRABLE
 from everyway.automatic.frontier.space.novelty_schedule import Attempt
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.growth import GrowingPart, Growth
-from everyway.explorer.growth_jumps import longest_jump
-from everyway.explorer.implicit import is_implicit
+from everyway.explorer.growth.jumps import longest_jump
+from everyway.explorer.growth.parts import GrowingPart, Growth
 from everyway.explorer.portfolio.methods import Method, engine_for_method
+from everyway.explorer.resolvers.implicit import is_implicit
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import EverywayError, System
 from everyway.language.boundary import parts_of

@@ -12,7 +12,7 @@ from everyway.automatic.frontier.checks.work import WorkBudget, work_of
 from everyway.automatic.frontier.knowledge.bounding import UNBOUNDED
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.space.configurations import Configuration
-from everyway.explorer.tables.search import NARROW_LEVEL
+from everyway.explorer.engines.tables.search import NARROW_LEVEL
 
 from .requests import CONTINUED_WORK, MAX_DEPTH, SAMPLE_WIDTH, Batches, History, Request
 

@@ -13,8 +13,8 @@ from everyway.automatic.frontier.space.axes import ANY, Axis
 from everyway.automatic.frontier.space.configurations import Configuration
 from everyway.automatic.frontier.space.inference import REPAIRABLE, free_faults
 from everyway.automatic.frontier.space.novelty_schedule import Schedule
-from everyway.explorer.implicit import is_implicit
 from everyway.explorer.portfolio.methods import Method
+from everyway.explorer.resolvers.implicit import is_implicit
 from everyway.explorer.shrinking.violations import SAFETY
 
 from .requests import Batches, History, Request

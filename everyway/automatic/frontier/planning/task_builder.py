@@ -9,7 +9,7 @@ from everyway.automatic.frontier.checks.tasks import Task
 from everyway.automatic.frontier.space.configurations import Configuration
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.growth_probe import KnownParts, is_library_model
+from everyway.explorer.growth.probe import KnownParts, is_library_model
 from everyway.explorer.portfolio.methods import Method
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import EverywayError

@@ -12,13 +12,12 @@ from everyway.automatic.frontier.frontier import Break, Combination, Ending, Fro
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.knowledge.extent import Extent
 from everyway.automatic.frontier.space.axes import is_single
-from everyway.explorer.audit import engine_fault
 from everyway.explorer.check import Check
 from everyway.explorer.conclusion.rules import MAX_PROBE_STATES
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.dead_messages.applicability import reducible_networks
-from everyway.explorer.implicit import is_implicit
+from everyway.explorer.engines.dead_messages.applicability import reducible_networks
+from everyway.explorer.engines.reference.sample import Sample
 from everyway.explorer.mistakes.purity import Purity
 from everyway.explorer.mistakes.satisfied_by_fault import SATISFIED_BY_FAULT, find_satisfied_by_fault
 from everyway.explorer.mistakes.vacuity import (
@@ -28,7 +27,8 @@ from everyway.explorer.mistakes.vacuity import (
     bound_assumption,
     cannot_occur,
 )
-from everyway.explorer.sample import Sample
+from everyway.explorer.resolvers.implicit import is_implicit
+from everyway.explorer.safeguards.audit import engine_fault
 from everyway.explorer.verdict import Outcome
 from everyway.invariants.machinery.property import PropertyKind
 from everyway.language import Faults, System

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.frontier import Frontier
-from everyway.explorer.copies import needs_copies
-from everyway.explorer.implicit import is_implicit
+from everyway.explorer.resolvers.implicit import is_implicit
+from everyway.explorer.safeguards.copies import needs_copies
 from everyway.explorer.shrinking.violations import SAFETY
 from everyway.language.semantics.bound import Bound
 from everyway.support.deprecation import warn

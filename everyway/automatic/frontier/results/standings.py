@@ -18,7 +18,7 @@ from everyway.automatic.frontier.space.configurations import Configuration, is_b
 from everyway.automatic.frontier.space.inference import REPAIRABLE
 from everyway.explorer.check import Check
 from everyway.explorer.conclusion.rules import conclude
-from everyway.explorer.copies import needs_copies
+from everyway.explorer.safeguards.copies import needs_copies
 from everyway.explorer.shrinking.violations import explain_violation
 from everyway.explorer.verdict import Outcome, Verdict, Waits
 from everyway.invariants.machinery.property import Property, PropertyKind

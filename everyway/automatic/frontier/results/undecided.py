@@ -7,8 +7,8 @@ from everyway.automatic.frontier.frontier import Ending
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.configurations import Configuration, is_below, moved
-from everyway.explorer.growth import Growth
-from everyway.explorer.growth_probe import MAX_SECONDS, is_library_model, probe_growth, with_room_for_jumps
+from everyway.explorer.growth.parts import Growth
+from everyway.explorer.growth.probe import MAX_SECONDS, is_library_model, probe_growth, with_room_for_jumps
 from everyway.explorer.verdict import Verdict, weakest
 from everyway.invariants.machinery.property import PropertyKind
 

@@ -10,7 +10,7 @@ from typing import Any
 from attrs import evolve, frozen
 
 from everyway.explorer.check import as_system
-from everyway.explorer.copies import MAX_COPIES
+from everyway.explorer.safeguards.copies import MAX_COPIES
 from everyway.language import Budget, Faults, Model, Network, Parameter, System, UsageError
 from everyway.language.arguments import adjustable_parameters, given_parameters, with_parameters
 from everyway.language.faults import FAULTS, UNLIMITED

@@ -25,6 +25,8 @@ from everyway.automatic.frontier.space.configurations import Configuration, Conf
 from everyway.explorer.check import Check
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.engines.tables.checkpoints.checkpoint import LOCK, lock_folder
+from everyway.explorer.engines.tables.checkpoints.identity import budgets, changed_setting
 from everyway.explorer.portfolio.methods import Method
 from everyway.explorer.provenance.corrections import REVISION, corrections_since
 from everyway.explorer.provenance.provenance import (
@@ -36,8 +38,6 @@ from everyway.explorer.provenance.provenance import (
     model_changed,
 )
 from everyway.explorer.provenance.stored_timeouts import in_present_terms, with_stored_timeouts
-from everyway.explorer.tables.checkpoints.checkpoint import LOCK, lock_folder
-from everyway.explorer.tables.checkpoints.identity import budgets, changed_setting
 from everyway.inspection.inputs import merge_inputs, recording_inputs
 from everyway.language import EverywayError, Faults, System, UsageError
 from everyway.language.arguments import with_parameters

@@ -10,7 +10,7 @@ from attrs import asdict, evolve, fields_dict, filters
 from everyway.automatic.frontier.checks.coverage import Coverage
 from everyway.automatic.frontier.checks.result import AttemptResult, CheckResult, named
 from everyway.automatic.frontier.checks.work import Effort
-from everyway.explorer.growth import GrowingPart, Growth
+from everyway.explorer.growth.parts import GrowingPart, Growth
 from everyway.explorer.verdict import Outcome, Unconfirmed, Verdict, Waits
 from everyway.language.semantics.bound import Bound
 

@@ -20,7 +20,7 @@ from everyway.automatic.frontier.space.configurations import (
 from everyway.automatic.frontier.space.novelty_bounds import bounds_at
 from everyway.automatic.frontier.space.novelty_schedule import Attempt
 from everyway.automatic.novelty.strategy import Strategy
-from everyway.explorer.implicit import is_implicit
+from everyway.explorer.resolvers.implicit import is_implicit
 from everyway.explorer.shrinking.violations import SAFETY
 
 from .deep_bugs import DEEP_ATTEMPTS, DEEP_WORK

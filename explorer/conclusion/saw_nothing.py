@@ -1,0 +1,133 @@
+"""Vacuity detection for reusable promises: a notice for a promise that holds because it saw nothing.
+
+Each probe (``invariants/machinery/needs.py``) is a property. They are decided after the check, so that they change
+neither its counts nor its checkpoints. Usually a random walk refutes at once that nothing happens, and the check's
+own states confirm what promises rely on. Only the remaining probes need a search.
+"""
+
+from __future__ import annotations
+
+import random
+import time
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from attrs import evolve
+
+from everyway.explorer.check import Check
+from everyway.explorer.control.stop_reason import StopReason
+from everyway.explorer.decide import AuditLevel, decide
+from everyway.explorer.engine import Explored
+from everyway.explorer.mistakes.attribute_probes import probes_for
+from everyway.explorer.portfolio import PORTFOLIO
+from everyway.explorer.verdict import Outcome
+from everyway.invariants.machinery.needs import Probe, needs_of
+from everyway.invariants.machinery.property import Property, PropertyKind
+from everyway.invariants.machinery.state_constraint import apply_constraints
+from everyway.language.finding import Finding
+from everyway.language.semantics.livelocks import LookaheadLimitError
+from everyway.language.transition_system import SearchedSystem, TransitionSystem, bounded_lookahead
+from everyway.support.errors import ModelError
+from everyway.support.naming import enumerated
+
+SAW_NOTHING = "promise-saw-nothing"
+WALKS, MAX_WALK_STEPS = 5, 60
+
+
+def probe_promises(
+    check: Check, holding: Iterable[Property], search: Explored | None = None
+) -> tuple[Finding, ...]:
+    """Return the notices about promises that hold in a check. A further search obeys the limits of the check.
+
+    ``search`` is the finished search of this check, if there is one.
+    """
+    readers = _probes_of(check.system, holding)
+    if search is not None:
+        began = time.monotonic()
+        readers = {probe: names for probe, names in readers.items() if not _is_dismissed(probe, search)}
+        if (seconds := check.limits.max_seconds) is not None:
+            seconds_left = max(0, seconds - (time.monotonic() - began))
+            check = evolve(check, limits=evolve(check.limits, max_seconds=seconds_left))
+    try:
+        return _decide_probes(check, readers) if readers else ()
+    except ModelError as error:  # a probe may read values, or reach states, that the check did not
+        problem = str(error).partition("\n")[0]
+        return (Finding(SAW_NOTHING, f"could not tell whether the promises saw anything: {problem}"),)
+
+
+def _is_dismissed(probe: Probe, search: Explored) -> bool:
+    """Return whether the finished search shows that a property on which promises rely is true."""
+    if probe.is_vacuous_if_holds:
+        return False
+    try:
+        return bool(search.time_limit.try_call(lambda: search.also_proves(probe.property)))
+    except (ModelError, MemoryError):  # the probe's own search deals with these
+        return False
+
+
+def _decide_probes(check: Check, readers: dict[Probe, dict[str, None]]) -> tuple[Finding, ...]:
+    probes = list(readers)
+    if check.timing is None:  # walks ignore time bounds
+        probes = _unrefuted_by_walks(check.system, probes)
+    if not probes:
+        return ()
+    numbered = [evolve(probe.property, name=f"probe {number}") for number, probe in enumerate(probes)]
+    further = evolve(check, properties=apply_constraints(numbered, check.system), stop_when_decided=True)
+    decision = decide(further, PORTFOLIO, audit_level=AuditLevel.NONE)
+    texts: dict[str, str] = {}  # one reason is enough for the same promises
+    for probe, verdict in zip(probes, decision.verdicts, strict=True):
+        names = enumerated([f"'{name}'" for name in readers[probe]])
+        if not probe.is_vacuous_if_holds:
+            if verdict.outcome is Outcome.VIOLATED and verdict.broken is not None:
+                texts.setdefault(names, f"{names} may miss a violation: {verdict.broken.reason}")
+        elif verdict.outcome is Outcome.HOLDS:
+            texts.setdefault(names, f"{names} saw nothing: {probe.property.name}")
+        elif verdict.outcome is Outcome.UNKNOWN and decision.search.stopped_by == StopReason.MAX_STATES:
+            states = decision.search.statistics.states
+            texts.setdefault(
+                names, f"{names} saw nothing in the first {states:,} states: {probe.property.name}"
+            )
+    return tuple(Finding(SAW_NOTHING, text) for text in texts.values())
+
+
+def _probes_of(system: TransitionSystem, promises: Iterable[Property]) -> dict[Probe, dict[str, None]]:
+    """Return the probes to run, each with the names of its promises."""
+    readers: dict[Probe, dict[str, None]] = {}
+    for promise in promises:
+        if promise.kind is PropertyKind.POSSIBLE:
+            continue
+        for need in needs_of(promise):
+            for probe in probes_for(need, system):
+                if any(map(probe.applies_to, system.initial())):
+                    readers.setdefault(probe, {})[promise.name] = None
+    return readers
+
+
+def _unrefuted_by_walks(system: TransitionSystem, probes: list[Probe]) -> list[Probe]:
+    steps = random_steps(system)
+    while any(probe.is_vacuous_if_holds for probe in probes) and (step := next(steps, None)):
+        probes = [probe for probe in probes if not _is_refuted(probe, step)]
+    return probes
+
+
+def _is_refuted(probe: Probe, step: tuple[Any, Any, Any]) -> bool:
+    arguments = step if probe.property.kind is PropertyKind.EVERY_STEP else step[-1:]
+    return probe.is_vacuous_if_holds and probe.property.judge(*arguments) is not None
+
+
+def random_steps(system: TransitionSystem) -> Iterator[tuple[Any, Any, Any]]:
+    """Yield the steps of seeded random walks without faults, as (before, action, after)."""
+    searched, rng = SearchedSystem(system), random.Random(0)
+    for _ in range(WALKS):
+        state = next(searched.initial())
+        for _ in range(MAX_WALK_STEPS):
+            try:
+                with bounded_lookahead(system, max_states=0):
+                    steps = searched.recovery_steps(state, repairs=True)
+            except LookaheadLimitError:
+                return
+            if not steps:
+                break
+            action, after = rng.choice(steps)
+            yield state, action, after
+            state = after

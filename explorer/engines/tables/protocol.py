@@ -1,0 +1,743 @@
+"""Encodes a protocol as lookups and moves: the sources of its steps, in the order of the reference semantics.
+
+A new kind of fault needs a source here: a lookup that tests whether the fault can occur, and moves that apply it. The
+behaviour of nodes comes from ``Behaviour``; everything else must agree with ``System``.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from functools import cache, partial
+from typing import Any
+
+from everyway.explorer.control.time_limit import TimeLimit
+from everyway.language.action import Action, Kind
+from everyway.language.calls import changes, endings
+from everyway.language.code_timers import TimerUpdate, Wait, advance
+from everyway.language.faults import FAULT_KINDS, Timeouts
+from everyway.language.handler import Handler, Occasion, handler_groups, handlers_for
+from everyway.language.message import Envelope
+from everyway.language.node import Node, Process, after_crash, after_wipe
+from everyway.language.semantics.behaviour import NOTHING, Answer, NeedsCell, Seen
+from everyway.language.semantics.call_changes import Change
+from everyway.language.semantics.fault_steps import as_wipes
+from everyway.language.semantics.handler_outcome import HandlerOutcome
+from everyway.language.semantics.resending import is_at_limit, note_withheld
+from everyway.language.semantics.undeliverable import omits_copy, relevant_copies
+from everyway.language.semantics.updates import link_after_change, link_after_send
+from everyway.language.system import System
+from everyway.support.naming import order_key
+
+from .due_timeouts import DueTable
+from .encoding import NOBODY, Source
+from .observers import ObserverTable
+from .parts import LinkIndex, NodeValue, ProtocolParts
+from .symmetry.symmetry import Symmetry
+from .transitions import TableMove, continue_with
+
+Unheard = frozenset[str]
+"""The nodes whose messages cannot reach a certain node, because of a partition or a cut link."""
+_Step = tuple[TableMove, Callable[[int], int] | None]
+"""The move of a step, and the function that computes the entry of its interrupted variants from the fault budgets."""
+
+
+class ProtocolTables(ProtocolParts):
+    """The tables of a protocol under its faults.
+
+    Args:
+        system: the protocol.
+        time_limit: interrupts its handlers when time is up.
+    """
+
+    def __init__(self, system: System, time_limit: TimeLimit) -> None:
+        super().__init__(system, time_limit)
+        self.symmetry: Symmetry | None = None
+        """The symmetry reduction in use, if any."""
+        self.encodings = 0
+        self._memo: dict[Hashable, int] = {}
+        self._known_variants: dict[Hashable, list[TableMove]] = {}
+        self._crashed: dict[tuple[Node, Node], int] = {}
+        """A node's value number after a crash, by its state and its initial state, which include its name."""
+        self._contents: dict[tuple[int, int], Counter[Envelope]] = {}
+        self.awaited: list[tuple[frozenset[int], frozenset[int], frozenset[int]]] = [(frozenset(),) * 3]
+        """What timeouts wait for, as triples: the reachable awaited nodes; the nodes whose messages and writes delay
+        the timeout (all, if it names none); and the cells whose writes count."""
+        self.ordinary: list[Source] = []
+        self.late: list[Source] = []
+        self.premature: list[Source] = []
+        """Premature timeouts, and timers of production code that are due while other steps are enabled."""
+        self.others: list[Source] = []
+        """Repairs and faults."""
+        self._arrange()
+        self.arrange = self.model.journaled(lambda _: self._arrange())
+        """Rebuilds the lists of sources; needed after a channel is added."""
+        self.due_table = None if self.due is None else DueTable(system, self.model, self.due)
+        self.observer_tables = [
+            ObserverTable(self, number, lambda: self.symmetry) for number in range(len(self.observers))
+        ]
+
+    # Sources.
+
+    def _arrange(self) -> None:
+        """List all sources in the order of ``System.steps``."""
+        faults, everyone = self.system.faults, range(len(self.names))
+        self._arranged = len(self.channels)
+        channels = sorted(self.channels, key=lambda ends: (ends[1], order_key(self.names[ends[0]])))
+        lossy = [ends for ends in channels if self._may_lose(*ends)]
+        ordinary = [source for i in everyone for source in self._own(i, Occasion.CHOICE)]
+        ordinary += [
+            Source(self._delivery(*ends), self._sleeper(ends[1]), self._sleeper(ends[0])) for ends in channels
+        ]
+        if self.can_crash:
+            for i in everyone:
+                if self._handles(i, Occasion.SUSPICION):
+                    ordinary += [Source(self._suspicion(i, j, is_false=False)) for j in everyone if i != j]
+        timeouts = [i for i in everyone if self._handles(i, Occasion.TIMEOUT)]
+        others: list[int] = []
+        if faults.restarts:
+            ordinary += [Source(self._drop(*ends)) for ends in lossy if self._strikes("restarts", ends[1])]
+        self.late, self.premature = [], []
+        if self.system.timeouts is Timeouts.EARLY:
+            ordinary += [source for i in timeouts for source in self._own(i, Occasion.TIMEOUT)]
+        elif self.system.timeouts.is_late:
+            self.late = [Source(lookup, i) for i in timeouts for lookup in self._timeouts(i)]
+            clocked = [i for i in timeouts if self._is_clocked(i)]
+            struck = [i for i in timeouts if faults.premature and self._strikes("premature", i)]
+            self.premature = [
+                Source(lookup) for i in struck if i not in clocked for lookup in self._premature_timeouts(i)
+            ]
+            self.premature += [Source(self._triggered(i, Wait.NONE, frozenset())) for i in clocked]
+            others += [lookup for i in struck if i in clocked for lookup in self._premature_timeouts(i)]
+        self.ordinary = ordinary
+
+        if faults.restarts:
+            others += [self._restart(i) for i in everyone if self._strikes("restarts", i)]
+        if faults.partitions:
+            others.append(self._heal())
+        if faults.cuts:
+            others.append(self._link_changes(Kind.HEAL))
+        if faults.suspicions:
+            for i in everyone:
+                if self._handles(i, Occasion.SUSPICION):
+                    others += [
+                        self._suspicion(i, j, is_false=True)
+                        for j in everyone
+                        if i != j and self._strikes("suspicions", j)
+                    ]
+        if faults.losses or faults.duplicates:
+            others += [self._message_faults(*ends) for ends in lossy]
+        if faults.crashes:
+            others += [self._crash(i) for i in everyone if self._strikes("crashes", i)]
+        if faults.partitions:
+            others.append(self._split())
+        if faults.cuts:
+            others.append(self._link_changes(Kind.CUT))
+        for i in map(self._position.__getitem__, self.system.wipeable):
+            others.append(self._wipe(i, is_up=True))
+            if faults.restarts and self._strikes("restarts", i):
+                others.append(self._if_left("restarts", self._wipe(i, is_up=False)))
+        self.others = [Source(lookup) for lookup in others]
+
+    @property
+    def is_arranged(self) -> bool:
+        """Whether the sources cover all channels."""
+        return self._arranged == len(self.channels)
+
+    def reencode(self) -> bool:
+        """Return False: unlike shared variables, a protocol keeps its encoding throughout a search."""
+        return False
+
+    def _handles(self, i: int, occasion: Occasion) -> bool:
+        return any(handlers_for(type(start[self.names[i]]), occasion) for start in self.system.starts)
+
+    def _is_clocked(self, i: int) -> bool:
+        return self.names[i] in self.system.clocked
+
+    def _own(self, i: int, occasion: Occasion) -> Iterator[Source]:
+        if self._is_clocked(i):  # timeouts are late, so these are choices
+            yield Source(self._at_node(i, occasion, self._behaviour.on_untriggered_choice), NOBODY)
+            return
+        for handlers in self._asked_together(i, occasion):
+            handle = partial(self._behaviour.on_occasion, occasion, handlers=handlers)
+            # A sleeping step counts as progress, so an optional one must stay awake where timeouts are late.
+            is_optional = any(handler.name in self.system.fairness.exempt for handler in handlers)
+            actor = NOBODY if is_optional and self.system.has_late_timeouts else self._sleeper(i)
+            yield Source(self._at_node(i, (occasion, handlers), handle), actor)
+
+    def _asked_together(self, i: int, occasion: Occasion) -> Sequence[tuple[Handler, ...]]:
+        return handler_groups(type(self.system.start[self.names[i]]), occasion)
+
+    def _sleeper(self, i: int) -> int:
+        """Return the node if its steps may sleep. A process's steps may not, as they also change calls made to it."""
+        return NOBODY if isinstance(self.system.start[self.names[i]], Process) else i
+
+    def _delivery(self, sender: int, to: int) -> int:
+        """Return the lookup of the deliverable messages of a channel, followed by the receiver's reaction to each."""
+        part, receives = self.channels[sender, to], dict[Envelope, int]()
+        index = LinkIndex(self.model, part)
+
+        def evaluate(content: int) -> int:
+            moves = []
+            for envelope, rest in index.deliveries(content):
+                if (then := receives.get(envelope)) is None:
+                    receiver = self._position[envelope.to]
+                    receive = self._at_node(receiver, "delivery", self._behaviour.on_delivery, envelope)
+                    # A channel also carries the answers to calls, which travel the other way.
+                    then = receives[envelope] = self._unless_cut(envelope.sender, envelope.to, receive)
+                changes = () if rest == content else ((part, content, rest),)
+                moves.append(TableMove(None, changes, (), then))
+            return self.model.add_moves(*moves)
+
+        return self._where_connected(sender, to, self._cached_lookup(("deliver", part), part, evaluate))
+
+    def _drop(self, sender: int, to: int) -> int:
+        """Return the lookup that drops messages to a crashed node, where it could restart and miss them."""
+        part = self.channels[sender, to]
+
+        def evaluate(content: int) -> int:
+            moves, link = [], self.model.parts[part].values[content]
+            for envelope in link.deliverable():
+                if envelope.to == self.names[to] and not self.system.is_kept(envelope):
+                    change = (part, content, self.model.number(part, link.lost(envelope)[0]))
+                    moves.append(TableMove(Action(Kind.DROP, envelope=envelope), [change]))
+            return self.model.add_moves(*moves)
+
+        drop = self._cached_lookup(("drop", part), part, evaluate)
+        lookup = self._if_node(to, is_up=False, then=drop)
+        lookup = self._unless_cut(self.names[sender], self.names[to], lookup)
+        return self._if_left("restarts", self._where_connected(sender, to, lookup))
+
+    def _suspicion(self, i: int, j: int, *, is_false: bool) -> int:
+        """Return the lookup of node i suspecting node j, which must be down, or up for a false suspicion."""
+        spends = [self._spend("suspicions")] if is_false else []
+        suspect = partial(self._behaviour.on_suspicion, is_false=is_false)
+        lookup = self._at_node(i, ("suspicion", is_false), suspect, self.names[j], spends=spends)
+        lookup = self._if_node(j, is_up=is_false, then=lookup)
+        return self._if_left("suspicions", lookup) if is_false else lookup
+
+    def _timeouts(self, i: int) -> Iterator[int]:
+        """Yield the lookups of a node's late timeouts. The nodes that they wait for depend on who can reach it."""
+        for handlers in self._asked_together(i, Occasion.TIMEOUT):
+            if not self.system.faults.partitions:
+                yield self._late_behind_cuts(i, handlers, frozenset())
+                continue
+
+            def evaluate(value: int, handlers: tuple[Handler, ...] = handlers) -> int:
+                side = self.model.parts[self.partition].values[value] or frozenset()
+                other_side = frozenset(self.names) - side if self.names[i] in side else side
+                return continue_with(self._late_behind_cuts(i, handlers, other_side))
+
+            yield self._cached_lookup(("late", i, handlers), self.partition, evaluate)
+
+    def _late_behind_cuts(self, i: int, handlers: tuple[Handler, ...], unheard: Unheard) -> int:
+        if self.cut_links is None:
+            return self._late(i, handlers, unheard)
+        values = self.model.parts[self.cut_links].values
+
+        def evaluate(value: int) -> int:
+            senders = {sender for sender, to in values[value] if to == self.names[i]}
+            return continue_with(self._late(i, handlers, unheard | senders))
+
+        return self._cached_lookup(("late", i, handlers, unheard), self.cut_links, evaluate)
+
+    def _late(self, i: int, handlers: tuple[Handler, ...], unheard: Unheard) -> int:
+        if self._is_clocked(i):
+            return self._triggered(i, Wait.UNTIL_DUE, unheard)
+        handle = partial(self._behaviour.on_occasion, Occasion.TIMEOUT, handlers=handlers)
+        return self._at_node(i, (Occasion.TIMEOUT, handlers), handle, unheard=unheard)
+
+    def _triggered(self, i: int, wait: Wait, unheard: Unheard) -> int:
+        """Return the lookup of the steps of production code that wait for a timer."""
+        return self._at_node(i, wait, partial(self._behaviour.on_trigger, wait=wait), unheard=unheard)
+
+    def _timers(self, i: int, update: TimerUpdate | None) -> list[int]:
+        """Return the put that applies a node's step to the clock, if one is needed."""
+        if self.clock is None or update is None:
+            return []
+        part, values = self.clock, self.model.parts[self.clock].values
+
+        def evaluate(value: int) -> int:
+            return self.model.number(part, advance(values[value], self.names[i], update))
+
+        return [self._cached_lookup(("timers", i, update), part, evaluate)]
+
+    def _if_due(self, i: int, update: TimerUpdate, then: Callable[[], int]) -> int:
+        """Return a lookup that tests whether the clock allows a step; ``then`` creates its moves."""
+        assert self.clock is not None
+        values, offer = self.model.parts[self.clock].values, cache(then)
+        return self.model.add_lookup(
+            self.clock, lambda value: 0 if advance(values[value], self.names[i], update) is None else offer()
+        )
+
+    def _premature_timeouts(self, i: int) -> Iterator[int]:
+        """Yield the lookups of a node's premature timeouts, which fire while other steps are enabled."""
+        for handlers in self._asked_together(i, Occasion.TIMEOUT):
+            handle = partial(self._behaviour.on_premature_timeout, handlers=handlers)
+            lookup = self._at_node(i, ("premature", handlers), handle, spends=[self._spend("premature")])
+            yield self._if_left("premature", lookup)
+
+    def _restart(self, i: int) -> int:
+        spends = [self._spend("restarts")]
+        recover = partial(self._behaviour.on_occasion, Occasion.RESTART)
+
+        def evaluate(value: int) -> int:
+            held: NodeValue = self.model.parts[self.nodes[i]].values[value]
+            if held.is_up:
+                return 0
+
+            def restarted(outcomes: Sequence[HandlerOutcome]) -> int:
+                if outcomes:
+                    return self._moves(i, value, outcomes, spends, frozenset())
+                up = self._node_number(self.nodes[i], held.state, True, held.initial)
+                action = Action(Kind.RESTART, node=self.names[i])
+                return self.model.add_moves(TableMove(action, [(self.nodes[i], value, up)], spends))
+
+            return self._call_node(i, Occasion.RESTART, recover, (held.state,), restarted)
+
+        return self._if_left("restarts", self._cached_lookup(("restart", i), self.nodes[i], evaluate))
+
+    def _wipe(self, i: int, *, is_up: bool) -> int:
+        spends = [self._spend("wipes")] if is_up else [self._spend("wipes"), self._spend("restarts")]
+        recover = partial(self._behaviour.on_occasion, Occasion.RESTART)
+
+        def evaluate(value: int) -> int:
+            held = self.model.parts[self.nodes[i]].values[value]
+            if held.is_up is not is_up:
+                return 0
+            initial = after_wipe(held.state, held.initial)
+
+            def wiped(restarts: Sequence[HandlerOutcome]) -> int:
+                return self._moves(i, value, as_wipes(restarts, held.state, initial), spends, frozenset())
+
+            return self._call_node(i, Occasion.RESTART, recover, (initial,), wiped)
+
+        return self._if_left("wipes", self._cached_lookup(("wipe", i, is_up), self.nodes[i], evaluate))
+
+    def _crash(self, i: int) -> int:
+        def evaluate(value: int) -> int:
+            held: NodeValue = self.model.parts[self.nodes[i]].values[value]
+            if not held.is_up:
+                return 0
+            down = self._down(i, held.state, held)
+            ended = self._changed(endings(held.state, self._state(i, down)))
+            action = Action(Kind.CRASH, node=self.names[i])
+            return self.model.add_moves(
+                TableMove(
+                    action,
+                    [(self.nodes[i], value, down)],
+                    [*ended, *self._timers(i, TimerUpdate()), self._spend("crashes")],
+                )
+            )
+
+        return self._if_left("crashes", self._cached_lookup(("crash", i), self.nodes[i], evaluate))
+
+    def _heal(self) -> int:
+        limited = self.system.faults.heals is not None
+
+        def evaluate(value: int) -> int:
+            if not value:
+                return 0
+            spends = [self._spend("heals")] if limited else []
+            return self.model.add_moves(TableMove(Action(Kind.HEAL), [(self.partition, value, 0)], spends))
+
+        lookup = self._cached_lookup("heal", self.partition, evaluate)
+        return self._if_left("heals", lookup) if limited else lookup
+
+    def _split(self) -> int:
+        def evaluate(value: int) -> int:
+            moves = []
+            for side in () if value else self.system.splits:
+                sides = (
+                    tuple(name for name in self.names if name not in side),
+                    tuple(name for name in self.names if name in side),
+                )
+                after = self.model.number(self.partition, side)
+                action = Action(Kind.PARTITION, sides=sides)
+                moves.append(TableMove(action, [(self.partition, 0, after)], [self._spend("partitions")]))
+            return self.model.add_moves(*moves)
+
+        return self._if_left("partitions", self._cached_lookup("split", self.partition, evaluate))
+
+    def _link_changes(self, kind: Kind) -> int:
+        """Return the lookup of the steps that cut a link, or of those that heal one."""
+        part, budget = self.cut_links, "cuts" if kind is Kind.CUT else "heals"
+        assert part is not None
+        is_limited = getattr(self.system.faults, budget) is not None
+
+        def evaluate(value: int) -> int:
+            moves, cut = [], self.model.parts[part].values[value]
+            for link in self.system.cuttable:
+                if (link in cut) == (kind is Kind.HEAL):
+                    change = (part, value, self.model.number(part, cut ^ {link}))
+                    spends = [self._spend(budget)] if is_limited else []
+                    moves.append(TableMove(Action(kind, link=link), [change], spends))
+            return self.model.add_moves(*moves)
+
+        lookup = self._cached_lookup(("links", kind), part, evaluate)
+        return self._if_left(budget, lookup) if is_limited else lookup
+
+    def _message_faults(self, sender: int, to: int) -> int:
+        """Return the lookup of the losses and duplications in a channel that the remaining budget allows."""
+        part = self.channels[sender, to]
+
+        def strikes(kinds: tuple[str, ...], content: int) -> int:
+            moves, link = [], self.model.parts[part].values[content]
+            for envelope in dict.fromkeys(link.content()):
+                for kind, name, results in (
+                    ("losses", Kind.LOSS, link.lost),
+                    ("duplicates", Kind.DUPLICATION, link.repeated),
+                ):
+                    if kind in kinds and self._strikes(kind, envelope):
+                        for number, after in enumerate(results(envelope)):
+                            action = Action(name, envelope=envelope, outcome=number)
+                            change = (part, content, self.model.number(part, after))
+                            moves.append(TableMove(action, [change], [self._spend(kind)]))
+            return self.model.add_moves(*moves)
+
+        def evaluate(value: int) -> int:
+            left = dict(zip(FAULT_KINDS, self.model.parts[self.left].values[value], strict=True))
+            kinds = tuple(kind for kind in ("losses", "duplicates") if left[kind])
+            return (
+                continue_with(self._cached_lookup(("strike", part, kinds), part, partial(strikes, kinds)))
+                if kinds
+                else 0
+            )
+
+        return self._cached_lookup(("strike", part), self.left, evaluate)
+
+    # Building blocks of sources.
+
+    def _cached_lookup(self, key: Hashable, part: int, evaluate: Callable[[int], int]) -> int:
+        """Return the lookup with this key, creating it on first use."""
+        if (lookup := self._memo.get(key)) is None:
+            lookup = self._memo[key] = self.model.add_lookup(part, evaluate)
+        return lookup
+
+    def _if_left(self, kind: str, then: int) -> int:
+        """Return a lookup that continues with ``then`` if budget is left for a kind of fault."""
+        place, values = FAULT_KINDS.index(kind), self.model.parts[self.left].values
+        return self._cached_lookup(
+            (kind, then), self.left, lambda left: continue_with(then) if values[left][place] else 0
+        )
+
+    def _if_node(self, i: int, *, is_up: bool, then: int) -> int:
+        values = self.model.parts[self.nodes[i]].values
+        return self._cached_lookup(
+            ("up", is_up, i, then),
+            self.nodes[i],
+            lambda value: continue_with(then) if values[value].is_up is is_up else 0,
+        )
+
+    def _where_connected(self, sender: int, to: int, then: int) -> int:
+        """Return a lookup that continues with ``then`` unless a partition separates two nodes."""
+        if not self.system.faults.partitions:
+            return then
+        one, other = self.names[sender], self.names[to]
+        values = self.model.parts[self.partition].values
+
+        def evaluate(value: int) -> int:
+            side = values[value]
+            return continue_with(then) if side is None or (one in side) == (other in side) else 0
+
+        return self._cached_lookup(("connected", then), self.partition, evaluate)
+
+    def _unless_cut(self, sender: str, to: str, then: int) -> int:
+        """Return a lookup that continues with ``then`` unless the link from one node to another is cut."""
+        if self.cut_links is None or (sender, to) not in self.system.cuttable:
+            return then
+        values = self.model.parts[self.cut_links].values
+        return self._cached_lookup(
+            ("uncut", sender, to, then),
+            self.cut_links,
+            lambda value: 0 if (sender, to) in values[value] else continue_with(then),
+        )
+
+    def _spend(self, kind: str) -> int:
+        """Return the put that decrements a fault budget."""
+        place, values = FAULT_KINDS.index(kind), self.model.parts[self.left].values
+
+        def evaluate(value: int) -> int:
+            left = values[value]
+            return self.model.number(self.left, (*left[:place], left[place] - 1, *left[place + 1 :]))
+
+        return self._cached_lookup(("spend", kind), self.left, evaluate)
+
+    def _at_node(
+        self,
+        i: int,
+        kind: Hashable,
+        handle: Callable[..., Answer],
+        *about: Hashable,
+        spends: Sequence[int] = (),
+        unheard: Unheard = frozenset(),
+    ) -> int:
+        """Return a lookup that calls a node's handlers, provided that the node is up."""
+
+        def evaluate(value: int) -> int:
+            held: NodeValue = self.model.parts[self.nodes[i]].values[value]
+            if not held.is_up:
+                return 0
+            then = partial(self._moves, i, value, spends=spends, unheard=unheard)
+            return self._call_node(i, kind, handle, (held.state, *about), then)
+
+        return self._cached_lookup((i, kind, about, unheard), self.nodes[i], evaluate)
+
+    def _call_node(
+        self,
+        i: int,
+        kind: Hashable,
+        handle: Callable[..., Answer],
+        arguments: tuple[Any, ...],
+        then: Callable[[Sequence[HandlerOutcome]], int],
+        seen: Seen = NOTHING,
+    ) -> int:
+        """Call a node's handlers, adding a lookup for each variable that they read; ``then`` turns the outcomes into
+        moves.
+
+        With symmetry, also check that the handlers commute with renaming.
+        """
+        with self.time_limit:
+            outcomes = handle(*arguments, seen)
+            if self.symmetry is not None and not isinstance(outcomes, NeedsCell):
+                outcomes = self.symmetry.check_answer(i, kind, (*arguments, seen), handle) or outcomes
+        if not isinstance(outcomes, NeedsCell):
+            return then(outcomes)
+        place, part = outcomes.place, self.cells[outcomes.place]
+
+        def evaluate(value: int) -> int:
+            entry = self.system.roster.layout.entry(place, self.model.parts[part].values[value])
+            return self._call_node(i, kind, handle, arguments, then, seen | {entry})
+
+        return continue_with(self.model.add_lookup(part, evaluate))
+
+    def _moves(
+        self,
+        i: int,
+        value: int,
+        outcomes: Iterable[HandlerOutcome],
+        spends: Sequence[int],
+        unheard: Unheard,
+        *,
+        is_due: bool = False,
+    ) -> int:
+        """Return the entry for a node's steps. Each is followed by the variants in which a crash interrupts it."""
+        made = []
+        for outcome in outcomes:
+            if outcome.timers is not None and outcome.timers.can_be_early and not is_due:
+                offer = partial(self._moves, i, value, [outcome], spends, unheard, is_due=True)
+                made.append(TableMove(then=self._if_due(i, outcome.timers, offer)))
+                continue
+            if outcome.only_resends:
+                said = partial(self._resend, i, value, outcome, spends, unheard)
+                may_be_there = [
+                    one for one in dict.fromkeys(outcome.action.sent) if not self.system.is_kept(one)
+                ]
+                made.append(TableMove(then=said(may_be_there, [])))
+                continue
+            made += self._with_cuts(*self._step(i, value, outcome, spends, unheard))
+        return self.model.add_moves(*made)
+
+    def _step(
+        self, i: int, value: int, outcome: HandlerOutcome, spends: Sequence[int], unheard: Unheard
+    ) -> _Step:
+        """Return the move of a node's step, and a function for its interrupted variants if it has any."""
+        part = self.nodes[i]
+        held: NodeValue = self.model.parts[part].values[value]
+        awaits = self._awaits(i, outcome, unheard) if outcome.action.kind is Kind.TIMEOUT else 0
+        after = self._node_number(part, outcome.state, True, held.initial)
+        puts = [
+            *self._written(outcome.action),
+            *self._sent(outcome, outcome.action, outcome.state),
+            *self._timers(i, outcome.timers),
+            *spends,
+        ]
+        is_optional = self.system.fairness.is_optional(outcome.action)
+        move = TableMove(outcome.action, [(part, value, after)], puts, awaits=awaits, is_optional=is_optional)
+        if not (outcome.interrupted and self._strikes("crashes", i)):
+            return move, None
+        return move, partial(self._cuts, i, value, outcome, spends, awaits)
+
+    def _with_cuts(self, move: TableMove, cuts: Callable[[int], int] | None) -> list[TableMove]:
+        move = self._capped(move)
+        return [move] if cuts is None else [move, TableMove(then=self.model.add_lookup(self.left, cuts))]
+
+    def _resend(
+        self,
+        i: int,
+        value: int,
+        outcome: HandlerOutcome,
+        spends: Sequence[int],
+        unheard: Unheard,
+        left: Sequence[Envelope],
+        withheld: Sequence[Envelope],
+    ) -> int:
+        """Return the lookup of a step that may withhold messages, depending on their copies in flight.
+
+        ``left`` holds the messages still to test, and ``withheld`` those found to be withheld.
+        """
+        envelope, *others = left
+        part = self._channel_of(envelope)
+
+        steps: dict[bool, _Step | None] = {}
+
+        def evaluate(content: int) -> int:
+            copies = self._messages_in(part, content)[envelope]
+            with self.time_limit:
+                is_withheld = is_at_limit(self.system, outcome.action, envelope, copies)
+            if is_withheld:
+                note_withheld(self.system)
+            known = [*withheld, envelope] if is_withheld else withheld
+            if others:
+                return continue_with(self._resend(i, value, outcome, spends, unheard, others, known))
+            if is_withheld not in steps:
+                fresh = outcome.without(known)
+                steps[is_withheld] = self._step(i, value, fresh, spends, unheard) if fresh else None
+            # Each entry gets moves and lookups of its own, because checkpoints refer to their numbers.
+            return self.model.add_moves(*self._with_cuts(*step)) if (step := steps[is_withheld]) else 0
+
+        key = ("again", i, value, outcome, tuple(spends), unheard, tuple(left), tuple(withheld))
+        return self._cached_lookup(key, part, evaluate)
+
+    def _messages_in(self, part: int, content: int) -> Counter[Envelope]:
+        if (found := self._contents.get((part, content))) is None:
+            link = self.model.parts[part].values[content]
+            found = self._contents[part, content] = Counter(link.content())
+        return found
+
+    def _cuts(
+        self, i: int, value: int, outcome: HandlerOutcome, spends: Sequence[int], awaits: int, left: int
+    ) -> int:
+        """Return the entry for the variants of a step that a crash interrupts, if the crash budget allows one."""
+        if not self.model.parts[self.left].values[left][FAULT_KINDS.index("crashes")]:
+            return 0
+        key = i, value, id(outcome), tuple(spends), awaits  # its lookup keeps the outcome alive
+        if key not in self._known_variants:
+            self._known_variants[key] = list(
+                map(self._capped, self._variants(i, value, outcome, spends, awaits))
+            )
+        return self.model.add_moves(*self._known_variants[key])
+
+    def _variants(
+        self, i: int, value: int, outcome: HandlerOutcome, spends: Sequence[int], awaits: int
+    ) -> list[TableMove]:
+        """Return the variants of a step that a crash interrupts."""
+        held: NodeValue = self.model.parts[self.nodes[i]].values[value]
+        assert held.initial is not None
+        unwritten: Any = (
+            after_wipe(held.state, held.initial) if outcome.action.kind is Kind.WIPE else held.state
+        )
+        made = []
+        for cut in outcome.interrupted:
+            down = self._down(i, outcome.state if cut.wrote else unwritten, held)
+            sent = self._sent(outcome, cut, self._state(i, down))
+            timers = [*self._timers(i, outcome.timers), *self._timers(i, TimerUpdate())]
+            puts = [*self._written(cut), *sent, *timers, *spends, self._spend("crashes")]
+            change = self.nodes[i], value, down
+            made.append(TableMove(cut, [change], puts, awaits=awaits, is_cut=True, written=outcome.state))
+        return made
+
+    def _down(self, i: int, state: Node, held: NodeValue) -> int:
+        assert held.initial is not None
+        if (number := self._crashed.get(key := (state, held.initial))) is None:
+            crashed = after_crash(state, held.initial)
+            number = self._crashed[key] = self._node_number(self.nodes[i], crashed, False, held.initial)
+        return number
+
+    def _state(self, i: int, value: int) -> Node:
+        held: NodeValue = self.model.parts[self.nodes[i]].values[value]
+        return held.state
+
+    def _awaits(self, i: int, outcome: HandlerOutcome, unheard: Unheard) -> int:
+        """Return the index in ``awaited`` of what a timeout waits for."""
+        names = self.system.awaited(outcome)
+        reached = [name for name in names if name not in unheard]
+        nodes, listened = (frozenset(map(self._position.__getitem__, some)) for some in (reached, names))
+        listened = frozenset() if self._is_clocked(i) else listened or frozenset(range(len(self.names)))
+        awaited = nodes, listened, outcome.touched
+        if awaited not in self.awaited:
+            self.awaited.append(awaited)
+        return self.awaited.index(awaited)
+
+    def _sent(self, outcome: HandlerOutcome, action: Action, after: Node) -> list[int]:
+        """Return the puts that add a step's messages to their channels and update the calls there."""
+        puts = list(map(self._put, action.sent))
+        if changed := changes(outcome, action, after):
+            puts += self._changed(changed)
+        return puts
+
+    def _written(self, action: Action) -> list[int]:
+        """Return the puts that write a step's variables, whatever their old values."""
+        if not action.writes:
+            return []
+        return [self._write(self.cells[self.layout.place_of(entry)], entry.value) for entry in action.writes]
+
+    def _write(self, part: int, value: Any) -> int:
+        number = self.model.number(part, value)
+        return self._cached_lookup(("write", part, number), part, lambda _: number)
+
+    def _put(self, envelope: Envelope) -> int:
+        if (lookup := self._memo.get(("put", envelope))) is not None:
+            return lookup
+        part = self._channel_of(envelope)
+        values = self.model.parts[part].values
+
+        def evaluate(value: int) -> int:
+            return self.model.number(part, link_after_send(self.system, values[value], envelope))
+
+        return self._cached_lookup(("put", envelope), part, evaluate)
+
+    def _capped(self, move: TableMove) -> TableMove:
+        """In a capped system, return a move that first looks up which of a step's messages are undeliverable."""
+        if self.system.undeliverable_cap is None or not move.action.sent:
+            return move
+
+        def evaluate(value: int) -> int:
+            left = self.model.parts[self.left].values[value]
+            limits = {sent: relevant_copies(self.system, left, sent) for sent in move.action.sent}
+            return self._cap_if_down(move, [item for item in limits.items() if item[1] < math.inf])
+
+        return TableMove(then=self.model.add_lookup(self.left, evaluate))
+
+    def _cap_if_down(self, move: TableMove, limits: Sequence[tuple[Envelope, float]]) -> int:
+        """Return the entry for a move in which each of some messages has a limit if its receiver is down."""
+        if not limits:
+            return self.model.add_moves(move)
+        (envelope, limit), *others = limits
+        receiver = self.nodes[self._position[envelope.to]]
+
+        @cache
+        def entry(is_up: bool) -> int:
+            replaced = {} if is_up else {self._put(envelope): self._capped_put(envelope, limit)}
+            return self._cap_if_down(
+                move._replace(puts=[replaced.get(put, put) for put in move.puts]), others
+            )
+
+        values = self.model.parts[receiver].values
+        return continue_with(self.model.add_lookup(receiver, lambda value: entry(values[value].is_up)))
+
+    def _capped_put(self, envelope: Envelope, limit: float) -> int:
+        part = self._channel_of(envelope)
+        values = self.model.parts[part].values
+
+        def evaluate(value: int) -> int:
+            if omits_copy(self.system, values[value], envelope, limit):
+                return value
+            return self.model.number(part, values[value].put(envelope))
+
+        return self._cached_lookup(("put", envelope, limit), part, evaluate)
+
+    def _changed(self, changed: Iterable[Change]) -> Iterator[int]:
+        """Yield the puts that update calls in their channels."""
+        for change in changed:
+            part = self.channel(self._position[change.caller], self._position[change.callee])
+            yield self._cached_lookup(change, part, partial(self._after_change, part, change))
+
+    def _after_change(self, part: int, change: Change, value: int) -> int:
+        link = self.model.parts[part].values[value]
+        return self.model.number(part, link_after_change(self.system, link, change))
+
+    def _channel_of(self, envelope: Envelope) -> int:
+        sender, to = envelope.ends
+        return self.channel(self._position[sender], self._position[to])

@@ -1,0 +1,11 @@
+"""Finds the parts of a state that grow without end.
+
+- ``parts.py``: the part that kept growing in a search.
+- ``probe.py``: finds such parts before a search, by the random runs of ``weighted_runs.py``.
+- ``jumps.py``: the steps that raise a part by much, for which a bound must leave room.
+- ``pile_up.py``: notices that messages pile up at a node that can never restart.
+"""
+
+from .parts import GrowingPart, Growth, fastest_growing
+
+__all__ = ["GrowingPart", "Growth", "fastest_growing"]

@@ -1,0 +1,64 @@
+"""Recoverability (AG EF in CTL): finds the states from which no goal can be reached.
+
+Backward reachability on the explored graph (Clarke, Emerson & Sistla 1986, section 3).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from typing import Any, NamedTuple
+
+from everyway.explorer.control.time_limit import SearchAborted, TimeLimit
+from everyway.invariants.machinery.property import Broken, Property
+from everyway.invariants.machinery.traps import MAX_TRAP_STATES, confirm_trap
+from everyway.language.transition_system import TransitionSystem
+
+
+class Edge(NamedTuple):
+    """One step of the explored graph."""
+
+    target: int
+    is_fault: bool = False
+    is_repair: bool = False
+
+
+def trapped_states(edges: Sequence[Sequence[Edge]], goals: Collection[int], *, repairs: bool) -> set[int]:
+    """Return the states from which no goal can be reached.
+
+    Args:
+        edges: the outgoing steps of each state.
+        goals: the goal states.
+        repairs: whether paths may use restarts and heals. They never use faults.
+    """
+    sources: list[list[int]] = [[] for _ in edges]
+    for number, leaving in enumerate(edges):
+        for edge in leaving:
+            if not edge.is_fault and (repairs or not edge.is_repair):
+                sources[edge.target].append(number)
+    safe = set(goals)
+    waiting = list(safe)
+    while waiting:
+        for source in sources[waiting.pop()]:
+            if source not in safe:
+                safe.add(source)
+                waiting.append(source)
+    return set(range(len(edges))) - safe
+
+
+def confirmed_violation(
+    system: TransitionSystem,
+    prop: Property,
+    state: Any,
+    time_limit: TimeLimit,
+    max_states: int = MAX_TRAP_STATES,
+) -> Broken | None:
+    """Return why a trapped state violates a property; None if the reference semantics shows that it is not trapped.
+
+    If time runs out, the engine's result stands. It is confirmed again when the counterexample is replayed.
+    """
+    try:
+        with time_limit:
+            trap = confirm_trap(system, prop, state, max_states)
+    except SearchAborted:
+        return prop.judge(state)
+    return None if trap is None else trap.violation

@@ -1,0 +1,286 @@
+"""Follows runs beyond the boundary, without faults, to see whether they come to a goal."""
+
+from __future__ import annotations
+
+from collections import Counter, deque
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from itertools import islice
+from typing import Any, NamedTuple
+
+from attrs import evolve
+
+from everyway.explorer.growth.parts import GrowingPart, bound_after
+from everyway.explorer.growth.probe import GrowthProbe, KnownParts
+from everyway.explorer.growth.weighted_runs import Chooser, WeightedRuns
+from everyway.explorer.liveness.pending import Obligation
+from everyway.explorer.safeguards.regions.region import OutOfWorkError
+from everyway.language.action import is_fault, is_repair
+from everyway.language.boundary import bound_of, boundary_of
+from everyway.language.fairness import FairnessClass, Strength, fairness_classes
+from everyway.language.semantics.bound import Bound
+from everyway.language.semantics.livelocks import LookaheadLimitError
+from everyway.language.semantics.runs import Transition
+from everyway.language.transition_system import TransitionSystem, has_parts, with_bound
+
+NO_BOUNDARY = Bound(replaces_boundary=True)
+SHORT_RUNS, SHORT_RUN = 3, 40
+"""The number and the length of the first random runs towards a goal."""
+LONG_RUNS = (150, 150, 1_000, *[150] * 10)
+"""The lengths of the runs after the complete searches."""
+RUN_WORK, LONG_RUNS_WORK = 0.3, 1.2
+"""The limits of each of them, and of all long ones from one state."""
+LAST_RUN = 400
+"""After a complete search within the widest bound, one run of this length replaces the long ones."""
+LOCKOUT_RISES, LOCKOUT_WORK = (4, 8, 16), 0.05
+"""How far the growing parts may rise in each complete search for a goal. One with more work is the last."""
+MAX_REGION_WORK = 2.0
+FAIR_ROUNDS = 100
+"""A fair run makes no progress if it has this many rounds, in each of which every fair step gets its turn."""
+MAX_IDLE_STEPS, MAX_ROUND_STEPS, MAX_GOAL_STEPS = 1_000, 40, 20
+"""The limits on steps: since the longest run got a round, in one round, and while a goal that must last is true."""
+MAX_STRONG_REFUSALS = 3
+"""A strongly fair step is taken once it has been enabled this often."""
+
+
+class Lockout(NamedTuple):
+    """What was searched from some state without meeting the goal."""
+
+    region: Bound | None
+    """The smallest bound of a complete search. It has no limits if all that follows the state was searched. None if
+    no such search has finished, and only random runs were tried."""
+    rises: int
+    """How often each of its parts has grown in the widest one."""
+
+
+class _FairPoint(NamedTuple):
+    """The end of a run, with what fairness still demands."""
+
+    step: Transition
+    rounds: int = 0
+    steps_left: int = 0
+    """How many more steps the round may take. That is fixed when it begins, as the enabled steps may keep growing."""
+    goal_steps: int = 0
+    owed: frozenset[Hashable] = frozenset()
+    """The weakly fair classes that have been enabled since the round began."""
+    refusals: Mapping[Hashable, int] = {}
+    """How often each strongly fair class was enabled since it was last taken."""
+
+
+class Beyond:
+    """Searches for the goal of one promise, by the reference semantics of the system without its boundary.
+
+    Args:
+        system: the system that was searched.
+        obligation: has the goal.
+        may_repair: whether the way to the goal may rely on a restart or a heal.
+        max_work: the limit on work, in units of about a second.
+    """
+
+    def __init__(
+        self,
+        system: TransitionSystem,
+        obligation: Obligation,
+        may_repair: Callable[[Any], bool],
+        max_work: float,
+    ) -> None:
+        self._system = with_bound(system, NO_BOUNDARY) if has_parts(system) else system
+        self._obligation, self._may_repair, self._max_work = obligation, may_repair, max_work
+        self._runs, self._other_work = WeightedRuns(self._system, takes_faults=False), 0.0
+        limits = bound_of(system).limits
+        self._known = KnownParts(tuple(name for name, _ in limits if len(limits) == 1))
+        """A shortcut for the probe, which must find every part if several grow."""
+        self._class_of = fairness_classes(self._system)
+        self._farthest_goal = 0
+        """The most steps that a random run has needed. The next state may need as many."""
+        self._lucky_choosers: list[Chooser] = []
+        """The weights of the latest runs that have reached the goal, which are tried first."""
+        self._hopeful: set[Any] = set()
+        """The states from which the goal is known to be reachable."""
+
+    @property
+    def work(self) -> float:
+        """The work so far."""
+        return self._runs.work + self._other_work
+
+    def _may_take(self, action: Any) -> bool:
+        return not is_fault(action) and (not is_repair(action) or self._may_repair(action))
+
+    def _is_hopeful(self, state: Any) -> bool:
+        return state in self._hopeful or self._obligation.is_met(state)
+
+    # Whether the goal can be reached.
+
+    def find_lockout(self, state: Any) -> Lockout | None:
+        """Return None if a run from a state reaches the goal, or else how far none does. Raises ``OutOfWorkError``."""
+        if self._is_hopeful(state):
+            return None
+        steps = max(SHORT_RUN, 2 * self._farthest_goal)
+        choosers = [*self._lucky_choosers, *(self._runs.new_chooser() for _ in range(SHORT_RUNS))]
+        if any(self._runs_to_goal(state, steps, choose) for choose in choosers):
+            return None
+        if self.work > self._max_work:
+            raise OutOfWorkError
+        probe = GrowthProbe(self._system, [state], may_take=self._may_take, known=self._known)
+        growth = probe.find()
+        self._other_work += probe.work
+        try:
+            lockout = self._search_regions(state, () if growth is None else growth.parts)
+        except OutOfWorkError:
+            lockout = Lockout(None, 0)
+        if lockout is None or lockout.region == NO_BOUNDARY:
+            return lockout
+        max_work = self.work + LONG_RUNS_WORK
+        for steps in [LAST_RUN] if lockout.rises == LOCKOUT_RISES[-1] else LONG_RUNS:
+            if self.work < max_work and self._runs_to_goal(state, steps, self._runs.new_chooser()):
+                return None
+        return lockout
+
+    def repairs_from(self, state: Any, lockout: Lockout) -> list[Transition]:
+        """Return the restarts and heals that must follow a locked-out state, as far as they stay in its region."""
+        is_within = boundary_of(with_bound(self._system, lockout.region)) if lockout.region else None
+
+        def is_known(action: Any, after: Any) -> bool:
+            is_due = is_repair(action) and self._may_take(action)
+            return is_due and not self._is_hopeful(after) and (is_within is None or is_within(after))
+
+        run: list[Transition] = []
+        while step := next((step for step in self._runs.steps(state) if is_known(*step)), None):
+            run.append(step)
+            state = step[1]
+        return run
+
+    def _runs_to_goal(self, state: Any, max_steps: int, choose: Chooser) -> bool:
+        passed, max_work = [state], self.work + RUN_WORK
+        for _, after in self._runs.run_from(state, self._may_take, choose):
+            if self._is_hopeful(after):
+                self._hopeful.update(passed)
+                self._farthest_goal = max(self._farthest_goal, len(passed))
+                others = [other for other in self._lucky_choosers if other is not choose]
+                self._lucky_choosers = [choose, *others][:SHORT_RUNS]
+                return True
+            passed.append(after)
+            if len(passed) > max_steps or self.work > max_work:
+                break
+        return False
+
+    def _search_regions(self, state: Any, parts: Sequence[GrowingPart]) -> Lockout | None:
+        """Search completely within wider and wider bounds, while that is cheap."""
+        lockout = None
+        for rises in LOCKOUT_RISES if parts else [0]:
+            region, work_before = evolve(NO_BOUNDARY, limits=bound_after(rises, parts).limits), self.work
+            try:
+                if self._searches_to_goal(state, region):
+                    return None
+            except OutOfWorkError:
+                if lockout is None:
+                    raise
+                break
+            first_region = region if lockout is None else lockout.region
+            lockout = Lockout(first_region, min([rises, *(len(part.sizes) - 1 for part in parts)]))
+            if self.work - work_before > LOCKOUT_WORK:
+                break
+        return lockout
+
+    def _searches_to_goal(self, start: Any, region: Bound) -> bool:
+        system = with_bound(self._system, region) if has_parts(self._system) else self._system
+        is_within = boundary_of(system) if region else None
+        runs, parents, waiting = WeightedRuns(system), {start: start}, deque([start])
+        try:
+            while waiting:
+                if runs.work > MAX_REGION_WORK:
+                    raise OutOfWorkError
+                state = waiting.popleft()
+                for action, after in runs.all_steps(state, MAX_REGION_WORK - runs.work):
+                    if after in parents or not self._may_take(action):
+                        continue
+                    if self._is_hopeful(after):
+                        while state not in self._hopeful:
+                            self._hopeful.add(state)
+                            state = parents[state]
+                        return True
+                    parents[after] = state
+                    if is_within is None or is_within(after):
+                        waiting.append(after)
+        except LookaheadLimitError:
+            raise OutOfWorkError from None
+        finally:
+            self._other_work += runs.work
+        return False
+
+    # Whether a fair run can avoid it.
+
+    def find_fair_run(self, starts: Iterable[Any]) -> tuple[int, list[Transition]] | None:
+        """Return the position of a state and a long fair run from there without the goal, if random runs find one."""
+        untried = ([_FairPoint((None, state))] for state in starts)
+        runs = list(islice(untried, 1))
+        rng, most_rounds, idle_steps = self._runs.random, 0, 0
+        best = 0
+        while runs and idle_steps < MAX_IDLE_STEPS and self.work < self._max_work:
+            # Continue the best run from one of its last points, or else try a start: a new one, while there are any.
+            if rng.random() < 0.5:
+                position = best
+            elif (new := next(untried, None)) is not None:
+                position = len(runs)
+                runs.append(new)
+            else:
+                position = rng.randrange(len(runs))
+            kept = len(runs[position]) - int(rng.expovariate(1 / 8)) if position == best else 1
+            run = runs[position][: max(1, kept)]
+            idle_steps += 1 + self._extend_fairly(run)
+            if run[-1].rounds >= FAIR_ROUNDS:
+                return position, [point.step for point in run[1:]]
+            if run[-1].rounds >= most_rounds:
+                idle_steps *= run[-1].rounds == most_rounds
+                runs[position], best, most_rounds = run, position, run[-1].rounds
+        return None
+
+    def _extend_fairly(self, run: list[_FairPoint]) -> int:
+        """Append steps through distinct states until the goal cannot be avoided; return their number."""
+        choose, seen, length = self._runs.new_chooser(), {point.step[1] for point in run}, len(run)
+        while run[-1].rounds < FAIR_ROUNDS and self.work < self._max_work:
+            point = run[-1]
+            steps = self._runs.steps(point.step[1])
+            if steps and all(after in seen or not self._may_take(action) for action, after in steps):
+                steps = self._runs.steps(point.step[1], looks_ahead=True)
+            steps = [step for step in steps if self._may_take(step[0]) and step[1] != point.step[1]]
+            following = self._fair_step(point, steps, seen, choose)
+            if following is None:
+                break
+            run.append(following)
+            seen.add(following.step[1])
+        return len(run) - length
+
+    def _fair_step(
+        self,
+        point: _FairPoint,
+        steps: Sequence[Transition],
+        seen: set[Any],
+        choose: Chooser,
+    ) -> _FairPoint | None:
+        """Choose one of the enabled steps that fairness allows and that avoids the goal; None if there is none."""
+        classes: list[FairnessClass | None] = [self._class_of(action) for action, _ in steps]
+        weak = frozenset(kind.key for kind in classes if kind and kind.strength is Strength.WEAK)
+        strong = {kind.key for kind in classes if kind and kind.strength is Strength.STRONG}
+        if not point.owed & weak:  # each class has been taken or disabled
+            point = point._replace(rounds=point.rounds + 1, steps_left=MAX_ROUND_STEPS + len(weak), owed=weak)
+        owed = point.owed & weak
+        if point.steps_left < 0:
+            return None
+        may_meet_goal = self._obligation.must_last and point.goal_steps < MAX_GOAL_STEPS
+        options = [
+            (step, kind and kind.key)
+            for step, kind in zip(steps, classes, strict=True)
+            if step[1] not in seen and (may_meet_goal or not self._obligation.is_met(step[1]))
+        ]
+        if overdue := {key for key in strong if point.refusals.get(key, 0) >= MAX_STRONG_REFUSALS}:
+            options = [option for option in options if option[1] in overdue]
+        elif self._runs.random.random() < 0.5:
+            options = [option for option in options if option[1] in owed] or options
+        if not options:
+            return None
+        step = choose([step for step, _ in options])
+        key = next(key for other, key in options if other is step)
+        refusals = Counter(point.refusals) + Counter(strong)
+        del refusals[key]
+        goal_steps = point.goal_steps + 1 if may_meet_goal and self._obligation.is_met(step[1]) else 0
+        return _FairPoint(step, point.rounds, point.steps_left - 1, goal_steps, owed - {key}, refusals)
