@@ -55,7 +55,8 @@ AREAS = {
         ],
     ),
     "copies": Area(
-        ["explorer/safeguards/copies/*.py"], ["tests/explorer/copies", "tests/api/test_more_copies.py"]
+        ["explorer/safeguards/copies/*.py"],
+        ["tests/explorer/safeguards/copies", "tests/api/test_more_copies.py"],
     ),
     "faults": Area(
         ["language/semantics/fault_steps.py"],
@@ -117,7 +118,7 @@ AREAS = {
         ],
         [
             "tests/explorer/liveness/test_pending.py",
-            "tests/explorer/stalls",
+            "tests/explorer/safeguards/stalls",
             "tests/automatic/frontier/test_bounding.py",
         ],
     ),
