@@ -22,7 +22,7 @@ import pytest
 from everyway.support.moved_modules import current_path
 
 if TYPE_CHECKING:
-    from everyway.counterexamples.explanation import Explanation
+    from everyway.counterexamples.explaining.explanation import Explanation
     from everyway.counterexamples.trace import Trace
 
 PROPERTY = "everyway_diagram"
@@ -140,7 +140,7 @@ def _attach_counterexample(
 
 
 def _render_explanation(trace: Trace, explanation: Explanation) -> str:
-    from everyway.counterexamples.explanation import HEADINGS
+    from everyway.counterexamples.explaining.explanation import HEADINGS
     from everyway.support.glyphs import for_runner
     from everyway.support.printable import printable
 

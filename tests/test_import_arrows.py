@@ -65,7 +65,7 @@ MAY_IMPORT = {
 LAZY_BACK_EDGES = {
     ("everyway.api.report", "everyway.reports.run_page"),  # Report.draw and Report._repr_html_
     ("everyway.api.report", "everyway.reports.state_graph"),  # Report.draw_graph
-    ("everyway.counterexamples.trace", "everyway.counterexamples.drawing.svg"),  # Trace._repr_svg_
+    ("everyway.counterexamples.trace", "everyway.counterexamples.drawing.svg"),  # Trace._repr_html_
     (
         "everyway.invariants.machinery.property",
         "everyway.invariants.machinery.temporal",
@@ -86,7 +86,7 @@ PARTS = {
 }
 """The packages and modules of each part. The core is the rest, except for the library and the manual."""
 
-LAYERED_PACKAGES = ["everyway.explorer"]
+LAYERED_PACKAGES = ["everyway.explorer", "everyway.counterexamples"]
 """The packages whose README lists their entries, the lowest layer first."""
 
 HEAVY = {

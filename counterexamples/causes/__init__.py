@@ -1,1 +1,8 @@
-"""The causes of a violation: the last writes of its values, and the faults and races that these go back to."""
+"""Finds the causes of a violation.
+
+- ``evidence.py``: the values that the property compared. ``dataflow.py`` and ``blame.py``: the steps that wrote them.
+- ``root_causes.py``: the ``faults.py`` and ``races.py`` behind these steps, by ``experiments.py`` on the ``run.py``.
+- ``setbacks.py``: the step that put one of the ``goals.py`` out of reach, by its ``prospects.py``.
+- ``divergence.py``: the step that a related protocol would not take, with its ``divergence_note.py``.
+- ``shown_conditions.py``: the few conditions that a report shows by default.
+"""

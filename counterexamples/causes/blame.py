@@ -14,9 +14,9 @@ from typing import Any
 import attrs
 from attrs import evolve
 
-from everyway.counterexamples.expressions import format_value
-from everyway.counterexamples.parts import values_of, with_value
 from everyway.counterexamples.trace import Cause, TraceStep
+from everyway.counterexamples.values.expressions import format_value
+from everyway.counterexamples.values.parts import values_of, with_value
 from everyway.invariants.machinery.property import Broken, Property, PropertyKind
 from everyway.language.shared import State
 from everyway.language.world import World

@@ -13,7 +13,7 @@ from functools import cache
 from typing import Any
 
 from everyway.counterexamples.conditions.calls import runs_production_code
-from everyway.counterexamples.missed_goal import Demand, MissedGoal
+from everyway.counterexamples.wording.missed_goal import Demand, MissedGoal
 from everyway.invariants.machinery.state_constraint import constraint_of
 from everyway.language.action import is_fault
 from everyway.language.fairness import fairness_classes

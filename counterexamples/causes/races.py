@@ -10,10 +10,10 @@ import itertools
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from everyway.counterexamples.folding import causal_past
-from everyway.counterexamples.labels import describe_change, describe_values
-from everyway.counterexamples.parts import Location
+from everyway.counterexamples.runs.folding import causal_past
 from everyway.counterexamples.trace import RootCause, TraceMessage, TraceStep
+from everyway.counterexamples.values.parts import Location
+from everyway.counterexamples.wording.labels import describe_change, describe_values
 from everyway.language.action import Kind
 
 from .experiments import Avoidance, delivery_of, is_handled

@@ -8,10 +8,10 @@ from typing import Any
 
 from attrs import frozen
 
-from everyway.counterexamples.folding import causal_past
-from everyway.counterexamples.parts import Location
-from everyway.counterexamples.recording import Recording
+from everyway.counterexamples.runs.folding import causal_past
+from everyway.counterexamples.runs.recording import Recording
 from everyway.counterexamples.trace import Cause, TraceMessage, TraceStep
+from everyway.counterexamples.values.parts import Location
 from everyway.language.message import Envelope
 from everyway.language.time.timing import Bounds
 

@@ -12,11 +12,11 @@ from contextlib import suppress
 from typing import Any
 
 from everyway.counterexamples.conditions.calls import probing, runs_production_code, taken_branches
-from everyway.counterexamples.continuation import continued
-from everyway.counterexamples.labels import is_built_in
-from everyway.counterexamples.missed_goal import Demand, MissedGoal
-from everyway.counterexamples.parts import values_of
+from everyway.counterexamples.runs.continuation import continued
 from everyway.counterexamples.trace import Kind, Setback, SetbackKind, Trace, TraceStep
+from everyway.counterexamples.values.parts import values_of
+from everyway.counterexamples.wording.labels import is_built_in
+from everyway.counterexamples.wording.missed_goal import Demand, MissedGoal
 from everyway.language.action import is_repair
 from everyway.language.semantics.livelocks import LookaheadLimitError
 from everyway.language.system import System

@@ -18,8 +18,8 @@ from typing import Any
 
 from attrs import define, evolve, field, frozen
 
-from everyway.counterexamples.expressions import format_comparison, format_value, shorten_value
 from everyway.counterexamples.trace import StepCondition
+from everyway.counterexamples.values.expressions import format_comparison, format_value, shorten_value
 from everyway.language.node import Node
 from everyway.language.step import LATER, Step
 from everyway.language.variables import Cells, Now

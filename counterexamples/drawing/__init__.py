@@ -7,7 +7,7 @@ Graphviz, and ``mermaid.py`` for Mermaid. ``run_graph.py`` selects the states of
 ``timeline.py`` draws operations as intervals. ``role_graph.py`` lays out a role's state machine, and
 ``role_diagram.py`` draws those of all roles.
 
-All of them use ``frame.py`` (heading and footer), ``canvas.py`` (SVG elements), ``theme.py`` (colours) and
-``metrics.py`` (widths of text). ``converters.py`` turns DOT into SVG, and SVG into PNG or PDF. ``document.py`` is the
-skeleton of an HTML page.
+All of them use ``frame.py`` (heading and footer), ``canvas.py`` (SVG elements) and ``theme.py`` (colours).
+``render.py`` saves a picture, for which ``converters.py`` turns DOT into SVG, and SVG into PNG or PDF.
+``document.py`` is the skeleton of an HTML page.
 """

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from everyway.counterexamples.continuation import continued
-from everyway.counterexamples.modelled_network import split_notes
-from everyway.counterexamples.narration import describe_round, format_steps
-from everyway.counterexamples.story import capitalized
+from everyway.counterexamples.explaining.headline import describe_round, format_steps
+from everyway.counterexamples.runs.continuation import continued
 from everyway.counterexamples.trace import Trace
+from everyway.counterexamples.wording.modelled_network import split_notes
+from everyway.counterexamples.wording.sentences import capitalized
 from everyway.support.naming import enumerated
 
 if TYPE_CHECKING:

@@ -7,9 +7,9 @@ import re
 from collections.abc import Sequence
 from typing import Literal
 
+from everyway.counterexamples.wording.metrics import helvetica_width, pinned_width, text_width
 from everyway.support.printable import printable, with_ordered_arrows
 
-from .metrics import helvetica_width, pinned_width, text_width
 from .theme import AUTO_CLASS, Theme, ThemeName, style_sheet
 
 MAX_PIXELS = 4000

@@ -6,8 +6,9 @@ from collections.abc import Iterable
 
 from attrs import frozen
 
+from everyway.counterexamples.wording.metrics import MIN_WIDTH, PAD, clipped
+
 from .canvas import Canvas
-from .metrics import MIN_WIDTH, PAD, clipped
 from .theme import ThemeName
 
 _MAX_TEXT_WIDTH = 1260

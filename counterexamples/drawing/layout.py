@@ -17,20 +17,28 @@ from typing import Literal, NamedTuple
 
 from attrs import evolve, field, frozen
 
-from everyway.counterexamples.continuation import continued
-from everyway.counterexamples.folding import folds
-from everyway.counterexamples.labels import describe_change, is_built_in
-from everyway.counterexamples.modelled_network import without_network_node
-from everyway.counterexamples.parts import parts_of
-from everyway.counterexamples.stopped import Stopped, dangling_messages, stopped_messages
-from everyway.counterexamples.story import calm
+from everyway.counterexamples.runs.continuation import continued
+from everyway.counterexamples.runs.folding import folds
+from everyway.counterexamples.runs.stopped import Stopped, dangling_messages, stopped_messages
 from everyway.counterexamples.trace import Fate, Tone, Trace, TraceMessage, TraceStep, cite
+from everyway.counterexamples.values.parts import parts_of
+from everyway.counterexamples.wording.labels import describe_change, is_built_in
+from everyway.counterexamples.wording.metrics import (
+    MIN_WIDTH,
+    clipped,
+    common_prefix,
+    shorten,
+    text_width,
+    without_fields,
+    wrapped,
+)
+from everyway.counterexamples.wording.metrics import PAD as PAD
+from everyway.counterexamples.wording.modelled_network import without_network_node
+from everyway.counterexamples.wording.sentences import calm
 from everyway.support.duration import fitting_unit, format_time
 from everyway.support.naming import enumerated
 
 from .annotations import step_notes
-from .metrics import MIN_WIDTH, clipped, common_prefix, shorten, text_width, without_fields, wrapped
-from .metrics import PAD as PAD
 
 ROW_HEIGHT = 44.0
 """The height of a row, unless its text needs more."""

@@ -10,10 +10,10 @@ import re
 from collections.abc import Iterable, Iterator
 from itertools import groupby
 
-from everyway.counterexamples.folding import describe_fold
-from everyway.counterexamples.labels import repeats_label
-from everyway.counterexamples.story import calm
+from everyway.counterexamples.runs.folding import describe_fold
 from everyway.counterexamples.trace import Trace, TraceStep
+from everyway.counterexamples.wording.labels import repeats_label
+from everyway.counterexamples.wording.sentences import calm
 from everyway.support.printable import printable, with_ordered_arrows
 
 from .annotations import CONTINUATION_HEADING, frame_of, step_notes

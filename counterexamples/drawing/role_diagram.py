@@ -10,14 +10,14 @@ from typing import Any
 
 from attrs import field, frozen
 
-from everyway.counterexamples.render import save_picture
+from everyway.counterexamples.drawing.render import save_picture
 from everyway.counterexamples.roles.machines import RoleMachine, Transition
+from everyway.counterexamples.wording.metrics import PAD, shorten, text_width, wrapped
 from everyway.language.protocol import Tone
 
 from . import digraph
 from .canvas import Anchor, Canvas, escaped
 from .frame import Frame
-from .metrics import PAD, shorten, text_width, wrapped
 from .role_graph import (
     LINE_HEIGHT,
     NAME_HEIGHT,

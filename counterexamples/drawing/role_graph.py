@@ -15,11 +15,11 @@ from xml.etree import ElementTree
 from attrs import frozen
 
 from everyway.counterexamples.roles.machines import RoleMachine, Transition
+from everyway.counterexamples.wording.metrics import text_width, wrapped
 
 from .canvas import size_of
 from .converters import graphviz_svg
 from .digraph import escaped
-from .metrics import text_width, wrapped
 from .theme import Theme
 
 if TYPE_CHECKING:

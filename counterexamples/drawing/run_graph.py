@@ -7,12 +7,12 @@ from collections.abc import Iterator
 
 from attrs import frozen
 
-from everyway.counterexamples.continuation import continued
-from everyway.counterexamples.expressions import format_value
-from everyway.counterexamples.labels import node_label
-from everyway.counterexamples.parts import Location, values_of
-from everyway.counterexamples.story import calm
+from everyway.counterexamples.runs.continuation import continued
 from everyway.counterexamples.trace import Trace, TraceStep
+from everyway.counterexamples.values.expressions import format_value
+from everyway.counterexamples.values.parts import Location, values_of
+from everyway.counterexamples.wording.labels import node_label
+from everyway.counterexamples.wording.sentences import calm
 
 from .annotations import frame_of, step_notes
 from .stategraph import GraphEdge, GraphState, StateGraph, Status

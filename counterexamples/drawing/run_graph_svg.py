@@ -9,16 +9,16 @@ import itertools
 from collections.abc import Sequence
 from pathlib import Path
 
-from everyway.counterexamples.continuation import continued
-from everyway.counterexamples.render import save_picture
-from everyway.counterexamples.stopped import dangling_messages, delayed_messages
+from everyway.counterexamples.drawing.render import save_picture
+from everyway.counterexamples.runs.continuation import continued
+from everyway.counterexamples.runs.stopped import dangling_messages, delayed_messages
 from everyway.counterexamples.trace import Trace, TraceStep
+from everyway.counterexamples.wording.metrics import PAD, clipped, text_width, wrapped
 from everyway.support.naming import enumerated
 
 from .annotations import CONTINUATION_HEADING, frame_of, step_notes
 from .canvas import MAX_PIXELS, Canvas, size_of
 from .layout import format_times
-from .metrics import PAD, clipped, text_width, wrapped
 from .run_graph import (
     SAFE_TEXT,
     Column,

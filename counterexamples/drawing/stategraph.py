@@ -14,13 +14,13 @@ from typing import TYPE_CHECKING
 
 from attrs import evolve, frozen
 
-from everyway.counterexamples.render import save_picture
+from everyway.counterexamples.drawing.render import save_picture
+from everyway.counterexamples.wording.metrics import clipped, text_width, wrapped
 
 from .canvas import MAX_PIXELS, Canvas, size_of
 from .converters import graphviz_svg
 from .digraph import escaped
 from .frame import Frame
-from .metrics import clipped, text_width, wrapped
 from .theme import THEMES, Theme, ThemeName
 
 if TYPE_CHECKING:

@@ -7,9 +7,10 @@ import math
 
 from attrs import evolve, frozen
 
-from everyway.counterexamples.folding import describe_fold
-from everyway.counterexamples.stopped import delayed_messages
+from everyway.counterexamples.runs.folding import describe_fold
+from everyway.counterexamples.runs.stopped import delayed_messages
 from everyway.counterexamples.trace import Fate, Trace
+from everyway.counterexamples.wording.metrics import text_width, wrapped
 
 from .annotations import CONTINUATION_HEADING, frame_of
 from .canvas import Anchor, Canvas, escaped
@@ -36,7 +37,6 @@ from .layout import (
     write_lines,
     writes_heading,
 )
-from .metrics import text_width, wrapped
 from .theme import THEMES, ThemeName
 
 _HANGING_INDENT = 12.0

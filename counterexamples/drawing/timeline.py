@@ -7,11 +7,11 @@ from collections.abc import Sequence
 from attrs import frozen
 from rich.cells import cell_len, set_cell_size
 
+from everyway.counterexamples.wording.metrics import PAD, shorten, text_width
 from everyway.support.printable import printable
 
 from .canvas import Canvas
 from .frame import Frame
-from .metrics import PAD, shorten, text_width
 from .theme import THEMES, ThemeName
 
 _ROW_HEIGHT, _TICK_WIDTH, _FONT_SIZE, _MAX_LABEL_WIDTH = 28, 26, 12.5, 400

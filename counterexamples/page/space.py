@@ -12,15 +12,15 @@ from typing import Any
 
 import attrs
 
-from everyway.counterexamples.abbreviations import Abbreviations
 from everyway.counterexamples.conditions.calls import Prober
-from everyway.counterexamples.expressions import format_in_full, format_value
-from everyway.counterexamples.labels import describe_changes, message_label, node_label
-from everyway.counterexamples.parts import parts_of, values_of
-from everyway.counterexamples.recording import caption, diagram_story, mark_tone
 from everyway.counterexamples.roles.machines import event_of
 from everyway.counterexamples.roles.phases import phase_of
-from everyway.counterexamples.story import calm, told
+from everyway.counterexamples.runs.recording import caption, diagram_story, mark_tone
+from everyway.counterexamples.values.expressions import format_in_full, format_value
+from everyway.counterexamples.values.parts import parts_of, values_of
+from everyway.counterexamples.wording.abbreviations import Abbreviations
+from everyway.counterexamples.wording.labels import describe_changes, message_label, node_label
+from everyway.counterexamples.wording.sentences import calm, told
 from everyway.language.action import EFFECTS, Action, is_fault
 from everyway.language.boundary import boundary_of
 from everyway.language.transition_system import TransitionSystem

@@ -10,7 +10,7 @@ from typing import Any, Literal, get_args, get_origin, get_type_hints
 
 import attrs
 
-from everyway.counterexamples.expressions import format_value
+from everyway.counterexamples.values.expressions import format_value
 from everyway.inspection.references import names_in
 from everyway.language.node import Node, is_managed_field, survives
 

@@ -25,7 +25,7 @@ from everyway.support.truth_value import true_with_warning
 
 if TYPE_CHECKING:
     from everyway.counterexamples.drawing.theme import ThemeName
-    from everyway.counterexamples.explanation import Explanation
+    from everyway.counterexamples.explaining.explanation import Explanation
     from everyway.counterexamples.trace import Trace
     from everyway.explorer.engines.distance import ViolationDistances
     from everyway.explorer.verdict import Unconfirmed
@@ -186,7 +186,7 @@ class Report(OldReportAttributes):
 
             write_file(path, run_page(self))
             return path
-        from everyway.counterexamples.render import save
+        from everyway.counterexamples.drawing.render import save
 
         trace = run_to_show(self)
         if trace is None:
@@ -266,7 +266,7 @@ class Report(OldReportAttributes):
             verdict: a verdict with a counterexample.
             trace: that counterexample, if it has already been replayed.
         """
-        from everyway.counterexamples.explanation import explain_variant
+        from everyway.counterexamples.explaining.explanation import explain_variant
 
         from .explanation import explain, further_limits
 

@@ -6,10 +6,10 @@ import math
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, TypeVar, Unpack
 
-from everyway.counterexamples import narration
 from everyway.counterexamples.drawing.role_diagram import RoleDiagram
-from everyway.counterexamples.recording import choose_tones
+from everyway.counterexamples.explaining import headline
 from everyway.counterexamples.roles.machines import RoleMachine, resolve_fields, role_machines
+from everyway.counterexamples.runs.recording import choose_tones
 from everyway.counterexamples.trace import Tone, Trace
 from everyway.explorer.check import SystemOptions, as_system
 from everyway.explorer.control.limits import Limits
@@ -110,7 +110,7 @@ def derive_diagram(
         add_run(steps, run.states, (step.action for step in run.steps))
     machines = role_machines(system, steps, named)
     return RoleDiagram(
-        f"The roles of {narration.subject_of_run(system)}",
+        f"The roles of {headline.subject_of_run(system)}",
         machines,
         _describe_search(searched, search),
         search.is_complete,

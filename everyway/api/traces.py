@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from attrs import evolve
 
-from everyway.counterexamples.missed_goal import Demand, MissedGoal, name_of_goal
-from everyway.counterexamples.narration import summary
-from everyway.counterexamples.replay import replayed
-from everyway.counterexamples.story import capitalized
+from everyway.counterexamples.explaining.headline import summary
+from everyway.counterexamples.replaying.replay import replayed
 from everyway.counterexamples.trace import Trace
+from everyway.counterexamples.wording.missed_goal import Demand, MissedGoal, name_of_goal
+from everyway.counterexamples.wording.sentences import capitalized
 from everyway.explorer import Check, Verdict
 from everyway.invariants.machinery.property import Broken, Property, PropertyKind, claim_of
 from everyway.invariants.machinery.state_constraint import apply_boundary, without_boundary
@@ -22,7 +22,7 @@ def trace_for(check: Check, verdict: Verdict, *, remark: str = "") -> Trace:
     """Replay the run of a verdict. For a goal that is never reached, return a run that comes close to it."""
     system, prop = check.system, verdict.property
     if verdict.path is None:
-        from everyway.counterexamples.closest_run import closest_run
+        from everyway.counterexamples.replaying.closest_run import closest_run
 
         return closest_run(system, prop, check.timing)
     if verdict.stall is not None:
@@ -45,7 +45,7 @@ def trace_for(check: Check, verdict: Verdict, *, remark: str = "") -> Trace:
 
 def _stalled_trace(check: Check, verdict: Verdict) -> Trace:
     """Replay a run that has stalled. If no continuation reaches the goal, that is confirmed as for a trap."""
-    from everyway.counterexamples.stalls import replayed_lockout, replayed_stall
+    from everyway.counterexamples.replaying.stalls import replayed_lockout, replayed_stall
     from everyway.explorer.liveness.pending import Obligation
     from everyway.explorer.safeguards.stalls.beyond import NO_BOUNDARY
     from everyway.explorer.safeguards.stalls.held_timers import SHOWN_STEPS

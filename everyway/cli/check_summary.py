@@ -137,7 +137,7 @@ def _runs(report: Report, *, is_verbose: bool) -> Iterator[ShownRun]:
     else:
         verdicts = [shown] if failures and shown is not None else []
     for verdict in verdicts:
-        from everyway.counterexamples.explanation import explain_variant  # only needed for a run
+        from everyway.counterexamples.explaining.explanation import explain_variant  # only needed for a run
 
         trace, explanation = run_of_verdict(report, verdict), None
         assert trace is not None
@@ -159,7 +159,7 @@ def _undecided_goals(report: Report) -> Iterator[ShownRun]:
             and verdict.outcome is Outcome.UNKNOWN
             and is_missed
         ):
-            from everyway.counterexamples.closest_run import closest_run
+            from everyway.counterexamples.replaying.closest_run import closest_run
 
             yield ShownRun(verdict, closest_run(report.system, verdict.property, report.check.timing), None)
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import attrs
 
-from everyway.counterexamples.labels import is_built_in
+from everyway.counterexamples.wording.labels import is_built_in
 from everyway.explorer.check import promised
 from everyway.explorer.resolvers.library_copies import source_files
 from everyway.explorer.resolvers.promises import extra_promises

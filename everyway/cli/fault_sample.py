@@ -47,7 +47,7 @@ class FaultSample:
         """Return the run of the first violation, if there is one."""
         if not self.breaks or (trace := trace_of(first := self.breaks[0])) is None:
             return []
-        from everyway.counterexamples.explanation import explain_variant
+        from everyway.counterexamples.explaining.explanation import explain_variant
         from everyway.reports.frontier_wording import needs
 
         return [

@@ -18,7 +18,7 @@ from everyway.api.shown_breaks import (
     only_lacks_majority,
 )
 from everyway.automatic.frontier.frontier import Break, Combination, Frontier, Standing
-from everyway.counterexamples.explanation import explain_variant
+from everyway.counterexamples.explaining.explanation import explain_variant
 from everyway.explorer import Outcome
 from everyway.explorer.mistakes.vacuity import SEARCH_BOUNDED
 from everyway.invariants.machinery.property import PropertyKind, claim_of
@@ -72,7 +72,7 @@ if TYPE_CHECKING:
     from rich.console import Console
 
     from everyway.automatic.mutation.strength import Strength
-    from everyway.counterexamples.explanation import Explanation
+    from everyway.counterexamples.explaining.explanation import Explanation
 
 
 @define

@@ -47,7 +47,7 @@ def validate_picture_paths(options: PictureOptions) -> None:
     if not (options.diagram or options.graph):
         return
     from everyway.counterexamples.drawing.converters import require_pdf
-    from everyway.counterexamples.render import FORMATS, RUN_FORMATS, checked_suffix
+    from everyway.counterexamples.drawing.render import FORMATS, RUN_FORMATS, checked_suffix
 
     for paths, formats in ((options.diagram, RUN_FORMATS), (options.graph, FORMATS)):
         for path in paths:
@@ -125,7 +125,7 @@ def save_trace_pictures(
     statistics: Statistics | None = None,
 ) -> list[str]:
     """Save the requested pictures of a check and its run, if it has one; return the lines that announce them."""
-    from everyway.counterexamples.render import save
+    from everyway.counterexamples.drawing.render import save
 
     lines = []
     for path in options.diagram:

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from rich.console import Console
     from rich.text import Text
 
-    from everyway.counterexamples.explanation import Explanation
+    from everyway.counterexamples.explaining.explanation import Explanation
     from everyway.counterexamples.terminal import Caption
     from everyway.counterexamples.trace import Trace
 

@@ -281,7 +281,7 @@ class LiveReport:
 
             text = requests_page(trace, self._log)
         else:
-            from everyway.counterexamples.render import save
+            from everyway.counterexamples.drawing.render import save
 
             return save(trace, path)
         write_file(path, f"{text}\n")

@@ -13,9 +13,9 @@ from attrs import evolve, field, frozen
 
 from everyway.api.report import Report
 from everyway.automatic.frontier.space.axes import axes_of
-from everyway.counterexamples.recording import record
-from everyway.counterexamples.story import calm
+from everyway.counterexamples.runs.recording import record
 from everyway.counterexamples.trace import Trace
+from everyway.counterexamples.wording.sentences import calm
 from everyway.explorer import Check, Outcome, Statistics, Verdict, Visit
 from everyway.explorer.control.memory import reduced_gc
 from everyway.invariants.machinery.property import possible

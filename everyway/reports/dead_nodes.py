@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 import attrs
 
 from everyway.api.shown_breaks import lasting_in
-from everyway.counterexamples.labels import is_built_in
+from everyway.counterexamples.wording.labels import is_built_in
 from everyway.explorer import Verdict
 from everyway.invariants import atomic_commit
 from everyway.invariants.machinery.fair_runs import deciding_atoms

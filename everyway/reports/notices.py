@@ -81,7 +81,7 @@ def _handlers_in(check: Check, notice: Finding) -> list[tuple[str, str]]:
 def _furthest_calls(check: Check) -> dict[tuple[str, str], HandlerCall]:
     from everyway.counterexamples.conditions.calls import probing
     from everyway.counterexamples.conditions.idle import idle_handlers
-    from everyway.counterexamples.sample_runs import sample_runs
+    from everyway.counterexamples.runs.sample_runs import sample_runs
 
     try:
         with short_lookahead(check.system):

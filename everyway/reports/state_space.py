@@ -12,12 +12,12 @@ from attrs import evolve
 from everyway.counterexamples.drawing.annotations import frame_of, step_notes
 from everyway.counterexamples.drawing.frame import Frame
 from everyway.counterexamples.drawing.stategraph import GraphEdge, GraphState, NotDrawable, StateGraph, Status
-from everyway.counterexamples.expressions import format_value
-from everyway.counterexamples.labels import message_label
-from everyway.counterexamples.narration import subject
-from everyway.counterexamples.parts import Location, values_of
-from everyway.counterexamples.story import told
+from everyway.counterexamples.explaining.headline import subject
 from everyway.counterexamples.trace import Trace
+from everyway.counterexamples.values.expressions import format_value
+from everyway.counterexamples.values.parts import Location, values_of
+from everyway.counterexamples.wording.labels import message_label
+from everyway.counterexamples.wording.sentences import told
 from everyway.explorer import Check
 from everyway.explorer.shrinking.violations import ViolationTest, is_broken_by
 from everyway.explorer.verdict import Visit

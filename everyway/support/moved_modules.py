@@ -40,6 +40,16 @@ _MOVES = {
     ("automatic.frontier", "automatic.frontier.checks"): "tasks work",
     ("automatic.frontier", "automatic.frontier.storage"): "journal",
     ("counterexamples", "counterexamples.drawing"): "svg theme",
+    ("counterexamples", "counterexamples.causes"): "divergence divergence_note evidence",
+    ("counterexamples", "counterexamples.explaining"): "explanation",
+    ("counterexamples", "counterexamples.replaying"): "closest_run",
+    (
+        "counterexamples",
+        "counterexamples.runs",
+    ): "continuation folding ordering recording sample_runs stopped",
+    ("counterexamples", "counterexamples.values"): "comparison expressions invocation parts scope",
+    ("counterexamples", "counterexamples.wording"): "abbreviations labels modelled_network",
+    ("counterexamples.drawing", "counterexamples.wording"): "metrics",
 }
 CURRENT_PATHS = {
     f"everyway.{old}.{module}": f"everyway.{new}.{module}"
@@ -48,6 +58,8 @@ CURRENT_PATHS = {
 } | {
     "everyway.api.prove": "everyway.proofs.api",
     "everyway.counterexamples.requests": "everyway.live.pictures.log",
+    "everyway.counterexamples.narration": "everyway.counterexamples.explaining.headline",
+    "everyway.counterexamples.story": "everyway.counterexamples.wording.sentences",
     "everyway.explorer.diagrams": "everyway.explorer.engines.decision_diagrams",
     "everyway.explorer.growth_jumps": "everyway.explorer.growth.jumps",
     "everyway.explorer.growth_probe": "everyway.explorer.growth.probe",
@@ -60,7 +72,11 @@ CURRENT_PATHS = {
 ALIASES = {
     f"everyway.invariants.{module}": f"everyway.invariants.machinery.{module}"
     for module in ("property", "refinement", "temporal")
-} | {"everyway.models.claims": "everyway.claims"}
+} | {
+    "everyway.models.claims": "everyway.claims",
+    "everyway.counterexamples.render": "everyway.counterexamples.drawing.render",
+    "everyway.counterexamples.replay": "everyway.counterexamples.replaying.replay",
+}
 """Former paths that give no warning, because programs import ``always``, ``CLAIMS`` and the like from them."""
 
 _FORMER_LANGUAGE = "everyway.models.language"

@@ -7,8 +7,7 @@ from typing import NamedTuple
 
 from everyway.explorer.check import Check
 from everyway.explorer.engine import Explored, SearchEngine
-from everyway.explorer.portfolio.adapters import decision_diagrams as diagrams
-from everyway.explorer.portfolio.adapters import reduced, zones
+from everyway.explorer.portfolio.adapters import decision_diagrams, reduced, zones
 
 
 class Method(Enum):
@@ -37,5 +36,5 @@ def engine_for_method(check: Check, method: Method) -> MeteredEngine | None:
     if method is Method.REDUCED:
         return MeteredEngine(reduced.REDUCED_WITH_REPEAT_LIMIT, reduced.WORK_PER_OPERATION)
     if method is Method.SYMBOLIC:
-        return MeteredEngine(diagrams.DIAGRAMS, 1 / diagrams.OPERATIONS_PER_WORK)
+        return MeteredEngine(decision_diagrams.DIAGRAMS, 1 / diagrams.OPERATIONS_PER_WORK)
     return None

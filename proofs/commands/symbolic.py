@@ -12,7 +12,7 @@ from everyway.cli.options import FormatOptions, ModelOptions, PropertyOption, li
 from everyway.cli.preparation import subject_of
 from everyway.cli.summary import STYLES, print_run
 from everyway.cli.terminal import console, print_json, say
-from everyway.counterexamples.replay import replayed
+from everyway.counterexamples.replaying.replay import replayed
 from everyway.explorer import Limits
 from everyway.explorer.check import as_system, promised, refuse_declared_timing
 from everyway.explorer.resolvers.misnamed_promises import refuse_misnamed_promises

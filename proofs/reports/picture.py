@@ -13,9 +13,9 @@ from attrs import frozen
 from everyway.counterexamples.drawing.canvas import Canvas
 from everyway.counterexamples.drawing.converters import svg_to_png
 from everyway.counterexamples.drawing.frame import Frame
-from everyway.counterexamples.drawing.metrics import PAD, text_width, wrapped
+from everyway.counterexamples.drawing.render import UnknownFormat
 from everyway.counterexamples.drawing.theme import THEMES, ThemeName
-from everyway.counterexamples.render import UnknownFormat
+from everyway.counterexamples.wording.metrics import PAD, text_width, wrapped
 from everyway.proofs.induction.counterexample import CounterexampleToInduction
 from everyway.proofs.induction.prover import Obligation, Part, Proof
 from everyway.proofs.language import Theory

@@ -27,11 +27,11 @@ NEVER_NEEDED = (
     "everyway.automatic.novelty",
     "everyway.cli.automatic_search",
     "everyway.cli.description",
-    "everyway.counterexamples.closest_run",
-    "everyway.counterexamples.comparison",
+    "everyway.counterexamples.replaying.closest_run",
+    "everyway.counterexamples.values.comparison",
     "everyway.counterexamples.drawing.canvas",
     "everyway.counterexamples.drawing.theme",
-    "everyway.counterexamples.invocation",
+    "everyway.counterexamples.values.invocation",
     "everyway.counterexamples.page",
     "everyway.explorer.engines.decision_diagrams",
     "everyway.explorer.engines.distance",
@@ -45,9 +45,9 @@ NEVER_NEEDED = (
     "everyway.language.time.clocks",
     "everyway.models.raft",
 )
-FOR_COUNTEREXAMPLES = ("everyway.counterexamples.replay", "everyway.counterexamples.terminal")
-FOR_COPIES = ("everyway.counterexamples.divergence",)
-FOR_USERS_CODE = ("everyway.counterexamples.sample_runs", "everyway.explorer.mistakes.slips.detection")
+FOR_COUNTEREXAMPLES = ("everyway.counterexamples.replaying.replay", "everyway.counterexamples.terminal")
+FOR_COPIES = ("everyway.counterexamples.causes.divergence",)
+FOR_USERS_CODE = ("everyway.counterexamples.runs.sample_runs", "everyway.explorer.mistakes.slips.detection")
 
 
 @pytest.mark.parametrize(

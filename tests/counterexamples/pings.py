@@ -3,7 +3,7 @@
 from attrs import frozen
 
 from everyway import Faults, Message, Network, Node, NodeId, Protocol, System, choice, durable, on, volatile
-from everyway.counterexamples.replay import replayed
+from everyway.counterexamples.replaying.replay import replayed
 from everyway.explorer import Exploration
 from everyway.invariants import possible
 

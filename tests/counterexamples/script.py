@@ -7,7 +7,7 @@ from typing import Any
 
 from attrs import define, evolve, field
 
-from everyway.counterexamples.explanation import blamed_steps
+from everyway.counterexamples.explaining.explanation import blamed_steps
 from everyway.counterexamples.trace import (
     Cause,
     Change,

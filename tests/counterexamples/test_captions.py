@@ -13,9 +13,9 @@ from testkit.svg_boxes import words_of
 from everyway import Protocol, always, every_step
 from everyway.code import client, process, service
 from everyway.code.messages import Request, Result, encode_value
-from everyway.counterexamples.abbreviations import abbreviate
 from everyway.counterexamples.drawing.svg import to_svg
 from everyway.counterexamples.terminal import to_text
+from everyway.counterexamples.wording.abbreviations import abbreviate
 
 
 @pytest.fixture(scope="module")

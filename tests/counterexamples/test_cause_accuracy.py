@@ -5,8 +5,8 @@ from attrs import frozen
 from testkit.causes import Credit, Hello, causes, counterexample
 
 from everyway import Node, Protocol, Shared, action, always, choice, durable, on, volatile
-from everyway.counterexamples.explanation import blamed_steps
-from everyway.counterexamples.replay import ReplayError
+from everyway.counterexamples.explaining.explanation import blamed_steps
+from everyway.counterexamples.replaying.replay import ReplayError
 
 
 @frozen

@@ -13,8 +13,8 @@ from testkit.random_cases import tried
 from everyway import Message, Node, Protocol, Shared, action, always, check, choice, on, volatile
 from everyway.counterexamples.conditions.instrumentation import instrumented
 from everyway.counterexamples.conditions.recorders import Evaluation, logging_conditions
-from everyway.counterexamples.expressions import format_comparison
-from everyway.counterexamples.labels import describe_change
+from everyway.counterexamples.values.expressions import format_comparison
+from everyway.counterexamples.wording.labels import describe_change
 
 
 def load(folder, body):

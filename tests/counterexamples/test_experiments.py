@@ -23,8 +23,8 @@ from everyway import (
     on,
     restart,
 )
-from everyway.counterexamples.explanation import cause_sections
-from everyway.counterexamples.replay import replayed
+from everyway.counterexamples.explaining.explanation import cause_sections
+from everyway.counterexamples.replaying.replay import replayed
 from everyway.language import Faults
 from everyway.models.three_phase_commit import ThreePhaseCommit
 

@@ -6,7 +6,7 @@ from sample_traces import crowd, three_phase_commit
 
 from everyway.counterexamples.drawing.layout import lay_out
 from everyway.counterexamples.drawing.svg import to_svg
-from everyway.counterexamples.folding import MAX_ROWS, folds
+from everyway.counterexamples.runs.folding import MAX_ROWS, folds
 from everyway.counterexamples.terminal import to_text
 from everyway.counterexamples.trace import Cause
 

@@ -4,8 +4,8 @@ import pytest
 
 from everyway import Action, Envelope, Kind, Map, Message
 from everyway.api.schedules import spell
-from everyway.counterexamples.labels import describe_change, message_label
-from everyway.counterexamples.story import told
+from everyway.counterexamples.wording.labels import describe_change, message_label
+from everyway.counterexamples.wording.sentences import told
 from everyway.language.shared import Act
 
 

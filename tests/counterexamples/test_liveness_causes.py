@@ -16,7 +16,7 @@ from everyway import (
     on,
     timeout,
 )
-from everyway.counterexamples.explanation import describe_cause
+from everyway.counterexamples.explaining.explanation import describe_cause
 from everyway.models.three_phase_commit import ThreePhaseCommit
 
 

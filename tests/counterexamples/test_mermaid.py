@@ -12,7 +12,7 @@ from testkit.causes import counterexample
 
 from everyway import Message, Node, Protocol, always, choice, durable, eventually, on
 from everyway.counterexamples.drawing.mermaid import to_mermaid
-from everyway.counterexamples.render import save
+from everyway.counterexamples.drawing.render import save
 from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.models.two_phase_commit import TwoPhaseCommit
 

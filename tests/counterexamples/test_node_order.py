@@ -9,7 +9,7 @@ from testkit.marks import slow_except
 from testkit.outside_cases import CASES
 
 from everyway import Protocol, System
-from everyway.counterexamples.replay import replayed
+from everyway.counterexamples.replaying.replay import replayed
 from everyway.language import Faults
 from everyway.models.catalogue import model
 

@@ -13,7 +13,7 @@ from testkit.outside_cases import CASES
 
 from everyway import check
 from everyway.counterexamples.drawing.layout import lay_out
-from everyway.counterexamples.explanation import causes_and_writes
+from everyway.counterexamples.explaining.explanation import causes_and_writes
 from everyway.counterexamples.terminal import to_text
 
 FOLDER = Path(__file__).with_name("outside_models")

@@ -22,9 +22,9 @@ from everyway import (
 )
 from everyway.counterexamples.drawing.layout import lay_out
 from everyway.counterexamples.drawing.svg import to_svg
-from everyway.counterexamples.explanation import Need, cause_sections
-from everyway.counterexamples.replay import replayed
-from everyway.counterexamples.stopped import stopped_messages
+from everyway.counterexamples.explaining.explanation import Need, cause_sections
+from everyway.counterexamples.replaying.replay import replayed
+from everyway.counterexamples.runs.stopped import stopped_messages
 from everyway.counterexamples.terminal import to_text
 from everyway.models.three_phase_commit import ThreePhaseCommit
 

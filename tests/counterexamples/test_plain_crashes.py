@@ -15,7 +15,7 @@ from everyway import (
     timeout,
     volatile,
 )
-from everyway.counterexamples.explanation import describe_cause
+from everyway.counterexamples.explaining.explanation import describe_cause
 from everyway.counterexamples.terminal import to_text
 
 

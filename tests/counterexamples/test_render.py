@@ -13,8 +13,8 @@ from sample_traces import SAMPLES, election, jugs, long_words, three_phase_commi
 
 from everyway.counterexamples.drawing.converters import MissingProgram, available, graphviz_svg, svg_to_png
 from everyway.counterexamples.drawing.digraph import to_graphviz
+from everyway.counterexamples.drawing.render import save
 from everyway.counterexamples.drawing.svg import to_svg
-from everyway.counterexamples.render import save
 
 PNG = b"\x89PNG\r\n\x1a\n"
 

@@ -4,7 +4,7 @@ import pytest
 from attrs import evolve
 
 from everyway import Faults, System
-from everyway.counterexamples.replay import ReplayError, replayed
+from everyway.counterexamples.replaying.replay import ReplayError, replayed
 from everyway.explorer import Exploration
 from everyway.invariants import always, every_step, no_deadlock, possible, recoverable
 from everyway.invariants.atomic_commit import agreement, commit_is_possible, non_blocking

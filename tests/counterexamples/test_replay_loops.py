@@ -7,7 +7,7 @@ from attrs import evolve
 
 from everyway import Fairness, Faults, check
 from everyway.counterexamples.drawing.svg import to_svg
-from everyway.counterexamples.replay import ReplayError, replayed
+from everyway.counterexamples.replaying.replay import ReplayError, replayed
 from everyway.counterexamples.terminal import to_text
 from everyway.json_report import as_json
 from everyway.models.duel import Duel, something_is_accepted

@@ -5,8 +5,8 @@ from outside_models.lost_update import Counter, Set, Store
 from testkit.causes import Bank, Credit, Hello, Ledger, Teller, causes, counterexample
 
 from everyway import Network, Node, Protocol, always, choice, durable, eventually, on, timeout
-from everyway.counterexamples.explanation import cause_sections
-from everyway.counterexamples.folding import describe_fold, folds
+from everyway.counterexamples.explaining.explanation import cause_sections
+from everyway.counterexamples.runs.folding import describe_fold, folds
 from everyway.counterexamples.terminal import to_text
 
 

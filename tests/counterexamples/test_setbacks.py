@@ -28,7 +28,7 @@ from everyway.api.traces import trace_for
 from everyway.counterexamples.causes import prospects
 from everyway.counterexamples.drawing.annotations import frame_of, step_notes
 from everyway.counterexamples.drawing.mermaid import to_mermaid
-from everyway.counterexamples.rounds import find_round
+from everyway.counterexamples.runs.rounds import find_round
 from everyway.counterexamples.terminal import to_text
 from everyway.counterexamples.trace import Round
 from everyway.models import two_phase_commit

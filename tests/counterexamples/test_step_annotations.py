@@ -6,11 +6,11 @@ import pytest
 from attrs import frozen
 
 from everyway import LATER, Message, Node, Protocol, check, choice, durable, never, on, recoverable
-from everyway.counterexamples.continuation import MAX_STEPS, continued
 from everyway.counterexamples.drawing.annotations import describe_ending, frame_of
 from everyway.counterexamples.drawing.layout import lay_out_picture
 from everyway.counterexamples.drawing.run_graph_svg import run_graph_svg
 from everyway.counterexamples.drawing.svg import to_svg
+from everyway.counterexamples.runs.continuation import MAX_STEPS, continued
 from everyway.models.paxos import Paxos
 from everyway.models.three_phase_commit import ThreePhaseCommit
 from everyway.models.two_phase_commit import TwoPhaseCommit

@@ -3,9 +3,9 @@
 import pytest
 
 from everyway import Faults, System, check
-from everyway.counterexamples.replay import replayed
-from everyway.counterexamples.story import capitalized, describe_write
+from everyway.counterexamples.replaying.replay import replayed
 from everyway.counterexamples.trace import Cause
+from everyway.counterexamples.wording.sentences import capitalized, describe_write
 from everyway.explorer import Exploration
 from everyway.invariants.atomic_commit import agreement, non_blocking
 from everyway.models.three_phase_commit import ThreePhaseCommit

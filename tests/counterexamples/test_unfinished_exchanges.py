@@ -5,7 +5,7 @@ from attrs import frozen
 from testkit.causes import counterexample, waiting
 
 from everyway import LATER, Message, Node, Protocol, always, choice, eventually, on, recoverable, timeout
-from everyway.counterexamples.explanation import describe_cause
+from everyway.counterexamples.explaining.explanation import describe_cause
 from everyway.counterexamples.terminal import to_text
 from everyway.models.catalogue import model
 

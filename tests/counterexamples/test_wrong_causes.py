@@ -18,7 +18,7 @@ from everyway import (
     volatile,
 )
 from everyway.counterexamples.drawing.annotations import frame_of
-from everyway.counterexamples.explanation import cause_sections, describe_cause
+from everyway.counterexamples.explaining.explanation import cause_sections, describe_cause
 from everyway.models.catalogue import model
 
 

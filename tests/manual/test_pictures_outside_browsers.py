@@ -12,8 +12,8 @@ from typer.testing import CliRunner
 
 from everyway.cli.program import app
 from everyway.counterexamples.drawing.canvas import FONTS, escaped, size_of
-from everyway.counterexamples.drawing.metrics import text_width
 from everyway.counterexamples.drawing.raster import _scanlines, rasterize
+from everyway.counterexamples.wording.metrics import text_width
 
 PICTURES = Path(__file__).parents[2] / "docs/pictures"
 ONE_OF_EACH_KIND = [

@@ -29,7 +29,7 @@ from everyway import (
     possible,
     recoverable,
 )
-from everyway.counterexamples.replay import replayed
+from everyway.counterexamples.replaying.replay import replayed
 from everyway.explorer import Exploration
 from everyway.explorer.check import Check
 from everyway.explorer.engine import Allowance

@@ -39,7 +39,7 @@ from everyway import (
     timeout,
     volatile,
 )
-from everyway.counterexamples.replay import replayed
+from everyway.counterexamples.replaying.replay import replayed
 from everyway.explorer.engines.reduction.search import ReducedSearch
 from everyway.explorer.engines.tables.search import TableSearch
 from everyway.invariants.consistency import EverSeen

@@ -29,7 +29,7 @@ from everyway import (
 )
 from everyway.api.frontier import survival
 from everyway.api.schedules import replay_schedule, spell, unknown_name
-from everyway.counterexamples.render import save
+from everyway.counterexamples.drawing.render import save
 from everyway.counterexamples.terminal import to_text
 from everyway.explorer.check import as_system
 from everyway.explorer.engines.dead_messages import applicability as dead_messages

@@ -11,7 +11,7 @@ from testkit.symmetric_promises import promises
 from testkit.symmetric_systems import SymmetricCase, orbits, symmetric_cases
 
 from everyway import Limits, Outcome
-from everyway.counterexamples.replay import replayed
+from everyway.counterexamples.replaying.replay import replayed
 from everyway.explorer import Exploration
 from everyway.explorer.engines.tables.search import TableSearch
 

@@ -8,7 +8,7 @@ import everyway.api.explanation
 import everyway.counterexamples.drawing.svg
 
 # Import these once here, because each in-process run unloads the modules that it imported.
-import everyway.counterexamples.replay
+import everyway.counterexamples.replaying.replay
 import everyway.counterexamples.terminal
 import everyway.models.two_phase_commit
 import everyway.testing  # noqa: F401

@@ -3,7 +3,7 @@
 from attrs import frozen
 
 from everyway import Message, Node, Protocol, always, check, choice, durable, on
-from everyway.counterexamples.explanation import cause_sections
+from everyway.counterexamples.explaining.explanation import cause_sections
 
 
 def counterexample(model, *names, **options):

@@ -8,7 +8,7 @@ from xml.etree import ElementTree
 
 from attrs import frozen
 
-from everyway.counterexamples.drawing.metrics import text_width
+from everyway.counterexamples.wording.metrics import text_width
 
 SVG = "{http://www.w3.org/2000/svg}"
 

@@ -6,9 +6,9 @@ import itertools
 
 from everyway.counterexamples.drawing.canvas import Canvas, escaped
 from everyway.counterexamples.drawing.layout import LINE_HEIGHT, PAD, SMALL_SIZE, STORY_SIZE
-from everyway.counterexamples.drawing.metrics import text_width, wrapped
 from everyway.counterexamples.drawing.theme import THEMES, ThemeName
 from everyway.counterexamples.trace import Kind, Trace
+from everyway.counterexamples.wording.metrics import text_width, wrapped
 from everyway.support.duration import fitting_unit, format_time
 
 from .log import DataAccess, RequestLog, RequestStep, StepFold

@@ -24,7 +24,7 @@ from everyway.cli.pictures import save_as_page, validate_page_paths, validate_pi
 from everyway.cli.preparation import subject_of
 from everyway.cli.summary import STYLES, print_run, print_section
 from everyway.cli.terminal import console, print_json, results, say
-from everyway.counterexamples.story import told
+from everyway.counterexamples.wording.sentences import told
 from everyway.explorer import Limits, Outcome
 from everyway.language import Protocol, UsageError
 from everyway.recorded.reports.logs import describe_alternatives, logs_as_json
@@ -118,7 +118,7 @@ def explain(
     else:
         _print(result, console(ascii_only=output.ascii))
     for path in diagram:
-        from everyway.counterexamples.render import save
+        from everyway.counterexamples.drawing.render import save
 
         save(result.trace(), path, theme)  # type: ignore[arg-type]
         if not output.json:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from everyway.counterexamples.drawing.metrics import common_prefix
 from everyway.counterexamples.drawing.timeline import Interval
+from everyway.counterexamples.wording.metrics import common_prefix
 from everyway.explorer import Outcome
 from everyway.invariants.consistency import Operation
 from everyway.recorded.histories.check import HistoryReport

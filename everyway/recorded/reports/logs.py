@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from everyway.counterexamples.story import told
+from everyway.counterexamples.wording.sentences import told
 from everyway.explorer import Outcome
 from everyway.recorded.trace_validation import LogReport
 from everyway.reports.check_json import trace_as_json

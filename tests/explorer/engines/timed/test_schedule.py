@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from everyway import Faults, System, check, possible
-from everyway.counterexamples.replay import ReplayError, replayed
+from everyway.counterexamples.replaying.replay import ReplayError, replayed
 from everyway.explorer.engines.timed.search import TimedSearch
 from everyway.invariants.atomic_commit import agreement
 from everyway.language.time.timed_system import TimedSystem

@@ -14,7 +14,7 @@ from everyway.invariants.machinery.property import Predicate, Property, Property
 from everyway.invariants.machinery.state_constraint import stated_formula
 from everyway.invariants.machinery.temporal import Atom, Constant, Either, Release, Until
 
-from .story import capitalized
+from .sentences import capitalized
 
 
 class Demand(Enum):

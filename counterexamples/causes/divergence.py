@@ -8,6 +8,11 @@ from typing import Any
 
 from attrs import evolve
 
+from everyway.counterexamples.trace import Divergence, Setback, SetbackKind
+from everyway.counterexamples.values.expressions import format_in_full
+from everyway.counterexamples.values.parts import Location, values_of, with_value
+from everyway.counterexamples.wording.labels import is_built_in, library_original
+from everyway.counterexamples.wording.sentences import told
 from everyway.invariants.machinery.property import Property
 from everyway.language.action import Action, is_fault, is_repair
 from everyway.language.arguments import adjustable_parameters, given_parameters
@@ -21,13 +26,8 @@ from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem, model_of, short_lookahead
 from everyway.language.world import World
 
-from .causes.experiments import Experiments
 from .divergence_note import describe_reaction, describe_refusal
-from .expressions import format_in_full
-from .labels import is_built_in, library_original
-from .parts import Location, values_of, with_value
-from .story import told
-from .trace import Divergence, Setback, SetbackKind
+from .experiments import Experiments
 
 STANDARD_PROTOCOL, BASE_MODEL = "In the standard protocol", "In the model without this variant"
 """The first words of the note on the step of a variant of the library, and of a user's."""

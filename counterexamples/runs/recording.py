@@ -11,6 +11,18 @@ from typing import Any, NamedTuple, cast
 import attrs
 from attrs import define, evolve, field
 
+from everyway.counterexamples.conditions.calls import Prober
+from everyway.counterexamples.trace import Change, Fate, Lifeline, Tone, TraceMessage, TraceStep
+from everyway.counterexamples.values.expressions import format_value
+from everyway.counterexamples.wording.abbreviations import Abbreviations, abbreviate
+from everyway.counterexamples.wording.labels import (
+    describe_writes,
+    is_built_in,
+    message_label,
+    node_label,
+    with_labels,
+)
+from everyway.counterexamples.wording.sentences import WITHHELD, capitalized, told
 from everyway.language.action import Action, Kind, is_fault
 from everyway.language.handler import message_handlers
 from everyway.language.message import Call, Envelope
@@ -22,13 +34,6 @@ from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
 from everyway.language.world import World
 from everyway.support.naming import shown, spaced
-
-from .abbreviations import Abbreviations, abbreviate
-from .conditions.calls import Prober
-from .expressions import format_value
-from .labels import describe_writes, is_built_in, message_label, node_label, with_labels
-from .story import WITHHELD, capitalized, told
-from .trace import Change, Fate, Lifeline, Tone, TraceMessage, TraceStep
 
 _TONE_PATTERNS = {
     "stop": re.compile(

@@ -5,10 +5,9 @@ from __future__ import annotations
 import itertools
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
+from everyway.counterexamples.trace import Trace, TraceStep
+from everyway.counterexamples.values.parts import Location
 from everyway.support.naming import counted, enumerated
-
-from .parts import Location
-from .trace import Trace, TraceStep
 
 MAX_ROWS = 60
 """Longer runs are folded."""

@@ -8,7 +8,7 @@ from typing import Any
 
 from attrs import frozen
 
-from .drawing.metrics import common_prefix, cut
+from .metrics import common_prefix, cut
 
 MAX_LABEL_CHARS = 26
 

@@ -6,6 +6,11 @@ import re
 from collections.abc import Collection, Sequence
 from typing import Any
 
+from everyway.counterexamples.runs.recording import Recording
+from everyway.counterexamples.trace import Cause, Round, Trace
+from everyway.counterexamples.values.parts import variables_of
+from everyway.counterexamples.wording.labels import library_original
+from everyway.counterexamples.wording.sentences import calm, capitalized, describe_write
 from everyway.invariants.machinery.property import Broken, Property, PropertyKind, claim_of
 from everyway.language.action import Action, Kind
 from everyway.language.faults import FAULTS
@@ -16,12 +21,6 @@ from everyway.language.time.timing import Timing
 from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.language.world import World
 from everyway.support.naming import counted, enumerated, truncate
-
-from .labels import library_original
-from .parts import variables_of
-from .recording import Recording
-from .story import calm, capitalized, describe_write
-from .trace import Cause, Round, Trace
 
 
 def headline(prop: Property, is_violation: bool) -> str:

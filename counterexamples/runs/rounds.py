@@ -12,15 +12,14 @@ from enum import Enum
 from itertools import islice, pairwise
 from typing import Any
 
+from everyway.counterexamples.trace import Round
+from everyway.counterexamples.values.parts import Location, values_of
 from everyway.language.action import is_fault, is_repair
 from everyway.language.fairness import Strength, fairness_classes
 from everyway.language.semantics.runs import Transition, likely_steps, similarity, steps_like, trigger_of
 from everyway.language.transition_system import TransitionSystem
 from everyway.language.world import World
 from everyway.support.errors import EverywayError
-
-from .parts import Location, values_of
-from .trace import Round
 
 MIN_REPETITIONS = 3
 MAX_CANDIDATES, MAX_ROUND_STEPS = 30, 60

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from attrs import evolve
 
+from everyway.counterexamples.trace import Trace, TraceStep
 from everyway.language.action import Action, Kind
 from everyway.language.world import World
-
-from .trace import Trace, TraceStep
 
 
 def network_node(trace: Trace) -> str | None:

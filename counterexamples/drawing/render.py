@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
+from everyway.counterexamples.trace import Trace
 from everyway.support.errors import UsageError
 from everyway.support.output_files import write_file
 
-from .drawing.canvas import MAX_PIXELS, size_of
-from .drawing.converters import svg_to_pdf, svg_to_png
-from .drawing.digraph import to_graphviz
-from .drawing.mermaid import to_mermaid
-from .drawing.svg import to_svg
-from .drawing.theme import ThemeName
-from .trace import Trace
+from .canvas import MAX_PIXELS, size_of
+from .converters import svg_to_pdf, svg_to_png
+from .digraph import to_graphviz
+from .mermaid import to_mermaid
+from .svg import to_svg
+from .theme import ThemeName
 
 FORMATS = (".svg", ".png", ".pdf", ".gv", ".dot")
 RUN_FORMATS = (*FORMATS, ".mmd")

@@ -5,6 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from everyway.counterexamples.conditions.calls import Prober
+from everyway.counterexamples.values.parts import Location, values_of
+from everyway.counterexamples.wording.labels import describe_values, with_labels
+from everyway.counterexamples.wording.sentences import predicate_of
 from everyway.language.action import Action, Kind
 from everyway.language.message import Envelope
 from everyway.language.semantics.runs import Transition
@@ -12,11 +16,6 @@ from everyway.language.shared import Act
 from everyway.language.transition_system import TransitionSystem
 from everyway.language.world import World
 from everyway.support.naming import enumerated, hyphenated, spaced
-
-from .conditions.calls import Prober
-from .labels import describe_values, with_labels
-from .parts import Location, values_of
-from .story import predicate_of
 
 MAX_CLAUSES = 2
 """The number of differences that a note names."""

@@ -6,20 +6,20 @@ from fractions import Fraction
 
 from attrs import evolve
 
+from everyway.counterexamples.causes.evidence import find_evidence
+from everyway.counterexamples.causes.setbacks import find_setbacks
+from everyway.counterexamples.explaining.headline import describe_miss, describe_round, describe_unmet_goal
+from everyway.counterexamples.runs.continuation import continuation_of, continued
+from everyway.counterexamples.runs.rounds import find_round
+from everyway.counterexamples.trace import Trace
+from everyway.counterexamples.wording.missed_goal import MissedGoal
+from everyway.counterexamples.wording.sentences import capitalized
 from everyway.language.system import System
 from everyway.language.time.timing import Timing
 from everyway.language.transition_system import TransitionSystem, short_lookahead
 from everyway.support.naming import shorten_reason
 
-from .causes.setbacks import find_setbacks
-from .continuation import continuation_of, continued
-from .evidence import find_evidence
-from .missed_goal import MissedGoal
-from .narration import describe_miss, describe_round, describe_unmet_goal
 from .replay import Schedule, annotated, schedule_of, trapped_trace, unfinished_trace
-from .rounds import find_round
-from .story import capitalized
-from .trace import Trace
 
 
 def replayed_stall(

@@ -9,8 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from everyway.counterexamples.trace import Kind, TraceStep
+
 from .recording import Recording
-from .trace import Kind, TraceStep
 
 MIN_WAIT, MIN_SAVED_SHARE = 6, 0.2
 """A run keeps its order unless a message waits for this many steps, and this share of all waiting can be saved."""

@@ -11,6 +11,11 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from attrs import evolve
 
+from everyway.counterexamples.trace import Cause, TraceStep
+from everyway.counterexamples.values.expressions import format_in_full, format_value, shorten_value
+from everyway.counterexamples.values.parts import Location, values_of, with_value
+from everyway.counterexamples.values.scope import UnknownValue
+from everyway.counterexamples.wording.labels import describe_values, is_built_in
 from everyway.invariants.machinery.fair_runs import deciding_atoms
 from everyway.invariants.machinery.property import Broken, Property, PropertyKind
 from everyway.invariants.machinery.state_constraint import stated_formula, stated_premise
@@ -18,16 +23,11 @@ from everyway.invariants.machinery.temporal import held_predicate
 from everyway.language.world import World
 from everyway.support.naming import enumerated, truncate
 
-from .causes.dataflow import locations_read
-from .expressions import format_in_full, format_value, shorten_value
-from .labels import describe_values, is_built_in
-from .parts import Location, values_of, with_value
-from .scope import UnknownValue
-from .trace import Cause, TraceStep
+from .dataflow import locations_read
 
 if TYPE_CHECKING:
-    from .comparison import Condition, Operand
-    from .invocation import Query
+    from everyway.counterexamples.values.comparison import Condition, Operand
+    from everyway.counterexamples.values.invocation import Query
 
 MAX_CONDITIONS = 3
 MAX_HEADLINE_CHARS = 100
@@ -101,7 +101,7 @@ def find_evidence(
     read = frozenset(location for call in calls for location in locations_read(*call))
     if violation.reason:
         return Evidence(notes=queries, read=read)
-    from .comparison import Comparison, compare
+    from everyway.counterexamples.values.comparison import Comparison, compare
 
     comparison = compare(predicate, arguments, later)
     headline, others = _split(comparison.conditions)
@@ -347,7 +347,7 @@ def _last_rewrite(write: Cause, steps: Sequence[TraceStep]) -> Cause | None:
 def _describe_queries(predicate: Any, arguments: Sequence[Any]) -> Iterator[str]:
     """Yield a sentence for each of the last queries that a predicate runs, with its rows."""
     if isinstance(arguments[0], World) and any(hasattr(type(node), "query") for node in arguments[0]):
-        from .invocation import invoke
+        from everyway.counterexamples.values.invocation import invoke
 
         queries = invoke(inspect.unwrap(predicate), arguments).queries
         texts = (_describe_query(one, _moment_of(one, arguments)) for one in queries)

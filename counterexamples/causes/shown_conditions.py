@@ -22,10 +22,20 @@ from typing import NamedTuple
 
 from attrs import evolve, fields
 
-from everyway.counterexamples.continuation import continued
-from everyway.counterexamples.labels import is_built_in, message_label
-from everyway.counterexamples.story import told
+from everyway.counterexamples.conditions.calls import (
+    HandlerCall,
+    Prober,
+    deliverable,
+    probing,
+    taken_branches,
+    users_lines,
+)
+from everyway.counterexamples.conditions.idle import lines_of_handler
+from everyway.counterexamples.conditions.recorders import Effect, Evaluation
+from everyway.counterexamples.runs.continuation import continued
 from everyway.counterexamples.trace import SetbackKind, StepCondition, Trace, TraceStep, Waiting
+from everyway.counterexamples.wording.labels import is_built_in, message_label
+from everyway.counterexamples.wording.sentences import told
 from everyway.inspection.source import field_declarations
 from everyway.language.action import Kind
 from everyway.language.message import Envelope
@@ -33,10 +43,6 @@ from everyway.language.node import survives
 from everyway.language.step import Step
 from everyway.language.transition_system import TransitionSystem, has_parts, model_of
 from everyway.support.library_files import edited_lines
-
-from .calls import HandlerCall, Prober, deliverable, probing, taken_branches, users_lines
-from .idle import lines_of_handler
-from .recorders import Effect, Evaluation
 
 MAX_CONDITIONS = 2
 """A report has more only if more of its marked steps have a guard."""
@@ -61,7 +67,7 @@ def with_conditions(system: TransitionSystem, trace: Trace, elsewhere: Sequence[
     needs_sample = trace.is_violation and has_parts(system) and not (elsewhere or is_library)
     sample = []
     if needs_sample:
-        from everyway.counterexamples.sample_runs import short_runs
+        from everyway.counterexamples.runs.sample_runs import short_runs
 
         sample = short_runs(system)
     with probing(system) as prober:

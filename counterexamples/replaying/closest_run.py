@@ -8,16 +8,16 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from functools import cache, partial
 
+from everyway.counterexamples.conditions.calls import HandlerCall, probing, progress_towards, taken_branches
+from everyway.counterexamples.conditions.recorders import Branch
+from everyway.counterexamples.runs.sample_runs import sample_runs
+from everyway.counterexamples.trace import Trace
 from everyway.invariants.machinery.property import Property
 from everyway.language.action import is_fault
 from everyway.language.time.timing import Timing
 from everyway.language.transition_system import TransitionSystem
 
-from .conditions.calls import HandlerCall, probing, progress_towards, taken_branches
-from .conditions.recorders import Branch
 from .replay import replayed_miss
-from .sample_runs import sample_runs
-from .trace import Trace
 
 
 def closest_run(system: TransitionSystem, goal: Property, timing: Timing | None = None) -> Trace:

@@ -11,13 +11,13 @@ from typing import Any
 
 from attrs import evolve
 
+from everyway.counterexamples.trace import Continuation, Trace, TraceStep
+from everyway.counterexamples.wording.labels import is_built_in, with_edits, with_labels
 from everyway.language.action import Action, Kind, is_fault, is_repair
 from everyway.language.transition_system import SearchedSystem, TransitionSystem, model_of
 from everyway.support.naming import enumerated
 
-from .labels import is_built_in, with_edits, with_labels
 from .recording import record
-from .trace import Continuation, Trace, TraceStep
 
 MAX_STEPS, MAX_LIBRARY_STEPS = 40, 14
 """A draft is followed further, because its mistake may show only where it stops."""

@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
+from everyway.counterexamples.trace import Fate, Kind, Trace, TraceMessage
 from everyway.language.action import Action
 from everyway.support.naming import enumerated
-
-from .trace import Fate, Kind, Trace, TraceMessage
 
 
 class Stopped(NamedTuple):

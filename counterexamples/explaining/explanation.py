@@ -6,13 +6,13 @@ from collections.abc import Iterator
 
 from attrs import evolve, frozen
 
+from everyway.counterexamples.trace import Cause, Trace
+from everyway.counterexamples.wording.labels import describe_observed
+from everyway.counterexamples.wording.sentences import UNCHANGED, describe_write
 from everyway.language.transition_system import TransitionSystem, model_of
 from everyway.support.naming import counted, enumerated
 
-from .labels import describe_observed
-from .narration import describe_variant
-from .story import UNCHANGED, describe_write
-from .trace import Cause, Trace
+from .headline import describe_variant
 
 MAX_CAUSES = 6
 """The maximum number of blamed steps that are listed; the last ones are kept."""

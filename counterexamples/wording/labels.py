@@ -16,6 +16,9 @@ from typing import Any
 import attrs
 from attrs import evolve
 
+from everyway.counterexamples.trace import Trace, TraceStep
+from everyway.counterexamples.values.expressions import abridge, format_pair, format_value, inherits_str
+from everyway.counterexamples.values.parts import Location, values_of
 from everyway.inspection.ownership import namespace_of
 from everyway.language.action import Action
 from everyway.language.message import Envelope, Message
@@ -23,10 +26,6 @@ from everyway.language.node import Node, is_managed_field, survives
 from everyway.language.world import World
 from everyway.support.library_files import original_of
 from everyway.support.naming import hyphenated, order_key
-
-from .expressions import abridge, format_pair, format_value, inherits_str
-from .parts import Location, values_of
-from .trace import Trace, TraceStep
 
 MAX_REPEATED_CHARS = 32
 """If the two values of a collection are longer together, a change shows only what was added and removed."""

@@ -15,6 +15,35 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import evolve
 
+from everyway.counterexamples.causes.blame import causes, merge_causes
+from everyway.counterexamples.causes.dataflow import Dataflow
+from everyway.counterexamples.causes.evidence import Evidence, find_evidence
+from everyway.counterexamples.causes.experiments import PROGRESS_KINDS, Experiments
+from everyway.counterexamples.causes.root_causes import root_causes
+from everyway.counterexamples.causes.run import Run
+from everyway.counterexamples.causes.shown_conditions import with_conditions
+from everyway.counterexamples.conditions.calls import HandlerCall
+from everyway.counterexamples.explaining.headline import (
+    describe_loop,
+    describe_miss,
+    describe_unmet_goal,
+    describe_variant,
+    headline,
+    lead,
+    promise,
+    sentence,
+    subject_of_run,
+    summary,
+)
+from everyway.counterexamples.runs.continuation import continuation_of, continued, extend_run
+from everyway.counterexamples.runs.folding import unrelated_steps
+from everyway.counterexamples.runs.ordering import readable_orders
+from everyway.counterexamples.runs.recording import Recording, record
+from everyway.counterexamples.trace import Cause, Continuation, Setback, Trace
+from everyway.counterexamples.values.parts import distinguishing_parts
+from everyway.counterexamples.wording.labels import is_built_in, library_original, with_edits
+from everyway.counterexamples.wording.missed_goal import missed_goal
+from everyway.counterexamples.wording.sentences import capitalized
 from everyway.invariants.machinery.fair_runs import closes_loop, deciding_atoms, lasso_satisfies, unfairness
 from everyway.invariants.machinery.property import Broken, Property, PropertyKind
 from everyway.invariants.machinery.state_constraint import stated_formula
@@ -34,38 +63,8 @@ from everyway.language.world import World, is_progress
 from everyway.support.errors import EverywayError
 from everyway.support.naming import shorten_reason
 
-from .causes.blame import causes, merge_causes
-from .causes.dataflow import Dataflow
-from .causes.experiments import PROGRESS_KINDS, Experiments
-from .causes.root_causes import root_causes
-from .causes.run import Run
-from .conditions.calls import HandlerCall
-from .conditions.selection import with_conditions
-from .continuation import continuation_of, continued, extend_run
-from .evidence import Evidence, find_evidence
-from .folding import unrelated_steps
-from .labels import is_built_in, library_original, with_edits
-from .missed_goal import missed_goal
-from .narration import (
-    describe_loop,
-    describe_miss,
-    describe_unmet_goal,
-    describe_variant,
-    headline,
-    lead,
-    promise,
-    sentence,
-    subject_of_run,
-    summary,
-)
-from .ordering import readable_orders
-from .parts import distinguishing_parts
-from .recording import Recording, record
-from .story import capitalized
-from .trace import Cause, Continuation, Setback, Trace
-
 if TYPE_CHECKING:
-    from .sample_runs import SampleRun
+    from everyway.counterexamples.runs.sample_runs import SampleRun
 
 Schedule = Sequence[tuple[Any, Any]]
 """Pairs of an action and the state it led to; the first action is None."""
@@ -120,7 +119,7 @@ def replayed(
     setbacks: Sequence[Setback] = ()
     # The run into a trap ends at its point of no return, unless it has no steps.
     if (trap is None or not trace.steps) and (goal := missed_goal(prop, trace.states, loop)):
-        from .causes.setbacks import find_setbacks
+        from everyway.counterexamples.causes.setbacks import find_setbacks
 
         setbacks = find_setbacks(fresh, trace, goal, may_search=timing is None and trap is None)
     return annotated(fresh, trace, setbacks)
@@ -135,7 +134,7 @@ def annotated(
     """Complete a trace with its setbacks, and with the changes and conditions of its steps."""
     with short_lookahead(system):
         if trace.is_stuck and library_original(type(model_of(system))):
-            from .divergence import compare_stuck_copy
+            from everyway.counterexamples.causes.divergence import compare_stuck_copy
 
             edit, missing_step = compare_stuck_copy(system, schedule_of(continued(trace)))
             trace = evolve(trace, missing_step=missing_step)
@@ -250,7 +249,7 @@ def _trace_of(
         divergence = None
         # A stuck run may leave its base protocol at a harmless step, because it lacks a later one.
         if not trace.is_stuck:
-            from .divergence import divergence_from_base
+            from everyway.counterexamples.causes.divergence import divergence_from_base
 
             divergence = divergence_from_base(fresh, prop, run)
         if divergence:
@@ -313,7 +312,7 @@ def unfinished_trace(
     times: tuple[Fraction, ...] | None,
 ) -> Trace:
     """Execute the beginning of a run that does not reach a goal. The trace is not ``annotated`` yet."""
-    from .sample_runs import SampleRun
+    from everyway.counterexamples.runs.sample_runs import SampleRun
 
     steps = tuple(_execute(system, schedule))
     last, goes_on = steps[-1][1], True

@@ -6,15 +6,15 @@ import re
 from collections.abc import Collection, Sequence
 from typing import Any
 
+from everyway.counterexamples.trace import Cause
+from everyway.counterexamples.values.expressions import format_value, shorten_value
 from everyway.language.action import Action, Kind
 from everyway.language.shared import Act
 from everyway.language.system import System
 from everyway.language.transition_system import TransitionSystem
 from everyway.support.naming import enumerated, spaced
 
-from .expressions import format_value, shorten_value
 from .labels import describe_writes, is_built_in, with_labels
-from .trace import Cause
 
 UNCHANGED = " (no step changed it)"
 WITHHELD = "copy withheld: already in flight"

@@ -1,0 +1,1 @@
+"""The text of a whole counterexample: its ``headline.py``, and the ``explanation.py`` of its causes."""
