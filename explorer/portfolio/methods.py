@@ -36,5 +36,5 @@ def engine_for_method(check: Check, method: Method) -> MeteredEngine | None:
     if method is Method.REDUCED:
         return MeteredEngine(reduced.REDUCED_WITH_REPEAT_LIMIT, reduced.WORK_PER_OPERATION)
     if method is Method.SYMBOLIC:
-        return MeteredEngine(decision_diagrams.DIAGRAMS, 1 / diagrams.OPERATIONS_PER_WORK)
+        return MeteredEngine(decision_diagrams.DIAGRAMS, 1 / decision_diagrams.OPERATIONS_PER_WORK)
     return None
