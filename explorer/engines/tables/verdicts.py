@@ -32,6 +32,8 @@ from .symmetry.symmetry import NotSymmetricError
 GRAPH_KINDS = (PropertyKind.RECOVERABLE, PropertyKind.TEMPORAL)
 BYTES_PER_STEP, BYTES_PER_STATE = 12, 32
 """Peak memory while the graph for temporal properties is built."""
+_UNCLASSIFIED = -2
+"""Stands for the fairness class of a move that no step has taken so far."""
 
 LazyGraph = Callable[[], "StateGraph"]
 """Returns the state graph under the system's own fairness. Only the first call builds it."""
@@ -339,8 +341,10 @@ def _graph(search: ExploredStates, class_of: ClassOf) -> StateGraph:
     for some, (_, before, after, moves) in zip(
         blocks, search.edges_of(_among(is_expanded, blocks)), strict=True
     ):
-        actions = search.model.actions[len(classes) :]
-        more = [NO_CLASS if action is None else builder.number_of(action) for action in actions]
-        classes = np.concatenate([classes, np.array(more, np.int32)])
+        # Shared tables also hold the moves of earlier checks, which may be far more than those of this one.
+        actions = search.model.actions
+        classes = np.pad(classes, (0, len(actions) - len(classes)), constant_values=_UNCLASSIFIED)
+        for move in np.flatnonzero(np.bincount(moves[classes[moves] == _UNCLASSIFIED])).tolist():
+            classes[move] = NO_CLASS if actions[move] is None else builder.number_of(actions[move])
         builder.add(np.bincount(before - some.start, minlength=some.stop - some.start), after, classes[moves])
     return builder.graph(is_expanded, np.arange(search.statistics.starts))
