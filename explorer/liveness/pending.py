@@ -148,6 +148,24 @@ def _truth(formula: Formula, truth_of: Any) -> Any:
     return np.bool_(formula == Constant(True))
 
 
+class StuckStates:
+    """The pending states from which no way to the goal is known yet."""
+
+    def __init__(self, is_pending: Mask, is_goal: Mask, backwards: Reachability) -> None:
+        self._backwards = backwards
+        self._reaches_goal = backwards.closure(is_goal)
+        self.numbers: list[int] = np.flatnonzero(is_pending & ~self._reaches_goal).tolist()
+        """Those that reach no goal within the boundary, in the order of the search."""
+
+    def is_open(self, number: int) -> bool:
+        """Return whether no way from a state to the goal is known."""
+        return not self._reaches_goal[number]
+
+    def resolve(self, number: int) -> None:
+        """Record that a state reaches the goal, and so every state that leads to it does."""
+        self._backwards.mark_from(number, self._reaches_goal)
+
+
 class PendingStates:
     """The states of a complete search in which a goal is owed and not met.
 
@@ -184,13 +202,11 @@ class PendingStates:
         forwards = Reachability(len(self._is_seed), self._sources[is_followed], self._targets[is_followed])
         return forwards.predecessors(self._is_seed)
 
-    def stuck(self, *, repairs: bool) -> list[int]:
+    def stuck(self, *, repairs: bool) -> StuckStates:
         """Return the pending states within the boundary that reach no goal there without a fault."""
         is_followed = ~self._is_fault & (repairs | ~self._is_repair)
         backwards = Reachability(len(self._is_goal), self._targets[is_followed], self._sources[is_followed])
-        is_stuck = (self._arrivals != UNREACHED) & self._is_inside & ~backwards.closure(self._is_goal)
-        numbers: list[int] = np.flatnonzero(is_stuck).tolist()
-        return numbers
+        return StuckStates((self._arrivals != UNREACHED) & self._is_inside, self._is_goal, backwards)
 
     def outside(self) -> list[int]:
         """Return the pending states outside the boundary."""

@@ -39,6 +39,17 @@ class Reachability:
             frontier = np.unique(targets[is_new])
         return found
 
+    def mark_from(self, state: int, is_marked: Mask) -> None:
+        """Mark all that a state reaches. Whatever a marked state reaches must be marked already."""
+        is_marked[state] = True
+        waiting = [state]
+        while waiting:
+            source = waiting.pop()
+            for target in self._targets[self._offsets[source] : self._offsets[source + 1]].tolist():
+                if not is_marked[target]:
+                    is_marked[target] = True
+                    waiting.append(target)
+
     def closure(self, is_seed: Mask) -> Mask:
         """Return which states are reached from the seeds."""
         is_reached: Mask = self.predecessors(is_seed) != UNREACHED

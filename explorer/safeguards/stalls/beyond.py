@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import random
 from collections import Counter, deque
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from itertools import islice
@@ -25,6 +26,8 @@ from everyway.language.transition_system import TransitionSystem, has_parts, wit
 NO_BOUNDARY = Bound(replaces_boundary=True)
 SHORT_RUNS, SHORT_RUN = 3, 40
 """The number and the length of the first random runs towards a goal."""
+EVEN_RUNS, EVEN_RUN = 2, 150
+"""The same for the runs after these, in which all steps are equally likely."""
 LONG_RUNS = (150, 150, 1_000, *[150] * 10)
 """The lengths of the runs after the complete searches."""
 RUN_WORK, LONG_RUNS_WORK = 0.3, 1.2
@@ -90,6 +93,7 @@ class Beyond:
         self._known = KnownParts(tuple(name for name, _ in limits if len(limits) == 1))
         """A shortcut for the probe, which must find every part if several grow."""
         self._class_of = fairness_classes(self._system)
+        self._choose_evenly: Chooser = random.Random(0).choice
         self._farthest_goal = 0
         """The most steps that a random run has needed. The next state may need as many."""
         self._lucky_choosers: list[Chooser] = []
@@ -117,6 +121,9 @@ class Beyond:
         steps = max(SHORT_RUN, 2 * self._farthest_goal)
         choosers = [*self._lucky_choosers, *(self._runs.new_chooser() for _ in range(SHORT_RUNS))]
         if any(self._runs_to_goal(state, steps, choose) for choose in choosers):
+            return None
+        # Random weights starve some handlers, but a goal such as the spread of a rumour needs a turn of every node.
+        if any(self._runs_to_goal(state, EVEN_RUN, self._choose_evenly) for _ in range(EVEN_RUNS)):
             return None
         if self.work > self._max_work:
             raise OutOfWorkError

@@ -23,7 +23,7 @@ from attrs import evolve
 
 from everyway.explorer.engine import Explored
 from everyway.explorer.liveness.boundary import NOT_FOLLOWED
-from everyway.explorer.liveness.pending import Obligation, PendingStates, StoredGraph
+from everyway.explorer.liveness.pending import Obligation, PendingStates, StoredGraph, StuckStates
 from everyway.explorer.safeguards.regions.region import OutOfWorkError, ReferenceRegion, Region
 from everyway.explorer.safeguards.regions.tables import WORK_PER_CALL, TableRegion
 from everyway.explorer.verdict import Outcome, Path, Stall, Unconfirmed, Verdict, Waits, as_path, weakest
@@ -45,6 +45,8 @@ from .held_timers import SHOWN_STEPS, timer_that_never_fires
 
 MAX_FAIR_STARTS, MAX_DECODED_STATES = 64, 400
 """Fair runs begin in at most so many states outside the boundary, which are chosen among this many."""
+EARLY_STATES = 200
+"""This many stuck states are examined in the order of the search, and the others from the last one backwards."""
 MAX_SEARCH_WORK = 20.0
 """After this much work, only short random runs go on. Their work is proportional to the number of states."""
 
@@ -128,11 +130,25 @@ class _Examination:
 
     def _find_lockout(self, pending: PendingStates) -> Verdict | None:
         # For a temporal promise the graph does not say which repairs are fair. ``Beyond`` takes those that are.
-        for number in pending.stuck(repairs=self._verdict.property.repairs and not self._is_temporal):
+        stuck = pending.stuck(repairs=self._verdict.property.repairs and not self._is_temporal)
+        first, others = stuck.numbers[:EARLY_STATES], stuck.numbers[EARLY_STATES:]
+        found = self._first_lockout(stuck, first)
+        # A way from a deep state also serves its many ancestors. But the earliest lock-out has the shortest run.
+        if found is None and (found := self._first_lockout(stuck, others[::-1])) is not None:
+            with suppress(OutOfWorkError):
+                found = self._first_lockout(stuck, others[: others.index(found[0])]) or found
+        if found is None:
+            return None
+        number, lockout = found
+        return self._locked_out(pending.run_to(number, self._system), lockout)
+
+    def _first_lockout(self, stuck: StuckStates, numbers: Sequence[int]) -> tuple[int, Lockout] | None:
+        for number in filter(stuck.is_open, numbers):
             if self.beyond.work > self._max_work:
                 raise OutOfWorkError
             if (lockout := self.beyond.find_lockout(self._graph.world(number))) is not None:
-                return self._locked_out(pending.run_to(number, self._system), lockout)
+                return number, lockout
+            stuck.resolve(number)
         return None
 
     def _follow_waits(self, pending: PendingStates) -> Verdict:

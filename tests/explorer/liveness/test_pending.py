@@ -27,4 +27,17 @@ def test_the_way_to_a_goal_within_the_boundary_has_no_fault_and_only_allowed_rep
         edges=lambda _: [list(zip(*EDGES, strict=True))],
     )
     [obligation] = Obligation.all_of(recoverable(lambda state: state == GOAL))
-    assert PendingStates(graph, 1, obligation, is_temporal=False).stuck(repairs=repairs) == stuck
+    assert PendingStates(graph, 1, obligation, is_temporal=False).stuck(repairs=repairs).numbers == stuck
+
+
+def test_a_way_to_the_goal_serves_the_states_that_lead_there_without_a_fault():
+    edges = ((0, 2, True, False), (1, 2, False, False), (2, 3, False, False), (3, OUTSIDE, False, False))
+    graph = SimpleNamespace(
+        marked=lambda _: np.arange(OUTSIDE + 1) == GOAL,
+        expanded_numbers=lambda: range(OUTSIDE),
+        edges=lambda _: [list(zip(*edges, strict=True))],
+    )
+    [obligation] = Obligation.all_of(recoverable(lambda state: state == GOAL))
+    stuck = PendingStates(graph, 1, obligation, is_temporal=False).stuck(repairs=True)
+    stuck.resolve(2)
+    assert list(filter(stuck.is_open, stuck.numbers)) == [0, 3]

@@ -1,5 +1,7 @@
 """A progress promise passes within a bound only if the runs that leave the bound reach its goal."""
 
+import random
+
 import pytest
 from attrs import frozen
 
@@ -82,6 +84,61 @@ def test_a_goal_beyond_the_bound_counts():
 def test_a_complete_search_finds_the_goal_that_random_runs_miss(monkeypatch):
     monkeypatch.setattr(beyond.Beyond, "_runs_to_goal", lambda *_: False)
     assert decide(Counter(), recoverable(lambda now: now.n > 5)) == (Outcome.HOLDS, "")
+
+
+def test_a_goal_that_needs_a_turn_of_every_node_is_no_stall(monkeypatch):
+    """Runs with random weights starve some node, and the complete search is too large."""
+
+    class Crowd(Protocol):
+        def nodes(self):
+            return {f"t{number}": Ticker() for number in range(8)}
+
+    monkeypatch.setattr(beyond, "MAX_REGION_WORK", 0)
+    everyone = recoverable(lambda world: all(node.n > 2 for node in world))
+    assert decide(Crowd(), everyone, "Ticker.n=0") == (Outcome.HOLDS, "")
+
+
+def random_lanes(seed):
+    """Return a model that changes lanes at random as it counts, its goal, and the depth of its first lock-out."""
+    rng = random.Random(seed)
+    turns = {(n, lane): rng.sample(range(3), rng.choice((1, 2, 2))) for n in range(5) for lane in range(3)}
+    last_lane = [rng.choice((0, 2, 2)) for _ in range(3)]
+
+    class Lanes(Shared):
+        def variables(self):
+            return {"n": 0, "lane": 0}
+
+        def _drive(self, now, turn):
+            lanes = turns.get((now.n, now.lane), [last_lane[now.lane] if now.n == 5 else now.lane])
+            now.n, now.lane = now.n + 1, lanes[turn]
+
+        @action
+        def left(self, now):
+            self._drive(now, 0)
+
+        @action
+        def right(self, now):
+            self._drive(now, -1)
+
+    def arrives(n, lane):
+        return last_lane[lane] == 2 if n == 5 else any(arrives(n + 1, one) for one in turns[n, lane])
+
+    lanes, lockouts = {0}, []
+    for n in range(5):
+        lockouts += [n for lane in lanes if not arrives(n, lane)]
+        lanes = {one for lane in lanes for one in turns[n, lane]}
+    return Lanes(), recoverable(lambda now: now.n > 5 and now.lane == 2), min(lockouts, default=None)
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_starting_from_the_deepest_states_finds_the_earliest_lockout(monkeypatch, seed):
+    monkeypatch.setattr("everyway.explorer.safeguards.stalls.examination.EARLY_STATES", 0)
+    model, goal, earliest = random_lanes(seed)
+    verdict = check(model, goal, bound="n=4", deadlock=False).verdicts[0]
+    if earliest is None:
+        assert verdict.outcome is Outcome.HOLDS
+    else:
+        assert verdict.unconfirmed.verdict.path[-1].state.n == earliest
 
 
 def test_a_trap_that_only_the_bound_has_cut_off_is_a_violation():
