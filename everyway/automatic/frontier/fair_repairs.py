@@ -59,6 +59,8 @@ def search_with_repairs(
     second.plan.state.is_quick = True
     second.budget.share_moves(first.budget)
     second.evidence.bounding = evidence.bounding.for_another_search()
+    if evidence.bounding.parts:  # following the waits of the other cells again could take the whole budget
+        second.plan.state.keep_repairable_cells()
     second.run()
     first.with_repairs |= dict.fromkeys(names, second)
     if second.ended_by is Ending.INTERRUPT:

@@ -4,7 +4,7 @@ import math
 
 import pytest
 from attrs import evolve, frozen
-from testkit.planning import keep_stages, set_limits
+from testkit.planning import keep_stages, replace_stage, set_limits
 from typer.testing import CliRunner
 
 from everyway import (
@@ -28,11 +28,14 @@ from everyway.automatic.frontier.checks.work import Effort, work_of
 from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.planning.requests import MAX_DEPTH, History, Request
 from everyway.automatic.frontier.planning.sample_limits import ENDLESS_SAMPLE_WORK
-from everyway.automatic.frontier.planning.stages import samples
+from everyway.automatic.frontier.planning.stages import samples, table
+from everyway.automatic.frontier.planning.state import VERDICT_WORK
 from everyway.cli.program import app
 from everyway.explorer.check import Check
 from everyway.explorer.control.stop_reason import StopReason
-from everyway.explorer.verdict import Verdict
+from everyway.explorer.growth.probe import probe_growth
+from everyway.explorer.verdict import Verdict, Waits
+from everyway.language.semantics.bound import NO_BOUND, Bound
 from everyway.reports.frontier_json import as_json
 from everyway.reports.frontier_table import cell, columns, footnotes
 
@@ -100,6 +103,62 @@ def test_a_large_cell_gets_a_smaller_bound_and_the_others_keep_theirs(monkeypatc
     wider = as_json(found)["promises"][0]["wider"]
     assert "restarts" not in wider["survives"]
     assert check(Terms(), crashes=1, bound=wider["bound"])["natural"].outcome is Outcome.HOLDS
+    assert found.notices == (
+        "some checks of 'natural' were too large for server.term ≤ 2. "
+        "The smaller bound may leave no room for a bug; allow more with --max-work",
+    )
+    assert evolve(found, is_strict=True).outcome is Outcome.VIOLATED
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("without_reduced_search")
+def test_a_bug_that_the_smaller_bound_hides_is_outside_every_claim(monkeypatch):
+    keep_stages(monkeypatch, "single faults", "cheap cells", "smaller instances")
+    replace_stage(monkeypatch, "single faults", lambda state: iter([state.samples([state.space.default])]))
+    set_limits(monkeypatch, MIN_SLICE_WORK=0.05, CELL_WORK=0.05)
+    unrepaired = always(lambda world: sum(world["server"].repairs) < 5, name="unrepaired")
+    found = climb(Terms(), unrepaired, within=math.inf, max_work=100, workers=1)
+    wider = found["unrepaired"].wider
+    outcomes = [
+        check(Terms(), unrepaired, crashes=1, restarts=1, bound=bound, stop_when_decided=True)
+        .verdicts[0]
+        .outcome
+        for bound in (found.bound, wider.bound)
+    ]
+    assert outcomes == [Outcome.HOLDS, Outcome.VIOLATED]
+    assert "restarts" not in wider.survives
+    assert "bound-lowered" in [finding.code for finding in found.findings]
+
+
+@pytest.mark.parametrize(("waits", "levels"), [(Waits.UNFOLLOWED, [1, 3]), (Waits.STARVED, [3])])
+def test_only_waits_that_were_too_many_are_tried_within_a_smaller_bound(waits, levels):
+    evidence = Climb(LiveTerms(), CheckTemplate(None, ())).evidence
+    default = evidence.space.default
+    note = Verdict(evidence.properties["live"], Outcome.UNKNOWN, rests_on_boundary=True, waits=waits)
+    evidence.boundary_notes["live"] = {default: note}
+    evidence.bounding.set_level("live", default, 2)
+    assert [level for level in (1, 2, 3) if "live" in evidence.open_promises(default, level)] == levels
+
+
+@pytest.mark.parametrize(("is_quick", "most"), [(True, table.QUICK_RETRY_WORK), (False, VERDICT_WORK)])
+def test_a_quick_search_of_a_model_with_a_counter_has_no_long_check(is_quick, most):
+    search = Climb(LiveTerms(), CheckTemplate(None, ()))
+    default = search.evidence.space.default
+    search.evidence.bounding.add_growth(default, NO_BOUND, probe_growth(search.evidence.check.system).parts)
+    search.history.record(Request(default, 4.0), cut_result(states=100, waiting=1, max_work=4.0))
+    search.plan.state.is_quick = is_quick
+    assert max(request.work for batch in table.retry(search.plan.state) for request in batch) == most
+
+
+@pytest.mark.parametrize(("followed_to", "searches"), [({}, False), ({"server.term": 8}, True)])
+def test_waits_that_were_too_many_are_not_searched_under_more_faults_but_a_backlog_is(followed_to, searches):
+    goal = eventually(lambda world: world["server"].term > 5, name="goal")
+    search = Climb(Terms(), CheckTemplate((goal,), ()))
+    note = Verdict(goal, Outcome.HOLDS, rests_on_boundary=True, followed_to=Bound.parse(followed_to))
+    search.evidence.boundary_notes["goal"] = {search.evidence.space.default: note}
+    search.plan.state.is_quick = True
+    request = Request(search.plan.state.cells[0], 1.0, rises=2)
+    assert search.tasks.build(request, {"goal"}, math.inf).searches_waits == searches
 
 
 @pytest.mark.slow

@@ -116,6 +116,7 @@ TESTED_ELSEWHERE = {
     "fault-never-spent": "it is about the options: api/test_findings.py",
     "satisfied-by-fault": "it needs liveness under faults: automatic/frontier/test_repairs.py",
     "crashes-not-tried": "only the automatic search adds crashes by itself",
+    "bound-lowered": "only the automatic search chooses a bound",
     "check-failed": "only the automatic search goes on after an error",
 }
 COMMANDS = {

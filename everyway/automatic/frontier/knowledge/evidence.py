@@ -26,7 +26,7 @@ from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.engines.timed.search import DECIDED as DECIDED_BY_ZONES
 from everyway.explorer.resolvers.implicit import is_implicit
 from everyway.explorer.safeguards.copies import needs_copies
-from everyway.explorer.verdict import Outcome, Verdict
+from everyway.explorer.verdict import Outcome, Verdict, Waits
 from everyway.invariants.machinery.promise_code import names_used
 from everyway.invariants.machinery.property import Property, PropertyKind
 from everyway.language import EverywayError, Faults, Model, System
@@ -368,6 +368,15 @@ class Evidence:
             for config in noted
         )
 
+    def unfollowed_promises(self, config: Configuration) -> set[str]:
+        """Return the promises of progress that are undecided only because their waits were too many to follow."""
+        return {
+            name
+            for name, notes in self.boundary_notes.items()
+            if config in notes and config not in self.held[name]
+            if notes[config].waits is Waits.UNFOLLOWED and self.properties[name].kind in REPAIRABLE
+        }
+
     # Bugs.
 
     def needed(self, name: str, config: Configuration) -> tuple[Configuration, Verdict]:
@@ -461,7 +470,9 @@ class Evidence:
         ):
             return True  # an assert may rely on the assumptions, unless the caller asks for more faults
         is_noted = config in self.boundary_notes.get(name, ()) and config not in self.cut
-        if is_noted and self.bounding.level(name, config) >= rises:
+        level = self.bounding.level(name, config)
+        has_fewer_waits = is_noted and 0 < rises < level and name in self.unfollowed_promises(config)
+        if is_noted and level >= rises and not has_fewer_waits:
             return True  # that search was complete, even if it left the promise undecided
         if rises < UNBOUNDED and self.has_stalled(name, config):
             return True  # following runs beyond the bound is slow, and only one stall is reported

@@ -11,7 +11,7 @@ from everyway.automatic.frontier.checks.work import WorkBudget
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.space.axes import ANY, Axis
 from everyway.automatic.frontier.space.configurations import Configuration
-from everyway.automatic.frontier.space.inference import REPAIRABLE, free_faults
+from everyway.automatic.frontier.space.inference import REPAIRABLE, REPAIRED_FAULTS, free_faults
 from everyway.automatic.frontier.space.novelty_schedule import Schedule
 from everyway.explorer.portfolio.methods import Method
 from everyway.explorer.resolvers.implicit import is_implicit
@@ -85,6 +85,11 @@ class PlanState:
         return self.budget.total >= AMPLE_WORK
 
     @property
+    def avoids_long_checks(self) -> bool:
+        """Whether a large cell gets a smaller bound instead of more work."""
+        return self.is_quick and self.evidence.bounding.has_counter
+
+    @property
     def cell_work(self) -> float:
         """The limit of the first try at a cell in this pass."""
         return self.scale * CELL_WORK
@@ -121,6 +126,13 @@ class PlanState:
     def has_open_cells(self) -> bool:
         """Whether some promise is undecided without faults, or in a cell."""
         return any(map(self.evidence.open_promises, self.table))
+
+    def keep_repairable_cells(self) -> None:
+        """Drop the cells whose faults no restart or heal repairs."""
+        self.cells = [
+            cell for cell in self.cells if any(self.space.level(kind, cell) for kind in REPAIRED_FAULTS)
+        ]
+        self.table = [self.space.default, *self.cells]
 
     def raised(self, axis: Axis, by: int = 1) -> Configuration:
         """Return the default configuration with a higher level on one axis."""

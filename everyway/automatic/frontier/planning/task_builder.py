@@ -6,7 +6,7 @@ from collections.abc import Hashable
 
 from everyway.automatic.frontier.checks.result import CheckResult
 from everyway.automatic.frontier.checks.tasks import Task
-from everyway.automatic.frontier.space.configurations import Configuration
+from everyway.automatic.frontier.space.configurations import Configuration, is_below
 from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.growth.probe import KnownParts, is_library_model
@@ -81,14 +81,25 @@ class TaskBuilder:
         )
 
     def _has_too_many_waits(self, request: Request, names: set[str]) -> bool:
-        """Return whether the waits of all temporal promises were too many to follow even within a smaller bound."""
-        evidence, config = self._evidence, request.config
-        temporal = [name for name in names if evidence.properties[name].kind is PropertyKind.TEMPORAL]
-        notes = {name: evidence.boundary_notes.get(name, {}).get(config) for name in temporal}
-        return bool(notes) and all(
-            note is not None and note.is_partial and evidence.bounding.level(name, config) < request.rises
-            for name, note in notes.items()
-        )
+        """Return whether the waits of all temporal promises were too many to follow in an earlier check."""
+        temporal = [name for name in names if self._evidence.properties[name].kind is PropertyKind.TEMPORAL]
+        return bool(temporal) and all(self._was_too_many(name, request) for name in temporal)
+
+    def _was_too_many(self, name: str, request: Request) -> bool:
+        bounding = self._evidence.bounding
+        for config, note in self._evidence.boundary_notes.get(name, {}).items():
+            if not note.is_partial:
+                continue
+            level = bounding.level(name, config)
+            is_repeat = config == request.config and level < request.rises
+            # A search that has reached a wider bound has not run out of work, and may find a stall under more faults.
+            adds_faults = (
+                config != request.config and is_below(config, request.config) and not note.followed_to
+            )
+            is_last_resort = request.rises < bounding.rises
+            if is_repeat or adds_faults or is_last_resort:
+                return True
+        return False
 
     def _known_parts(self, request: Request) -> KnownParts | None:
         """Return ``Task.known_parts``. A search does not look for growth that is known, unless it has a bound."""

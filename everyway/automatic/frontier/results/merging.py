@@ -9,6 +9,7 @@ from attrs import evolve
 
 from everyway.automatic.frontier.climb import Climb
 from everyway.automatic.frontier.frontier import Break, Combination, Ending, Frontier, Standing, plural
+from everyway.automatic.frontier.knowledge.bounding import FIRST_RISES
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.knowledge.extent import Extent
 from everyway.automatic.frontier.space.axes import is_single
@@ -81,6 +82,7 @@ def frontier_of(climb: Climb, max_faults: Faults | None = None) -> Frontier:
         *_unused(evidence, impossible, required),
         *(finding for finding in of_checks if finding.code not in (SATISFIED_BY_FAULT, SEARCH_BOUNDED)),
         *([bound_assumption(check.bound)] if _rests_on_bound(climb, of_checks) else []),
+        *(() if evidence.has_found_bug else _smaller_bound(evidence, impossible)),
         *_satisfied_by_faults(climb),
         *(() if required else _restrictions(evidence)),
         *(() if required else _fair_repairs(evidence)),
@@ -155,6 +157,27 @@ def _rests_on_bound(climb: Climb, findings: Iterable[Finding]) -> bool:
     """Return whether a pass rests on the chosen bound, or a given one has pruned some search."""
     has_pruned = any(finding.code == SEARCH_BOUNDED for finding in findings)
     return bool(_stated_bound(climb) or (climb.evidence.check.bound and has_pruned))
+
+
+def _smaller_bound(evidence: Evidence, impossible: Collection[str]) -> Iterator[Finding]:
+    """Yield a notice if some cell was decided only within a lowered bound, which may leave no room for a bug."""
+    level = max(evidence.bounding.rises, FIRST_RISES)
+    if evidence.stated_level >= level:
+        return
+    faults = [axis for axis in evidence.axes if axis.is_fault and axis.name not in impossible]
+    cells = [evidence.space.alone(axis, axis.usual + 1) for axis in faults]
+    names = [
+        f"'{name}'"
+        for name, prop in evidence.properties.items()
+        if not is_implicit(prop)
+        if any(evidence.is_held(name, cell) and not evidence.is_held(name, cell, level) for cell in cells)
+    ]
+    if names:
+        text = (
+            f"some checks of {enumerated(names)} were too large for {evidence.bounding.bound(level)}. "
+            "The smaller bound may leave no room for a bug; allow more with --max-work"
+        )
+        yield Finding("bound-lowered", text, rests_on=Basis.SAMPLE)
 
 
 def _probe_check(climb: Climb, covered: Iterable[Combination], faults: Faults | None) -> Check | None:

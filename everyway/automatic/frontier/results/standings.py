@@ -15,7 +15,7 @@ from everyway.automatic.frontier.knowledge.extent import Extent
 from everyway.automatic.frontier.space.axes import ANY
 from everyway.automatic.frontier.space.budgets import Counts, only
 from everyway.automatic.frontier.space.configurations import Configuration, is_below
-from everyway.automatic.frontier.space.inference import REPAIRABLE
+from everyway.automatic.frontier.space.inference import REPAIRABLE, REPAIRED_FAULTS
 from everyway.explorer.check import Check
 from everyway.explorer.conclusion.rules import conclude
 from everyway.explorer.safeguards.copies import needs_copies
@@ -30,9 +30,6 @@ from everyway.language.semantics.runs import follow
 from everyway.language.transition_system import fault_assumptions
 
 from .undecided import weakest_at_boundary
-
-_REPAIRED = frozenset({"crashes", "partitions", "cuts"})
-"""The faults that a restart or a heal repairs."""
 
 
 def standing_of(evidence: Evidence, extent: Extent, prop: Property, breaks: tuple[Break, ...]) -> Standing:
@@ -215,7 +212,7 @@ def with_repairs(climb: Climb, standing: Standing) -> Standing:
         needing_repairs = (
             one
             for one in repaired.breaks
-            if not _REPAIRED.isdisjoint(one.combination.faults)
+            if not REPAIRED_FAULTS.isdisjoint(one.combination.faults)
             if _allows_other_faults(evidence, prop.name, one.combination)
         )
         return evolve(standing, with_repairs=repaired, despite_repairs=next(needing_repairs, None))
@@ -247,7 +244,7 @@ def _allows_other_faults(evidence: Evidence, name: str, needed: Combination) -> 
         for assumption in fault_assumptions(evidence.check.system)
         if assumption.applies_to(name)
         for kind, most in assumption.at_most
-        if kind not in (*_REPAIRED, "restarts")
+        if kind not in (*REPAIRED_FAULTS, "restarts")
     )
 
 

@@ -18,6 +18,8 @@ from everyway.language.reads import Read
 from everyway.language.transition_system import TransitionSystem
 
 _MESSAGE_NAMES = frozenset({"in_flight", "mailboxes"})
+REPAIRED_FAULTS = frozenset({"crashes", "partitions", "cuts"})
+"""The faults that a restart or a heal repairs."""
 REPAIRABLE = (PropertyKind.RECOVERABLE, PropertyKind.NO_DEADLOCK, PropertyKind.TEMPORAL)
 """The kinds of promises about whole runs, which a restart or another node can repair."""
 

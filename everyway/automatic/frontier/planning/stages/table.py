@@ -30,6 +30,8 @@ OPEN_CELLS_WORK = 30.0
 """The cells that the first try leaves open share this much before the deep search, and the rest after it."""
 QUICK_LOWERING_WORK = 10.0
 """After this much work within smaller bounds, a quick search tries them only for safety."""
+QUICK_RETRY_WORK = 8.0
+"""The limit of a second try at a cell, in a search that avoids long checks."""
 WIDE_SAMPLE_SCALE = 8
 """A cell that stays undecided gets a sample that is this many times as wide."""
 
@@ -53,6 +55,8 @@ def fill(state: PlanState) -> Batches:
     yield from _finish_samples(state)
     yield from reduce_open_cells(state, evidence.bounding.rises)
     for cells in state.cells_by_size():
+        if state.avoids_long_checks and space.default not in cells and _has_costly_default(state):
+            break
         yield state.reduced([cell for cell in cells if _lacks_only_safety(evidence, cell)], limit)
         if state.puts_safety_first:
             undecided = [cell for cell in cells if lacks_safety(evidence, cell)]
@@ -65,6 +69,14 @@ def fill(state: PlanState) -> Batches:
     # These checks may have been the first to find a counter.
     yield from reduce_open_cells(state, evidence.bounding.rises)
     state.table_work = (state.budget.used - state.side_work) / state.scale
+
+
+def _has_costly_default(state: PlanState) -> bool:
+    """Return whether the bounded check without faults has taken so long that no first try with one would finish."""
+    default = state.space.default
+    if not state.evidence.bounding.is_endless(default) or default not in state.history.explicit:
+        return False
+    return EXPECTED_GROWTH * _expected_work(state, default) > _long_work(state)
 
 
 def decide_goals(state: PlanState) -> Batches:
@@ -104,7 +116,7 @@ def _lower_bound(state: PlanState) -> Batches:
         yield from reduce_open_cells(state, rises)
         for cell in filter(bounding.is_endless, sorted(state.table, key=sum)):
             has_work = not state.is_quick or state.budget.used < end
-            if evidence.open_promises(cell):
+            if evidence.open_promises(cell) or evidence.unfollowed_promises(cell):
                 yield [Request(cell, state.cell_work, rises=rises, omits_progress=not has_work)]
 
 
@@ -132,29 +144,27 @@ def retry(state: PlanState) -> Batches:
         yield _retries(state, sorted(cells, key=partial(_expected_work, state)))
         undecided = [cell for cell in cells if needs_samples(state, cell)]
         yield [Request.sample(config, state.scale * WIDE_SAMPLE_SCALE) for config in undecided]
+        if state.avoids_long_checks:
+            continue
         yield state.reduced(filter(state.evidence.open_promises, cells), state.reduced_work(VERDICT_WORK))
         yield explicit(
             filter(state.evidence.open_promises, cells) if state.is_quick else cells, state.cell_work
         )
         yield _retries(state, cells)
         yield _symbolic(state, cells)
-        yield _long_checks(state, [state.space.default])
+        yield explicit([state.space.default], _long_work(state))
 
 
 def _retries(state: PlanState, configs: Iterable[Configuration]) -> list[Request]:
     """Return longer explicit checks of the configurations that seem to be within reach."""
-    limit = state.scale * VERDICT_WORK
-    return _long_checks(state, [config for config in configs if _expected_work(state, config) <= limit])
+    limit = _long_work(state)
+    if state.is_quick:  # it is content with a pass within a smaller bound
+        configs = filter(state.evidence.open_promises, configs)
+    return explicit([config for config in configs if _expected_work(state, config) <= limit], limit)
 
 
-def _long_checks(state: PlanState, configs: Iterable[Configuration]) -> list[Request]:
-    """Return explicit checks with the highest limit. For progress, a quick search prefers a smaller bound."""
-    evidence, requests = state.evidence, []
-    for config in configs:
-        omits_progress = state.is_quick and evidence.bounding.is_endless(config)
-        if not omits_progress or lacks_safety(evidence, config):
-            requests.append(Request(config, state.scale * VERDICT_WORK, omits_progress=omits_progress))
-    return requests
+def _long_work(state: PlanState) -> float:
+    return state.scale * (QUICK_RETRY_WORK if state.avoids_long_checks else VERDICT_WORK)
 
 
 def _symbolic(state: PlanState, configs: Iterable[Configuration]) -> list[Request]:
@@ -183,7 +193,9 @@ def _expected_work(state: PlanState, config: Configuration) -> float:
             _expected_work(state, other) for other in state.history.explicit if is_below(other, config)
         ]
         return EXPECTED_GROWTH * max(smaller, default=math.inf)
+    spent = work_of(result.effort, result.effort.moves)
     if result.is_complete:
-        return work_of(result.effort, result.effort.moves)
+        return spent
     expanded = result.states - result.waiting
-    return result.max_work * (result.states / expanded) ** 2 if expanded else result.max_work
+    growth = (result.states / expanded) ** 2 if expanded else 1
+    return max(spent, result.max_work * growth)
