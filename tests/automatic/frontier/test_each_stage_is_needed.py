@@ -192,7 +192,7 @@ CASES = {
         model_of(dials(7)),
         safety(),
         lambda search: "≤ 2" in str(search.bound),
-        limits=TIGHTER | {"VERDICT_WORK": 0.03},
+        limits=TIGHTER | {"VERDICT_WORK": 0.03, "QUICK_RETRY_WORK": 0.03},
     ),
     "undecided cells": Case(
         WIDE, safety(), holds(losses=1), False, TIGHTER | {"PROBES": 0, "DEEP_WORK": 0.3}, reduces=False
@@ -201,7 +201,7 @@ CASES = {
         model_of(dials(9)),
         safety(),
         holds(),
-        limits=TIGHT | {"CELL_WORK": 0.3, "VERDICT_WORK": 0.3, "PROBES": 0},
+        limits=TIGHT | {"CELL_WORK": 0.3, "QUICK_RETRY_WORK": 0.3, "PROBES": 0},
         reduces=False,
     ),
     "any number of faults": Case(model_of(pings() | dials(1, 1)), progress(), has_cell("restarts", "any")),

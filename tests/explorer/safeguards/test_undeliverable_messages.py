@@ -4,7 +4,23 @@ import pytest
 from attrs import frozen
 from testkit.automata import REPLY, Automata, Automaton, X, Y, in_phase
 
-from everyway import Faults, Outcome, System, always, check, eventually, every_step, never, recoverable
+from everyway import (
+    Faults,
+    Message,
+    Node,
+    Outcome,
+    Protocol,
+    System,
+    always,
+    check,
+    durable,
+    eventually,
+    every_step,
+    never,
+    on,
+    recoverable,
+    timeout,
+)
 from everyway.automatic.frontier.checks.cached_checker import CachedChecker
 from everyway.explorer import Check, Limits
 from everyway.explorer.growth import pile_up
@@ -101,3 +117,48 @@ def test_a_trap_is_confirmed_beside_a_retry_that_withholds_copies(monkeypatch):
     sender = Sender((*ASKS.transitions, (1, "optional", REPLY, "B!z")))
     promise = recoverable(in_phase("A", 2), name="answered")
     assert check(Automata((sender, ANSWERS)), promise, crashes=1, copies=1).outcome is Outcome.VIOLATED
+
+
+class Ask(Message): ...
+
+
+@frozen
+class Poller(Node):
+    can_crash = False
+    is_waiting: bool = durable(False)
+
+    @timeout
+    def poll(self):
+        step = self.become(is_waiting=not self.is_waiting)
+        return step if self.is_waiting else step.send({"B", "C"}, Ask())
+
+
+@frozen
+class Polled(Node):
+    is_asked: bool = durable(False)
+
+    @on(Ask)
+    def hear(self):
+        return self.become(is_asked=True)
+
+
+class Polling(Protocol):
+    def nodes(self):
+        return {"A": Poller(), "B": Polled(), "C": Polled()}
+
+    def interchangeable(self):
+        return [["B", "C"]]
+
+
+def test_symmetry_keeps_the_verdicts_of_a_capped_search():
+    promises = [
+        always(lambda world: len(world.live(Polled)) > 0, name="one lives"),
+        recoverable(lambda world: all(node.is_asked for node in world.nodes(Polled)), name="all asked"),
+    ]
+    plain, symmetric = (
+        check(Polling(), promises, crashes=1, symmetry=one, max_states=5_000) for one in (False, True)
+    )
+    for report in (plain, symmetric):
+        assert report.statistics.is_capped
+        assert [verdict.outcome for verdict in report.verdicts] == [Outcome.HOLDS, Outcome.VIOLATED]
+    assert symmetric.statistics.states < plain.statistics.states
