@@ -12,6 +12,7 @@ from releases import files_in, since
 from everyway import Node, Outcome, Protocol, always, check, choice, durable, eventually, recoverable, timeout
 from everyway.automatic.frontier.checks.result import CheckResult
 from everyway.automatic.frontier.space.axes import axes_of
+from everyway.automatic.frontier.storage.check_key import CheckKey
 from everyway.automatic.frontier.storage.journal import NAME, Journal
 from everyway.automatic.frontier.storage.stored_results import to_stored
 from everyway.explorer import Check
@@ -128,7 +129,7 @@ def keeps_pass(folder, asked, promise, revision, chosen_bound=""):
     with open(folder / NAME, "a", encoding="utf-8") as file:
         print(json.dumps([key, to_stored(result)], default=sorted), file=file)
     with closing(Journal(folder, asked, resumes=True)) as journal:
-        is_kept = journal.recall(key) is not None
+        is_kept = journal.recall(CheckKey.from_stored(key)) is not None
         assert is_kept != ("an earlier version of everyway wrote" in journal.problem)
     return is_kept
 

@@ -12,6 +12,7 @@ from releases import INPUTS, RELEASES, extract, read_json, since
 from everyway import Limits, Outcome, check, climb
 from everyway.automatic.frontier import climb as climbing
 from everyway.automatic.frontier.space.axes import axes_of
+from everyway.automatic.frontier.storage.check_key import CheckKey
 from everyway.automatic.frontier.storage.journal import Journal, check_to_resume
 from everyway.cli.target import find_target
 from everyway.explorer import Check
@@ -188,7 +189,7 @@ def recalled(folder, asked):
     """Return the keys of the stored results that an automatic search would reuse, and its restart message."""
     keys = stored_keys(folder)
     with closing(Journal(folder, check_to_resume(asked, folder), resumes=True)) as journal:
-        return [key for key in keys if journal.recall(key)], journal.problem
+        return [key for key in keys if journal.recall(CheckKey.from_stored(key))], journal.problem
 
 
 @pytest.mark.slow

@@ -58,4 +58,4 @@ def test_the_search_decides_a_configuration_that_an_explicit_check_has_not(monke
             Dials(), within=math.inf, max_work=100, workers=1, checkpoints=tmp_path, resumes=resumes
         )
         assert found.outcome is Outcome.HOLDS
-        assert (tmp_path / "climb.jsonl").read_text().count('"() 0 [') == 1
+        assert (tmp_path / "climb.jsonl").read_text().count('"search": "symbolic"') == 1

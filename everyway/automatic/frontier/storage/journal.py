@@ -7,9 +7,7 @@ Results that the plan does not ask for, such as those of an earlier release, are
 
 from __future__ import annotations
 
-import ast
 import json
-import re
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -27,7 +25,6 @@ from everyway.explorer.control.limits import Limits
 from everyway.explorer.control.stop_reason import StopReason
 from everyway.explorer.engines.tables.checkpoints.checkpoint import LOCK, lock_folder
 from everyway.explorer.engines.tables.checkpoints.identity import budgets, changed_setting
-from everyway.explorer.portfolio.methods import Method
 from everyway.explorer.provenance.corrections import REVISION, corrections_since
 from everyway.explorer.provenance.provenance import (
     RESTARTED,
@@ -45,6 +42,7 @@ from everyway.language.transition_system import fault_budgets, model_of
 from everyway.support.input_files import MAX_STORED_BYTES, parse_json, read_lines
 from everyway.support.output_files import write_file
 
+from .check_key import CheckKey, SearchKind
 from .journal_migration import migrate_levels
 from .stored_results import from_stored, is_storable, to_stored
 
@@ -66,7 +64,7 @@ Formats 1 to 3 have neither unlimited faults nor checks with a work limit. Forma
 promises nor results of the reduced search. Formats 1 to 5 lack the faults of witnesses and the novelty searches.
 Formats 1 to 6 have other axes; see ``journal_migration.py``. Formats 1 to 7 do not say what a finding rests on, or
 what kept growing. Formats 1 to 8 have no checks within a bound. Formats 1 to 9 describe the waits beyond a bound only
-in words."""
+in words, and have text as keys."""
 WITH_PRESENT_PLAN = (FORMAT, "everyway-climb/9", "everyway-climb/8")
 WITH_PRESENT_AXES = (*WITH_PRESENT_PLAN, "everyway-climb/7")
 NAME = "climb.jsonl"
@@ -77,10 +75,6 @@ RERUN_STATES, RERUN_STATES_AFTER_UPGRADE = 5_000, 50_000
 """On resuming, the smallest stored checks run again, up to this many states in all, to compare their results."""
 RERUN_SECONDS = 10
 """Time limit for each of them."""
-_KEY = re.compile(r"(\(.*?\)) (\d+) (\[.*\])( while .*\d| deep)?", re.DOTALL)
-"""Identifies a check: the level of each axis, the beam width, the promises that were skipped, and its bound."""
-_METHOD_WIDTHS, _NOVELTY_WIDTH = {Method.SYMBOLIC: 0, Method.REDUCED: 1}, 2
-"""These stand for the width in the keys of other searches. A novelty search has its seed in place of the promises."""
 
 
 def requested(folder: Path) -> Mapping[str, Any] | None:
@@ -131,10 +125,10 @@ class Journal:
     """Why results were not used or not stored; empty if all were."""
     has_other_plan: bool = field(init=False, default=False)
     """Whether a release with another plan wrote it, so that few of its checks will be asked for."""
-    _taken: set[str] = field(init=False, factory=set)
+    _taken: set[CheckKey] = field(init=False, factory=set)
     """The keys of the results that the search has."""
     _lock: FileLock = field(init=False)
-    _results: dict[str, CheckResult] = field(init=False, factory=dict)
+    _results: dict[CheckKey, CheckResult] = field(init=False, factory=dict)
     _provenance: Provenance = field(init=False)
     _axes: Sequence[Axis] = field(init=False)
 
@@ -187,7 +181,7 @@ class Journal:
             raise FolderInUseError(self.folder, "is not empty")
         head["provenance"] = asdict(self._provenance)
         # Rewrite the file, which removes a truncated last line.
-        results = ([key, to_stored(result)] for key, result in self._results.items())
+        results = ([key.to_stored(), to_stored(result)] for key, result in self._results.items())
         write_file(self.folder / NAME, "".join(map(_line, [head, *results])))
 
     def _load(self, written: Mapping[str, Any], lines: Sequence[Any], head: Mapping[str, Any]) -> None:
@@ -200,8 +194,7 @@ class Journal:
                 if isinstance(line, dict):
                     merge_inputs(then.inputs, line["inputs"])
                 else:
-                    self._results[line[0]] = from_stored(line[1])
-            levels = {key: _parse(key)[0] for key in self._results}
+                    self._results[CheckKey.from_stored(line[0])] = from_stored(line[1])
         except (LookupError, TypeError, ValueError, SyntaxError):
             raise _damaged(self.folder) from None
         self.has_other_plan = written["format"] not in WITH_PRESENT_PLAN
@@ -227,7 +220,7 @@ class Journal:
         ):
             raise OutdatedError("another version of everyway wrote it, for other promises or parameters")
         if not has_present_axes:
-            self._migrate(levels, written.get("axes"))
+            self._migrate(written.get("axes"))
         levels = {key: self._levels_in(key) for key in self._results}
         if not all(map(self._is_on_axes, levels.values())):
             raise OutdatedError("another version of everyway wrote it, for other promises or parameters")
@@ -241,32 +234,25 @@ class Journal:
         if now.has_user_code:
             now.add_inputs(then.moved_inputs(now))
 
-    def _migrate(self, levels: Mapping[str, Configuration], axes: Sequence[Any] | None) -> None:
+    def _migrate(self, axes: Sequence[Any] | None) -> None:
         """Move the results of an earlier format to the present axes."""
+        levels = {key: key.levels for key in self._results}
         migrated = migrate_levels(levels, axes, self._axes, model_of(self.check.system))
         self._results = {
-            self._format_levels(config) + key.partition(")")[2]: self._results[key]
+            evolve(key, levels=self._stored_levels(config)): self._results[key]
             for key, config in migrated.items()
         }
 
-    def _key(self, request: Request, skipped: frozenset[str]) -> str:
-        levels = self._format_levels(request.config)
-        if request.attempt is not None:
-            return f"{levels} {_NOVELTY_WIDTH} [{request.attempt.seed}]"
-        key = f"{levels} {_METHOD_WIDTHS.get(request.method, request.width)} {sorted(skipped)}"
-        if request.bound:
-            return f"{key} while {request.bound.argument}"
-        return f"{key} deep" if request.is_deep else key
+    def _key(self, request: Request, skipped: frozenset[str]) -> CheckKey:
+        return CheckKey.of(request, self._stored_levels(request.config), skipped)
 
-    def _format_levels(self, config: Configuration) -> str:
-        """Return the beginning of a key. It has the last level, that of the copies, only if that is raised."""
+    def _stored_levels(self, config: Configuration) -> Configuration:
         levels = zip(self._axes, config, strict=True)
-        return str(tuple(level for axis, level in levels if level or axis.name != COPIES))
+        return tuple(level for axis, level in levels if level or axis.name != COPIES)
 
-    def _levels_in(self, key: str) -> Configuration:
-        levels = _parse(key)[0]
-        omitted = [axis.usual for axis in self._axes[len(levels) :] if axis.name == COPIES]
-        return (*levels, *omitted)
+    def _levels_in(self, key: CheckKey) -> Configuration:
+        omitted = [axis.usual for axis in self._axes[len(key.levels) :] if axis.name == COPIES]
+        return (*key.levels, *omitted)
 
     def _is_on_axes(self, levels: Sequence[int]) -> bool:
         return len(levels) == len(self._axes) and all(
@@ -278,7 +264,7 @@ class Journal:
         raised = {axis.name: axis.setting(level) for axis, level in at if axis.is_fault}
         return evolve(fault_budgets(system), **raised)
 
-    def _drop_corrected(self, revision: int, levels: Mapping[str, Configuration]) -> None:
+    def _drop_corrected(self, revision: int, levels: Mapping[CheckKey, Configuration]) -> None:
         """Drop the results at the sizes, faults and bounds that a correction affects; the search repeats them."""
         if revision >= REVISION:
             return
@@ -296,7 +282,7 @@ class Journal:
                 systems[size],
                 self.check.properties,
                 self._faults_at(level),
-                has_added_bound=_has_bound(key) or bool(self.check.bound),
+                has_added_bound=bool(key.bound or self.check.bound),
                 has_further_promises=not promises <= known_promises,
             ):
                 reasons[key] = correction.reason
@@ -319,15 +305,15 @@ class Journal:
         checker = CachedChecker(self.check, tests_purity=False)
         with recording_inputs(enabled=self._provenance.has_user_code) as inputs:
             for key in self._smallest(RERUN_STATES_AFTER_UPGRADE if is_upgraded else RERUN_STATES):
-                (_, width, skipped), stored = _parse(key), self._results[key]
+                stored = self._results[key]
                 # A beam may draw other states in another version, so only a complete check must match exactly.
                 states = stored.states + 1 if stored.is_complete else RERUN_STATES
                 limits = Limits(max_states=states, max_seconds=RERUN_SECONDS, max_memory=self.max_memory)
                 try:
                     result = checker.run(
                         self._faults_at(self._levels_in(key)),
-                        skipped,
-                        width,
+                        key.skipped,
+                        key.width,
                         limits,
                         reduces=stored.is_reduced,
                     )
@@ -351,22 +337,22 @@ class Journal:
                     raise model_changed(self.folder, "its files are the same, but a check ends differently")
         self._provenance.add_inputs(inputs)
 
-    def _smallest(self, states: int) -> Iterator[str]:
+    def _smallest(self, states: int) -> Iterator[CheckKey]:
         """Yield the smallest beam searches with the default parameters: one, and more within a budget of states."""
         for key in sorted(self._results, key=lambda key: self._results[key].states):
-            levels, width = self._levels_in(key), _parse(key)[1]
+            levels = self._levels_in(key)
             is_default = all(
                 axis.is_fault or level == axis.usual for axis, level in zip(self._axes, levels, strict=True)
             )
             is_special = (
                 self._results[key].max_work or self._results[key].effort.is_symmetric or self.check.timing
             )
-            is_plain = width > _NOVELTY_WIDTH and not (is_special or is_unlimited(levels))
-            if states > 0 and is_default and is_plain and not _has_bound(key):
+            is_plain = key.search is SearchKind.BEAM and not (is_special or is_unlimited(levels))
+            if states > 0 and is_default and is_plain and not key.bound:
                 yield key
                 states -= self._results[key].states + RERUN_STATES // 10  # a check has a fixed cost too
 
-    def recall(self, key: str) -> CheckResult | None:
+    def recall(self, key: CheckKey) -> CheckResult | None:
         """Return the stored result of a check; None if there is none."""
         return self._results.get(key)
 
@@ -385,7 +371,7 @@ class Journal:
     def take_remaining(self) -> Iterator[tuple[Configuration, CheckResult]]:
         """Yield the results in which promises hold, and that the search does not have yet."""
         for key, result in self._results.items():
-            if result.held and key not in self._taken and not _has_bound(key):
+            if result.held and key not in self._taken and not key.bound:
                 self._taken.add(key)
                 yield self._levels_in(key), result
 
@@ -398,7 +384,7 @@ class Journal:
         is_new = self._results.get(key) is not result
         if is_new and is_storable(result) and result.stopped_by not in NOT_REPRODUCIBLE:
             self._results[key] = result
-            self._append([key, to_stored(result)])
+            self._append([key.to_stored(), to_stored(result)])
 
     def _append(self, line: Any) -> None:
         try:
@@ -417,18 +403,6 @@ def _current_folder(folder: Path) -> Path:
     while (folder / RESTARTED / NAME).exists():
         folder /= RESTARTED
     return folder
-
-
-def _parse(key: str) -> tuple[tuple[int, ...], int, frozenset[str]]:
-    match = _KEY.fullmatch(key)
-    if match is None:
-        raise ValueError(key)
-    levels = ast.literal_eval(match[1].replace("inf", "1e999"))
-    return levels, int(match[2]), frozenset(ast.literal_eval(match[3]))
-
-
-def _has_bound(key: str) -> bool:
-    return " while " in key.rpartition("]")[2]
 
 
 def _facts(result: CheckResult) -> tuple[int, bool, frozenset[str]]:

@@ -14,10 +14,15 @@ from everyway.explorer.provenance.provenance import OutdatedError
 from everyway.language.arguments import given_parameters
 from everyway.language.copying import with_fields
 
+from .check_key import CheckKey
+
 
 def migrate_levels(
-    levels: Mapping[str, Configuration], stored_axes: Sequence[Any] | None, axes: Sequence[Axis], model: Any
-) -> dict[str, Configuration]:
+    levels: Mapping[CheckKey, Configuration],
+    stored_axes: Sequence[Any] | None,
+    axes: Sequence[Axis],
+    model: Any,
+) -> dict[CheckKey, Configuration]:
     """Return the present levels of each stored check, except those that have reversed a given switch.
 
     Args:
