@@ -90,6 +90,7 @@ def _show_deprecations() -> None:
 
 def _run() -> None:
     from everyway.explorer.control.unraisable import UnraisableFilter, is_from_interrupted_solver
+    from everyway.inspection.module_versions import noticing_settings
     from everyway.support.glyphs import register_error_handler
 
     from .program import app
@@ -109,7 +110,8 @@ def _run() -> None:
         sys.stdout = open(os.devnull, "w", encoding="utf-8")  # noqa: SIM115
     try:
         try:
-            app()
+            with noticing_settings(enabled=False):
+                app()
         finally:
             sys.stdout.flush()
     except SystemExit as ending:

@@ -124,11 +124,13 @@ def _intercept_reads() -> None:
         import sqlite3
 
         listeners[sqlite3.connect] = lambda caller, database, *_, **__: _on_path(caller, database)
-    # NumPy's loadtxt keeps ``open`` in a table, and Path.glob of Python 3.13 keeps ``os.scandir`` in a class.
+    # NumPy's loadtxt keeps ``open`` in a table, and Path.glob keeps its functions in a class since Python 3.13.
     if numpy_files := sys.modules.get("numpy.lib._datasource"):
         listeners[numpy_files.open] = _on_open
     if globber := vars(glob).get("_StringGlobber"):
         listeners[vars(globber)["scandir"]] = _on_path
+        for name in vars(globber).keys() & {"lexists", "lstat"}:  # for a name without a wildcard
+            listeners[vars(globber)[name]] = partial(_on_query, os.path.lexists)
         classes.append(globber)
     _interception.enter_context(intercepting(listeners, classes))
 

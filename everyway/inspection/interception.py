@@ -15,7 +15,8 @@ class Intercepted:
     """Stands for a function. It passes the caller's frame and the arguments to a listener before each call.
 
     A module that is imported meanwhile may keep it in a class or a table. So it binds, compares and pickles like the
-    function.
+    function. A library may also examine it, as trio does with the methods of ``Path``. So it has the function's class
+    and attributes for ``isinstance`` and ``inspect``.
     """
 
     __wrapped__: Callable[..., Any]
@@ -28,6 +29,16 @@ class Intercepted:
         """Call the listener, and then the function."""
         self._listener(sys._getframe(1), *arguments, **named)
         return self.__wrapped__(*arguments, **named)
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        return self.__wrapped__.__class__
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self.__wrapped__, name)
+
+    def __repr__(self) -> str:
+        return repr(self.__wrapped__)
 
     def __get__(self, instance: object, owner: type | None = None) -> Callable[..., Any]:
         is_method = instance is not None and isinstance(self.__wrapped__, FunctionType)

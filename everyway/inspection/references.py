@@ -16,6 +16,7 @@ from types import CellType, CodeType, FunctionType, ModuleType
 from typing import Any, NamedTuple
 
 from .attributes import UNSET
+from .lazy_imports import lazy_packages, resolve_lazy_import
 
 IsModelFile = Callable[[str, str], bool]
 """Returns whether a module belongs to the model, given its name and its file."""
@@ -59,6 +60,7 @@ def references_of(function: FunctionType, is_model_file: IsModelFile) -> Iterato
                 reference = _attribute(vars(owner), name, is_written)
             owner = None
             if reference is not None:
+                resolve_lazy_import(reference.space, name)
                 value = reference.space.get(name)
                 is_dereferenced = (
                     not is_written and instructions[position + 1].opname in _ATTRIBUTE_OPERATIONS
@@ -71,8 +73,9 @@ def references_of(function: FunctionType, is_model_file: IsModelFile) -> Iterato
 
 def all_references(space: dict[str, Any]) -> Iterator[Reference]:
     """Yield everything that a module defines, for code that looks up names at run time."""
-    for name, value in list(space.items()):
-        if not name.startswith(("__", "@")) and not issubclass(type(value), ModuleType):
+    for name in list(space):
+        resolve_lazy_import(space, name)
+        if not name.startswith(("__", "@")) and not issubclass(type(space.get(name)), ModuleType):
             yield _attribute(space, name)
 
 
@@ -145,6 +148,16 @@ def imports_in_source(
             yield from resolve_import(
                 package, node.level, node.module or "", [alias.name for alias in node.names]
             )
+
+
+def lazy_imports_of(module: ModuleType, source: bytes) -> list[str]:
+    """Return the names of the modules that the unresolved lazy imports of a module may load."""
+    packages = lazy_packages(vars(module))
+    if not packages:
+        return []
+    return [
+        name for name in imports_in_source(source, module.__package__) if name.partition(".")[0] in packages
+    ]
 
 
 def globals_in_source(source: bytes) -> list[str]:

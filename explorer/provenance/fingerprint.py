@@ -28,6 +28,7 @@ import numpy as np
 
 from everyway.inspection.attributes import attributes_of
 from everyway.inspection.interception import original
+from everyway.inspection.lazy_imports import resolve_lazy_import
 from everyway.inspection.references import (
     closure_of,
     names_in,
@@ -203,6 +204,7 @@ class Constants(Fingerprints):
         for scope in scopes:
             for name in names:
                 if name in scope:
+                    resolve_lazy_import(scope, name)
                     value = scope[name]
                     yield name, value
             for name in names if scope is not closure else closure:

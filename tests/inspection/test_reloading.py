@@ -4,6 +4,7 @@ import importlib
 import os
 import pickle
 import sqlite3
+import subprocess
 import sys
 import tarfile
 import threading
@@ -396,3 +397,48 @@ def test_a_function_that_the_import_only_stores_has_read_nothing():
     )
     first.handle()
     assert load() is first
+
+
+def test_a_library_that_examines_the_functions_of_python_sees_no_difference(monkeypatch):
+    text = """
+import inspect, os, pathlib
+
+def examine():
+    members = [*inspect.getmembers(pathlib.Path), *inspect.getmembers(os.path), *inspect.getmembers(os)]
+    functions = [(name, one.__code__, inspect.signature(one)) for name, one in members if inspect.isfunction(one)]
+    return functions, [repr(one) for _, one in members if inspect.isbuiltin(one)], inspect.getfullargspec(open)
+
+AT_IMPORT = examine()
+"""
+    save("site-packages/kiosk_tools.py", text)
+    monkeypatch.syspath_prepend(Path("site-packages").resolve())
+    library = load("import kiosk_tools").kiosk_tools
+    assert library.examine() == library.AT_IMPORT
+
+
+@pytest.mark.parametrize("call", ["Path().glob('*/x.on')", "Path().glob('a/x.on')", "Path().rglob('x.on')"])
+def test_a_new_match_of_a_pattern_counts(call):
+    Path("a").mkdir()
+    assert load(f"COUNT = len(list({call}))").COUNT == 0
+    save("a/x.on", "")
+    assert load().COUNT == 1
+
+
+def run_command(*words):
+    command = [sys.executable, "-m", "everyway", *words]
+    return subprocess.run(command, capture_output=True, text=True, timeout=120).stderr
+
+
+def test_a_command_replaces_no_function_of_python():
+    save("kiosk.py", "raise ValueError(type(open).__name__)")
+    assert "ValueError: builtin_function_or_method" in run_command("check", "kiosk.py")
+
+
+def test_compared_models_get_their_own_settings_of_a_common_helper():
+    save("kiosk_config.py", "import os\nLIMIT = os.environ['KIOSK']")
+    save("first.py", "import kiosk_config\nfrom everyway import Protocol\nclass First(Protocol): ...")
+    save(
+        "second.py",
+        "import os\nos.environ['KIOSK'] = '2'\nfrom kiosk_config import LIMIT\nprint('limit', LIMIT)",
+    )
+    assert "limit 2" in run_command("compare", "first.py:First", "second.py")

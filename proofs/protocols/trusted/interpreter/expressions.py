@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 from typing import Any
 
+from everyway.inspection.lazy_imports import resolve_lazy_import
 from everyway.proofs.protocols.trusted.values import (
     MAPS,
     Bag,
@@ -149,6 +150,7 @@ class Expressions:
         space = function.__globals__ if name in function.__globals__ else vars(builtins)
         if name not in space or name.startswith("__"):
             self.paths.refuse(f"the name {name}")
+        resolve_lazy_import(space, name)
         return self._objects.lift(space[name])
 
     def bind(self, target: ast.expr, value: Value, frame: Frame) -> None:

@@ -1,0 +1,89 @@
+"""A lazy import of Python 3.15 has the same effect on a check as an ordinary one."""
+
+import importlib
+import sys
+from pathlib import Path
+
+import pytest
+
+from everyway import ModelError, Outcome, UsageError, check
+from everyway.testing import load_module
+
+pytestmark = pytest.mark.skipif(sys.version_info < (3, 15), reason="needs lazy imports")
+
+MODEL = """
+{statement}
+lazy import gauge_absent
+from attrs import frozen
+from everyway import Node, Protocol, always, choice, durable
+
+@frozen
+class Gauge(Node):
+    level: int = durable(0)
+
+    @choice
+    def rise(self):
+        if self.level < 0:
+            gauge_absent.report()
+        if self.level < {limit}:
+            return self.become(level=self.level + 1)
+
+@always
+def stays_low(world):
+    return world["gauge"].level <= 3
+
+class Rising(Protocol):
+    def nodes(self):
+        return dict(gauge=Gauge())
+
+    def promises(self):
+        return [stays_low]
+"""
+
+
+@pytest.fixture(autouse=True)
+def _project(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    yield
+    for name in [name for name in sys.modules if "gauge" in name]:
+        del sys.modules[name]
+
+
+def save(name, text):
+    Path(name).parent.mkdir(exist_ok=True)
+    Path(name).write_text(text)
+    importlib.invalidate_caches()
+
+
+@pytest.mark.parametrize(
+    ("statement", "limit"),
+    [
+        ("lazy from gauge_config import LIMIT", "LIMIT"),
+        ("lazy import gauge_config", "gauge_config.LIMIT"),
+        ("__lazy_modules__ = ['gauge_config']\nfrom gauge_config import LIMIT", "LIMIT"),
+    ],
+)
+def test_a_check_follows_the_source_and_the_settings_of_the_imported_module(statement, limit, monkeypatch):
+    save("gauge_config.py", "import os\nLIMIT = int(os.getenv('GAUGE', 3))")
+    save("gauge.py", MODEL.format(statement=statement, limit=limit))
+    assert check("gauge.py", crashes=0).outcome is Outcome.HOLDS
+    monkeypatch.setenv("GAUGE", "4")
+    assert check("gauge.py", crashes=0).outcome is Outcome.VIOLATED
+    save("gauge_config.py", "LIMIT = 2")
+    assert check("gauge.py", crashes=0).outcome is Outcome.HOLDS
+
+
+def test_an_impure_helper_is_refused():
+    save("gauge_config.py", "CALLS = []\ndef limit():\n    CALLS.append(1)\n    return 3")
+    save("gauge.py", MODEL.format(statement="lazy from gauge_config import limit", limit="limit()"))
+    with pytest.raises(ModelError, match=r"'CALLS' of gauge_config\.py changed"):
+        check("gauge.py", crashes=0)
+
+
+def test_a_model_does_not_get_the_module_of_another_folder():
+    for folder in ("old", "new"):
+        save(f"{folder}/gauge_config.py", f"FOLDER = {folder!r}")
+        save(f"{folder}/gauge.py", "lazy from gauge_config import FOLDER")
+    load_module("old/gauge.py")
+    with pytest.raises(UsageError, match="already uses the name 'gauge_config'"):
+        load_module("new/gauge.py")
