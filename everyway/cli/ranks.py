@@ -16,6 +16,7 @@ import typer
 
 from everyway.language import UsageError
 from everyway.reports.exit_codes import ALL_CODES, USAGE_ERROR
+from everyway.support.shell import install_command
 
 if TYPE_CHECKING:
     from everyway.explorer.engines.large.ranks import Ranks
@@ -56,7 +57,7 @@ def relaunch_under_mpi(on: str) -> None:
     beside = Path(sys.executable).with_name("mpiexec")
     program = str(beside) if beside.exists() else shutil.which("mpiexec")
     if program is None or not _can_load_mpi():
-        raise UsageError("MPI is not installed: pip install mpi4py mpich.")
+        raise UsageError(f"MPI is not installed: {install_command('mpi4py', 'mpich')}.")
     from .child_process import own_command
 
     command = [program, "-n", count, *own_command(), *sys.argv[1:]]

@@ -6,6 +6,7 @@ import re
 import shlex
 import sys
 from collections.abc import Iterable
+from pathlib import Path
 
 _PLAIN_ON_WINDOWS = re.compile(r"[\w+=:./\\-]+")
 
@@ -15,6 +16,15 @@ def command_line(words: Iterable[str]) -> str:
     if sys.platform != "win32":
         return shlex.join(words)
     return " ".join(map(_quote_for_windows, words))
+
+
+def install_command(*packages: str) -> str:
+    """Return the command that adds packages to everyway's environment. pip does not reach one of uv tool or pipx."""
+    if Path(sys.prefix, "uv-receipt.toml").exists():
+        return command_line(["uv", "pip", "install", "--python", sys.prefix, *packages])
+    if Path(sys.prefix, "pipx_metadata.json").exists():
+        return command_line(["pipx", "inject", Path(sys.prefix).name, *packages])
+    return command_line(["pip", "install", *packages])
 
 
 def wrap_command(command: str, width: int) -> str:

@@ -27,6 +27,7 @@ from everyway.reports.error_json import SCHEMA as ERROR_SCHEMA
 from everyway.reports.error_json import error_as_json
 from everyway.reports.exit_codes import INTERRUPTED, USAGE_ERROR
 from everyway.support.quantity import parse_duration
+from everyway.support.shell import install_command
 
 MAX_SECONDS = 300
 MAX_CHARACTERS = 20_000
@@ -42,7 +43,9 @@ def mcp() -> None:
     try:
         server_class = _server_class()
     except ImportError as error:
-        raise UsageError("the package mcp is not installed, or too old: pip install 'mcp>=2'.") from error
+        raise UsageError(
+            f"the package mcp is not installed, or too old: {install_command('mcp>=2')}."
+        ) from error
 
     server = server_class(
         "everyway",

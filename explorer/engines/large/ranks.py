@@ -19,6 +19,7 @@ import numpy as np
 from everyway.explorer.control.time_limit import SearchAborted
 from everyway.explorer.engines.tables.layout import RowOverflowError
 from everyway.support.errors import EverywayError, UsageError
+from everyway.support.shell import install_command
 
 T = TypeVar("T")
 SPIN_SECONDS, POLL_SECONDS = 0.02, 0.001
@@ -44,7 +45,9 @@ class Ranks:
         try:
             from mpi4py import MPI  # type: ignore[import-not-found,unused-ignore]
         except (ImportError, RuntimeError):
-            raise UsageError("MPI is not installed for Python: pip install mpi4py mpich.") from None
+            raise UsageError(
+                f"MPI is not installed for Python: {install_command('mpi4py', 'mpich')}."
+            ) from None
         self._mpi: Any = MPI
         self._world: Any = MPI.COMM_WORLD
         self.number: int = self._world.Get_rank()

@@ -17,6 +17,7 @@ from typing import Any
 from urllib.parse import quote, urlencode
 
 from everyway.language import UsageError
+from everyway.support.shell import install_command
 
 from . import cleanup
 
@@ -47,7 +48,7 @@ def import_psycopg() -> Any:
     try:
         import psycopg
     except ImportError:
-        raise UsageError("psycopg is not installed: pip install 'psycopg[binary]'.") from None
+        raise UsageError(f"psycopg is not installed: {install_command('psycopg[binary]')}.") from None
     return psycopg
 
 
