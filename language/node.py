@@ -30,6 +30,8 @@ _IS_MANAGED = "everyway_sets_it"
 _MANAGED = {_IS_MANAGED: True, SURVIVES: False}
 """The metadata of a volatile field that everyway manages and handlers must not set."""
 _REQUIRED: Any = object()
+EMPTY_LABEL = "-"
+"""The label of a node whose fields all have their defaults."""
 
 
 def durable(default: T = _REQUIRED, *, survives_wipes: bool = False) -> T:
@@ -70,7 +72,8 @@ class Node(Watchable):
     constants, such as the names of the node's peers.
 
     ``str(node)`` is the node's label in diagrams: the first enum field, or else all durable and volatile fields that
-    differ from their defaults. Override ``__str__`` for another label.
+    differ from their defaults. If none differs, the label is ``-``, and ``str(node)`` lists them all. Override
+    ``__str__`` for another label.
     """
 
     id: NodeId = field(default="", kw_only=True, repr=False, metadata={_IS_MANAGED: True})
@@ -166,22 +169,42 @@ class Node(Watchable):
         return None
 
     def __str__(self) -> str:
-        fields = [
-            declared
-            for declared in _fields_in_declaration_order(type(self))
-            if not is_managed_field(declared)
-        ]
-        varying = [declared for declared in fields if SURVIVES in declared.metadata]
-        for declared in varying or fields:
-            value = getattr(self, declared.name)
-            if isinstance(value, Enum):
-                return str(value.name or value.value).replace("_", " ")  # an empty Flag has no name
-        text = [
-            name.replace("_", " ") if value is True else f"{name.replace('_', ' ')} {shown(value)}"
-            for name, value, default in ((d.name, getattr(self, d.name), d.default) for d in varying)
-            if value != default
-        ]
-        return ", ".join(text) or "-"
+        label = _default_label(self)
+        if label != EMPTY_LABEL or _has_own_label(self):  # an override may build its label from this one
+            return label
+        fields = [_describe_field(one.name, getattr(self, one.name)) for one in _shown_fields(type(self))]
+        return ", ".join(fields) or type(self).__name__
+
+
+def state_label(node: Node) -> str:
+    """Return the label of a node's state in reports. Unlike ``str(node)``, it never lists initial values."""
+    return str(node) if _has_own_label(node) else _default_label(node)
+
+
+def _has_own_label(node: Node) -> bool:
+    return type(node).__str__ is not Node.__str__
+
+
+def _default_label(node: Node) -> str:
+    changed = []
+    for declared in _shown_fields(type(node)):
+        value = getattr(node, declared.name)
+        if isinstance(value, Enum):
+            return str(value.name or value.value).replace("_", " ")  # an empty Flag has no name
+        if SURVIVES in declared.metadata and value != declared.default:
+            changed.append((declared.name, value))
+    return ", ".join(_describe_field(name, value) for name, value in changed) or EMPTY_LABEL
+
+
+def _shown_fields(kind: type[Node]) -> list[attrs.Attribute[Any]]:
+    """Return the durable and volatile fields of a class, or its plain fields if it has none."""
+    fields = [declared for declared in _fields_in_declaration_order(kind) if not is_managed_field(declared)]
+    return [declared for declared in fields if SURVIVES in declared.metadata] or fields
+
+
+def _describe_field(name: str, value: object) -> str:
+    words = name.replace("_", " ")
+    return words if value is True else f"{words} {shown(value)}"
 
 
 @frozen

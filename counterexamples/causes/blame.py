@@ -18,6 +18,7 @@ from everyway.counterexamples.trace import Cause, TraceStep
 from everyway.counterexamples.values.expressions import format_value
 from everyway.counterexamples.values.parts import values_of, with_value
 from everyway.invariants.machinery.property import Broken, Property, PropertyKind
+from everyway.language.node import state_label
 from everyway.language.shared import State
 from everyway.language.world import World
 from everyway.support.errors import EverywayError
@@ -134,7 +135,7 @@ def _adds_lasting_item(values: Sequence[Any], number: int) -> bool:
 
 def _last_change(states: Sequence[World], steps: Sequence[TraceStep], node: str) -> Cause:
     """Return the step that gave a node its final state label; step 0 if the label never changed."""
-    words = [str(state[node]) for state in states]
+    words = [state_label(state[node]) for state in states]
     number = len(steps)
     while number and words[number - 1] == words[-1]:
         number -= 1

@@ -19,6 +19,7 @@ from everyway.language.arguments import adjustable_parameters, given_parameters
 from everyway.language.copying import construct, constructor_fields
 from everyway.language.handler import handlers_of
 from everyway.language.model import Model
+from everyway.language.node import state_label
 from everyway.language.protocol import Protocol
 from everyway.language.semantics.runs import Transition, follow, similarity
 from everyway.language.shared import Act
@@ -285,7 +286,7 @@ def _effect(
     if isinstance(action, Act):
         return (state,)
     if by_label:
-        state = [] if action.node is None else [str(after[action.node])]
+        state = [] if action.node is None else [state_label(after[action.node])]
     return state, _sent(action), sorted(map(str, action.writes))
 
 

@@ -15,6 +15,7 @@ from everyway.invariants.machinery.property import Broken, Property, PropertyKin
 from everyway.language.action import Action, Kind
 from everyway.language.faults import FAULTS
 from everyway.language.model import Model, without_idle_parameters, zero_sizes
+from everyway.language.node import EMPTY_LABEL, state_label
 from everyway.language.semantics.fairness_summary import summarize_fairness
 from everyway.language.system import System
 from everyway.language.time.timing import Timing
@@ -186,8 +187,8 @@ def _describe(state: Any) -> str:
     if isinstance(state, World):
         nodes = []
         for node in state:
-            label, is_down = str(node), not state.is_up(node)
-            label = "" if label == "-" else label
+            label, is_down = state_label(node), not state.is_up(node)
+            label = "" if label == EMPTY_LABEL else label
             if label or is_down:  # skip nodes without a label
                 words = " ".join([node.id, *filter(None, [label, "(down)" if is_down else ""])])
                 nodes.append(calm(words, state.roster.names))

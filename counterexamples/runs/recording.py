@@ -27,7 +27,7 @@ from everyway.language.action import Action, Kind, is_fault
 from everyway.language.handler import message_handlers
 from everyway.language.message import Call, Envelope
 from everyway.language.network import Network
-from everyway.language.node import Server, resets_to_given_values
+from everyway.language.node import Server, resets_to_given_values, state_label
 from everyway.language.semantics.due_timeouts import timer_of
 from everyway.language.shared import Act
 from everyway.language.system import System
@@ -67,7 +67,7 @@ def record(system: TransitionSystem, run: Sequence[tuple[Any, Any]]) -> Recordin
     steps: list[TraceStep] = []
     last: dict[str, int] = {}
     before: World = run[0][1]
-    initial = {node.id: str(node) for node in before}
+    initial = {node.id: state_label(node) for node in before}
     for number, (action, after) in enumerate(run[1:], 1):
         step = _step(system, number, action, before, after, log, last)
         log.record_vanished(after, number)
@@ -311,19 +311,19 @@ def _chip(system: System, action: Action, before: World, after: World) -> str | 
     """Return the node's new state label if it changed or the node restarted, otherwise None."""
     if action.node is None or action.kind.effects.stops_node:
         return None
-    now = str(after[action.node])
+    now = state_label(after[action.node])
     if action.crashed:
         # The crash reset volatile fields, so take the label from the same step without the crash.
         if not action.wrote:
             return None
-        now = str(_without_crash(system, action, before)[action.node])
+        now = state_label(_without_crash(system, action, before)[action.node])
     is_fresh = action.kind is Kind.RESTART or (action.kind.effects.starts_node and not action.crashed)
-    return now if is_fresh or now != str(before[action.node]) else None
+    return now if is_fresh or now != state_label(before[action.node]) else None
 
 
 def _short_chip(action: Action, before: World, after: World) -> str | None:
     """Return ``TraceStep.short_chip``."""
-    if action.node is None or (label := node_label(after[action.node])) == str(after[action.node]):
+    if action.node is None or (label := node_label(after[action.node])) == state_label(after[action.node]):
         return None
     if action.kind is Kind.RESTART:
         return label or "restarted"

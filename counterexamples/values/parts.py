@@ -9,7 +9,7 @@ import attrs
 from attrs import evolve
 
 from everyway.language.copying import with_fields
-from everyway.language.node import Node, is_managed_field
+from everyway.language.node import Node, is_managed_field, state_label
 from everyway.language.shared import State
 from everyway.language.world import World
 
@@ -72,7 +72,7 @@ def variables_of(world: World) -> Parts:
 def parts_of(state: Any) -> Parts:
     """Return the nodes and variables of a world, the items of a mapping, or the fields of an attrs class."""
     if isinstance(state, World):
-        nodes = ((node.id, f"{node}{'' if state.is_up(node) else ' (down)'}") for node in state)
+        nodes = ((node.id, f"{state_label(node)}{'' if state.is_up(node) else ' (down)'}") for node in state)
         return (*nodes, *variables_of(state))
     if isinstance(state, Mapping):
         return tuple((_item_name(key), format_value(value)) for key, value in state.items())

@@ -13,7 +13,7 @@ from everyway.api.check import check
 from everyway.api.report import Report
 from everyway.claims import CLAIMS, Calculation, Case, Claim, Expected
 from everyway.executors.cluster import connect
-from everyway.executors.local import cores, processes
+from everyway.executors.local import default_workers, processes
 from everyway.explorer import Outcome, Verdict
 from everyway.explorer.check import as_system
 from everyway.explorer.control.interrupts import propagating_interrupts
@@ -157,11 +157,12 @@ def judge(
         quick: skip the slow cases.
         pictures: draw every counterexample and every witness.
         workers: the number of processes, by default one per core, or a cluster such as
-            ``"dask://scheduler:8786"`` or ``"mpi"``. With 1, the cases run in this process.
+            ``"dask://scheduler:8786"`` or ``"mpi"``. With 1, the cases run in this process. That is the
+            default if it has other threads.
     """
     selected = {claim.id: _selected_cases(claim, quick=quick) for claim in claims}
     if not isinstance(workers, str):
-        workers = min(workers or cores(), sum(map(len, selected.values())))
+        workers = min(workers or default_workers(), sum(map(len, selected.values())))
     with connect(workers) if isinstance(workers, str) else processes(workers, [None]) as pool:
         if pool is None:
             for claim in claims:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ctypes
+import io
 import math
 import mmap
 import os
@@ -11,17 +12,18 @@ import signal
 import sys
 import threading
 import time
+import warnings
 from collections.abc import Callable, Iterator
 from concurrent.futures import Executor, Future, ProcessPoolExecutor
 from contextlib import contextmanager, suppress
 from functools import partial
 from multiprocessing import current_process, get_all_start_methods, get_context
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, NoReturn, TypeVar
 
 from everyway.explorer.control.interrupts import become_worker
 from everyway.language.declaration import call_declaration
-from everyway.support.errors import EverywayError
+from everyway.support.errors import EverywayError, NoTerminalError
 
 Result = TypeVar("Result")
 
@@ -40,6 +42,15 @@ def cores(root: Path = Path("/")) -> int:
     """
     visible = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
     return min([visible, *(math.ceil(quota) for quota in _cpu_quotas(root))])
+
+
+def default_workers() -> int:
+    """Return how many processes to use if the user has not said: one for each core, or one if other threads run.
+
+    A forked worker would inherit the locks that those threads hold, as in a notebook or under pytest-xdist.
+    """
+    # threading.active_count() misses the threads that were started with _thread, such as that of pytest-xdist.
+    return 1 if len(sys._current_frames()) > 1 else cores()
 
 
 def _cpu_quotas(root: Path) -> Iterator[float]:
@@ -108,7 +119,9 @@ def processes(number: int, shared: Any) -> Iterator[Executor | None]:
     try:
         others = set(context.active_children())
         started = None
-        with suppress(OSError):  # the number of processes may be limited
+        with suppress(OSError), warnings.catch_warnings():  # the number of processes may be limited
+            # As an error, this warning is raised after the fork, and the worker is lost. See default_workers.
+            warnings.filterwarnings("ignore", ".* is multi-threaded", DeprecationWarning)
             started = pool.submit(int)  # starts all of them, before this process has threads of its own
         workers += set(context.active_children()) - others
         if started is None:
@@ -157,7 +170,18 @@ def _run_numbered(number: int, task: Callable[[], Result]) -> Result:
     return task()
 
 
+class _NoTerminal(io.TextIOBase):
+    """The standard input of a worker. A debugger would take an empty one for the command to quit."""
+
+    def readline(self, size: int | None = -1, /) -> NoReturn:
+        raise NoTerminalError(
+            "a debugger or input() cannot read the terminal in a worker process.\n"
+            "Run the check in one process: --on 1, or workers=1 in Python."
+        )
+
+
 def _init_worker(cancelled: Any, parent: int) -> None:
+    sys.stdin = _NoTerminal()
     become_worker(lambda: _task_number <= cancelled.value)
     exit_with_parent(parent)
 

@@ -33,7 +33,7 @@ POOL_THREADS = 3
 """A pool waits forever if one of its threads cannot start, so under ``ulimit -v`` it needs room for them."""
 
 Place = Executor | str | int | None
-"""Where tasks run: a number of local processes (None for one per core), an executor, or the address of a cluster.
+"""Where tasks run: a number of local processes (None for the default), an executor, or the address of a cluster.
 
 An address is ``"dask://host:8786"`` or ``"mpi"``.
 """
@@ -45,11 +45,11 @@ def plan_workers(place: Place, max_memory: int | None) -> tuple[Place, int | Non
     Local processes share the limit, which defaults to most of the free memory. Each worker of any other executor gets
     the whole limit.
     """
-    from .local import cores
+    from .local import default_workers
 
     if isinstance(place, Executor | str):
         return place, max_memory
-    number = cores() if place is None else max(1, place)
+    number = default_workers() if place is None else max(1, place)
     if address_space_left() < ADDRESS_RESERVE_BYTES + POOL_THREADS * thread_bytes():
         number = 1
     if max_memory is None:
@@ -68,7 +68,7 @@ def executor_at(place: Place, shared: Any) -> Iterator[Executor | None]:
 
     Raises ``UsageError`` if the cluster is unreachable, or the model cannot be sent to it.
     """
-    from .local import cores, is_picklable, processes
+    from .local import default_workers, is_picklable, processes
 
     if isinstance(place, ThreadPoolExecutor | ProcessPoolExecutor):  # on this machine, with the same modules
         with searching([], model_folders):  # a worker that is spawned copies the path, to import the model
@@ -86,7 +86,7 @@ def executor_at(place: Place, shared: Any) -> Iterator[Executor | None]:
         with connect(place) as executor:
             yield RemoteExecutor(executor, shared[0])
     else:
-        with processes(cores() if place is None else place, shared) as executor:
+        with processes(default_workers() if place is None else place, shared) as executor:
             yield executor
 
 

@@ -35,7 +35,7 @@ from everyway.language.faults import FAULTS
 from everyway.language.handler import Occasion, handler_groups, handlers_of
 from everyway.language.message import Call, Envelope
 from everyway.language.model import title_of
-from everyway.language.node import after_crash
+from everyway.language.node import after_crash, state_label
 from everyway.language.semantics.behaviour import Answer, NeedsCell
 from everyway.language.semantics.handler_outcome import HandlerOutcome
 from everyway.support.naming import enumerated, spaced
@@ -370,7 +370,7 @@ class _CaseBuilder:
 def _name(before: Node, stage: Stage) -> str:
     """Return the name of a test, e.g. "PREPARED-commit-from-C"."""
     given = stage.input
-    words = [str(before), given.name or given.kind.value, given.about or ""]
+    words = [state_label(before), given.name or given.kind.value, given.about or ""]
     if given.envelope:
         words[1:] = [str(given.envelope.message), "from", given.envelope.sender]
     if len(stage.reactions) > 1:

@@ -86,6 +86,19 @@ class InputLineError(UsageError):
         super().__init__(f"{file}, line {line}: {problem}", place=Place(file, line))
 
 
+class NoTerminalError(UsageError):
+    """The user's code reads the standard input in a worker process, as a debugger does."""
+
+
+def is_from_debugger(error: BaseException) -> bool:
+    """Return whether an error has arisen because a debugger was quit, or had no terminal."""
+    from bdb import BdbQuit
+
+    if isinstance(error, BdbQuit | NoTerminalError):
+        return True
+    return error.__cause__ is not None and is_from_debugger(error.__cause__)
+
+
 def describe_exception(error: BaseException) -> str:
     """Return the class and the message of an exception of the user's code."""
     return f"{type(error).__name__}: {validator_message(error) or error}"

@@ -23,7 +23,7 @@ from everyway.inspection.places import place_in_model
 from everyway.invariants.machinery.property import Property, PropertyKind, claim_of
 from everyway.language.transition_system import TransitionSystem, short_lookahead
 from everyway.support.address_space import raising_memory_errors
-from everyway.support.errors import ModelError
+from everyway.support.errors import ModelError, is_from_debugger
 from everyway.support.naming import counted
 
 RESUMABLE_REASONS = (
@@ -50,6 +50,8 @@ def schedule_of_error(error: ModelError) -> Path:
 
 def add_schedule_to_error(error: ModelError, system: TransitionSystem, path: Path) -> bool:
     """If the last state of the path raises an error, make the path the run of ``error`` and return True."""
+    if is_from_debugger(error):  # another call of the handler would stop at its breakpoint again
+        return True
     try:
         with short_lookahead(system):
             for _ in system.steps(path[-1].state):

@@ -6,13 +6,14 @@ import os
 import subprocess
 import sys
 import time
-from concurrent.futures import ProcessPoolExecutor
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from multiprocessing import get_context
 
 import psutil
 import pytest
 from testkit.transfer import Transfer
 
+from everyway import UsageError
 from everyway.executors import pool as workers
 from everyway.executors.local import cores, processes
 from everyway.explorer.control.interrupts import is_cancelled
@@ -140,3 +141,29 @@ def test_a_spawned_worker_can_import_a_model_that_was_named_by_its_path(tmp_path
     with ProcessPoolExecutor(1, get_context("spawn")) as own, workers.executor_at(own, ()) as executor:
         assert executor.submit(module.answer).result() == 42
     assert str(tmp_path) not in sys.path
+
+
+def test_beside_another_thread_only_requested_workers_are_forked(monkeypatch):
+    monkeypatch.setattr("everyway.executors.local.cores", lambda: 4)
+    with ThreadPoolExecutor(1) as other:
+        other.submit(int).result()
+        assert [workers.plan_workers(number, None)[0] for number in (None, 2)] == [1, 2]
+        with workers.executor_at(None, (Transfer(),)) as executor:
+            assert executor is None
+    monkeypatch.setattr(sys, "_current_frames", lambda: {0: sys._getframe()})
+    assert workers.plan_workers(None, None)[0] == 4
+
+
+@needs_fork
+@pytest.mark.filterwarnings("error")
+def test_requested_workers_start_beside_another_thread_if_warnings_are_errors():
+    with ThreadPoolExecutor(1) as other:
+        other.submit(int).result()
+        with processes(2, (Transfer(),)) as pool:
+            assert pool.submit(os.getppid).result() == os.getpid()
+
+
+@needs_fork
+def test_a_worker_that_reads_the_terminal_advises_one_process():
+    with processes(2, (Transfer(),)) as pool, pytest.raises(UsageError, match="--on 1"):
+        pool.submit(input).result()

@@ -16,7 +16,7 @@ from typing import Any
 import attrs
 
 from everyway.language import Map, Message, Node, NodeId
-from everyway.language.node import is_managed_field
+from everyway.language.node import is_managed_field, state_label
 from everyway.recorded.plain_values import TYPE, plain
 
 from .printed import Printed, member_name, parse_printed, unquote
@@ -150,8 +150,8 @@ class Comparison:
 
     def compare_label(self, label: str, node: Node) -> Agreement:
         """Return whether a label is that of a node in diagrams, or names the member of one of its enum fields."""
-        self._labels.add(_without_numbers(str(node)))
-        if name_key(label) == name_key(str(node)):
+        self._labels.add(_without_numbers(state_label(node)))
+        if name_key(label) in (name_key(state_label(node)), name_key(str(node))):
             return True
         values = (getattr(node, one.name) for one in attrs.fields(type(node)) if not is_managed_field(one))
         result = next((self.compare(label, one) for one in values if isinstance(one, Enum)), None)
