@@ -23,7 +23,7 @@ if sys.version_info < (3, 11):  # noqa: UP036
     print(
         f"error: everyway needs Python 3.11 or newer, and this is {sys.version.split()[0]}.", file=sys.stderr
     )
-    print("Run this file with a newer Python, for example: python3.13 launch.py", file=sys.stderr)
+    print("Run this file with a newer Python, for example: python3.15 launch.py", file=sys.stderr)
     sys.exit(2)
 
 import tomllib

@@ -131,7 +131,12 @@ def find_all_packages() -> list[str]:
     """Return all packages, whether or not the checkout has the symbolic links in ``everyway/``."""
     roots = {"everyway": "everyway"} | {f"everyway.{folder}": folder for folder in FOLDERS}
     nested = {f"{root}.{package}" for root, folder in roots.items() for package in find_packages(folder)}
-    return sorted({*roots, *nested})
+    # setuptools takes every folder with installed files for a package, even without an __init__.py.
+    data_folders = {page.parent for page in Path("docs").rglob("*.md")} | {
+        Path("counterexamples/drawing/fonts")
+    }
+    data = {".".join(["everyway", *folder.parts]) for folder in data_folders}
+    return sorted({*roots, *nested, *data})
 
 
 def find_extensions() -> list[Extension]:

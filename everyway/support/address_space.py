@@ -145,7 +145,9 @@ def thread_bytes() -> int:
     if sys.platform == "linux" and not _has_usual_stacks:
         import resource
 
-        stack = max(stack, resource.getrlimit(resource.RLIMIT_STACK)[0])  # "unlimited" is -1
+        limit = resource.getrlimit(resource.RLIMIT_STACK)[0]
+        if limit != resource.RLIM_INFINITY:
+            stack = max(stack, limit)
     return stack + THREAD_MARGIN_BYTES
 
 

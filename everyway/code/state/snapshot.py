@@ -401,4 +401,4 @@ def _held(running: Any, code: types.CodeType) -> list[Any]:
     for place, value in enumerate(found[:-1]):
         if isinstance(value, types.FunctionType) and found[place + 1] is code:
             return found[place + 2 :]
-    raise ModelError("this Python does not expose the frames of coroutines; use CPython 3.11 to 3.14.")
+    raise ModelError("this Python does not expose the frames of coroutines; use CPython 3.11 to 3.15.")

@@ -278,3 +278,10 @@ def test_a_lack_of_memory_outside_a_search_is_no_internal_error(monkeypatch):
     monkeypatch.setattr("everyway.explorer.portfolio.runner.route_for", fail)
     error = json.loads(CliRunner().invoke(app, ["check", "2pc", "--crashes", "0", "--json"]).stdout)
     assert (error["exit_code"], error["code"], error["message"]) == (2, "out-of-memory", "memory ran out.")
+
+
+@pytest.mark.parametrize("infinity", [-1, 2**64 - 1])  # the latter since Python 3.15
+def test_an_unlimited_stack_gives_threads_the_usual_size(monkeypatch, infinity):
+    monkeypatch.setattr(resource, "RLIM_INFINITY", infinity)
+    monkeypatch.setattr(resource, "getrlimit", lambda kind: (infinity, infinity))
+    assert address_space.thread_bytes() == address_space.STACK_BYTES + address_space.THREAD_MARGIN_BYTES
