@@ -15,6 +15,7 @@ from everyway.language.action import Action, Kind
 from everyway.language.semantics.livelocks import MAX_LOOKAHEAD_WORLDS
 from everyway.language.world import Timer
 from everyway.support.naming import counted
+from everyway.support.old_pickles import unpickled_with_defaults
 
 from .bottleneck import Bottleneck
 from .limits import Limits
@@ -55,6 +56,7 @@ class EngineAttempt:
     """Why it cannot decide others, by name."""
 
 
+@unpickled_with_defaults
 @define
 class Statistics:
     """Counts of one search."""
