@@ -51,7 +51,7 @@ class Scout:
         layout = self._model.layout
         self._places = list(zip(layout.word.tolist(), layout.shift.tolist(), strict=True))
 
-    def predict(self, first: int, max_states: int, max_levels: float) -> list[Values]:
+    def predict(self, first: int, max_states: int, max_levels: float, max_queue: int) -> list[Values]:
         """Return the states to expand next, in order, beginning with the stored states from number ``first`` on."""
         model = self._model
         stored = self._store.read("rows", slice(first, self._store.count))
@@ -59,7 +59,7 @@ class Scout:
         seen, done, level, level_end = set(queue), 0, 0, len(queue)
         # An error of the model is raised again, with its schedule, if the search gets that far.
         with model.unsynced(), suppress(ModelError, _NewPartError):
-            while done < min(len(queue), max_states) and len(queue) - done <= MAX_QUEUE:
+            while done < min(len(queue), max_states) and len(queue) - done <= max_queue:
                 if done == level_end:
                     level, level_end = level + 1, len(queue)
                 if level >= max_levels or (successors := self._successors(queue[done])) is None:

@@ -244,12 +244,14 @@ class TableSearch(ExploredStates):
     def _expand_narrow_levels(self) -> bool:
         """Expand many levels in one batch if they are narrow; return whether any state was expanded."""
         order, store = self.order, self.store
+        max_queue = min(
+            MAX_QUEUE, (self._width or MAX_BLOCK) // 2
+        )  # a beam leaves out no state of such a level
         if (
             not isinstance(order, BreadthFirst)
             or order.level < self._next_scouted_level
             or not order.is_waiting
-            or not 0 < store.count - order.passed <= NARROW_LEVEL
-            or (self._width or MAX_BLOCK) < 2 * MAX_QUEUE
+            or not 0 < store.count - order.passed <= min(NARROW_LEVEL, max_queue)
             or self._block
             or not isinstance(store, MemoryStore)
         ):
@@ -257,7 +259,10 @@ class TableSearch(ExploredStates):
         room = (self.limits.max_states or math.inf) - store.count
         self._retry_with_wider_rows(self._sync_sources)
         states = Scout(self.tables, store, self.symmetry).predict(
-            order.passed, int(min(store.count, MAX_BLOCK, room / 2)), self._max_depth - order.level - 1
+            order.passed,
+            int(min(store.count, MAX_BLOCK, room / 2)),
+            self._max_depth - order.level - 1,
+            max_queue,
         )
         first, level = store.count, order.level
         if count := self._retry_with_wider_rows(partial(self._expand_predicted, states, room)):

@@ -205,3 +205,15 @@ def test_with_symmetry_the_states_are_those_of_ordinary_batches(remembers, batch
     assert predicted.verdicts()[0].path == ordinary.verdicts()[0].path
     # A cycle of names leaves ties, which the scout does not break.
     assert remembers or count < predicted.statistics.depth / 3
+
+
+@pytest.mark.parametrize("width", [1, 2, 8])
+def test_a_narrow_beam_visits_the_same_states_in_fewer_batches(monkeypatch, batches, width):
+    def visited():
+        search = TableSearch(Chase(), [], width=width).run()
+        return [search.world(number) for number in range(search.store.count)]
+
+    states, count = visited(), len(batches)
+    monkeypatch.setattr(TableSearch, "_expand_narrow_levels", lambda _: False)
+    assert visited() == states
+    assert width < 8 or count < TOP // 2
