@@ -59,7 +59,8 @@ def search_with_repairs(
     second.plan.state.is_quick = True
     second.budget.share_moves(first.budget)
     second.evidence.bounding = evidence.bounding.for_another_search()
-    if evidence.bounding.parts:  # following the waits of the other cells again could take the whole budget
+    # The waits of the other cells could take the whole budget. The first search follows them, unless a bug ends it.
+    if evidence.bounding.parts and not evidence.has_found_bug:
         second.plan.state.keep_repairable_cells()
     second.run()
     first.with_repairs |= dict.fromkeys(names, second)
