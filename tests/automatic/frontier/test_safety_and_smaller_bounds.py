@@ -206,6 +206,16 @@ def test_the_continued_sample_of_an_endless_model_has_a_limit():
     assert work == pytest.approx(ENDLESS_SAMPLE_WORK, rel=0.05)
 
 
+def test_the_continued_sample_of_a_narrow_model_reaches_a_counter_that_wraps_at_4096():
+    search = Climb(Terms(), CheckTemplate(None, ()))
+    default, effort = search.evidence.space.default, Effort(states=900, levels=900, moves=1_200)
+    search.evidence.bounding.endless = [default]
+    search.history.record(Request.sample(default), cut_result(states=900, effort=effort, max_work=2.0))
+    [[request]] = search.plan.state.sample_limits.continue_samples([default])
+    states_per_number = 3
+    assert request.width * MAX_DEPTH > states_per_number * 4_096
+
+
 @pytest.mark.slow
 def test_the_level_does_not_rise_for_safety_alone(monkeypatch):
     """Progress would be undecided at that level, and its checks would take the work that finds bugs."""

@@ -12,7 +12,6 @@ from everyway.automatic.frontier.checks.work import WorkBudget, work_of
 from everyway.automatic.frontier.knowledge.bounding import UNBOUNDED
 from everyway.automatic.frontier.knowledge.evidence import Evidence
 from everyway.automatic.frontier.space.configurations import Configuration
-from everyway.explorer.engines.tables.search import NARROW_LEVEL
 
 from .requests import CONTINUED_WORK, MAX_DEPTH, SAMPLE_WIDTH, Batches, History, Request
 
@@ -70,13 +69,14 @@ class SampleLimits:
         """Return the width that limits a continued sample, from the work for each state of the stopped one.
 
         A work limit would keep it from expanding many narrow depths at once. A smaller width has fewer states, but
-        reaches the same depth in a model that fills it.
+        reaches the same depth in a model that fills it. Any other model would lose depth, and so the bug of a
+        counter that wraps late.
         """
-        if not self._evidence.bounding.is_endless(config):
-            return SAMPLE_WIDTH
         stopped = self._history.stopped_samples[config]
-        levels = min(stopped.effort.levels, stopped.states // NARROW_LEVEL)
-        states = stopped.states * ENDLESS_SAMPLE_WORK / work_of(evolve(stopped.effort, levels=levels))
+        fills_width = stopped.states >= SAMPLE_WIDTH * stopped.effort.levels
+        if not (fills_width and self._evidence.bounding.is_endless(config)):
+            return SAMPLE_WIDTH
+        states = stopped.states * ENDLESS_SAMPLE_WORK / work_of(stopped.effort)
         return min(max(int(states / MAX_DEPTH), MIN_CONTINUED_WIDTH), SAMPLE_WIDTH)
 
     @property
