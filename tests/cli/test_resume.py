@@ -180,7 +180,7 @@ def run(folder: Path, *words: object) -> subprocess.CompletedProcess[str]:
 
 KILLED_AFTER_FOUR = """
 import os, signal
-from everyway.explorer.engines.tables import checkpoint
+from everyway.explorer.engines.tables.checkpoints import checkpoint
 from everyway.cli import main
 left = 4
 def count(self, search, save=checkpoint.Checkpoints.save):
@@ -237,7 +237,7 @@ def test_a_module_that_the_model_imports_counts_as_its_source(counting):
 SLOW_TO_SAVE = """
 import functools, os, signal
 from everyway.cli import main
-from everyway.explorer.engines.tables import checkpoint
+from everyway.explorer.engines.tables.checkpoints import checkpoint
 def save(self, search, save=checkpoint.Checkpoints.save):
     if search.store.count and not search.stopped_by:
         os.kill(os.getpid(), signal.SIGTERM)

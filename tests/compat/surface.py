@@ -105,7 +105,7 @@ def api():
             key
             for key, value in vars(module).items()
             if not key.startswith("_")
-            and (getattr(value, "__module__", None) == name or type(value).__name__ == "Property")
+            and (getattr(value, "__module__", None) == module.__name__ or type(value).__name__ == "Property")
         ]
         for key in getattr(module, "__all__", defined):
             value, path = getattr(module, key), f"api {name}.{key}"
