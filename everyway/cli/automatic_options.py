@@ -62,6 +62,21 @@ class RunOptions:
 
 
 @frozen(eq=False, repr=False)
+class ComparisonOptions(RunOptions):
+    """The options that limit the two automatic searches of ``compare``."""
+
+    max_work: Annotated[
+        float | None,
+        option(
+            "Work budget for each protocol, in units of about one CPU second. It replaces the default limit of "
+            "one minute, and gives the same result on every machine.",
+            "N",
+            _PANEL,
+        ),
+    ] = None
+
+
+@frozen(eq=False, repr=False)
 class AutomaticOptions(RunOptions):
     """The options with which ``check`` requests the automatic search and limits it."""
 

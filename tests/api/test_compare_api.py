@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+
 from attrs import frozen
 
 from everyway import Message, Node, NodeId, Protocol, Steps, World, always, choice, compare, durable, on
@@ -81,3 +83,24 @@ def test_a_protocol_does_not_differ_from_itself() -> None:
     found = compare(Transfer, Transfer, within="10m", workers=1)
     assert found.differences == ()
     assert found.alike == ("no money from nowhere",)
+
+
+def test_a_work_budget_ends_both_searches() -> None:
+    found = compare(Transfer, Transfer, within=math.inf, max_work=0.03, workers=1)
+    assert [frontier.ended_by for frontier in found.frontiers] == ["max_work", "max_work"]
+
+
+def test_a_work_budget_also_limits_the_check_of_the_other_protocol(monkeypatch) -> None:
+    monkeypatch.setattr("everyway.api.explanation.STATES_PER_WORK", 2)
+    found = compare(Transfer, TrustingTransfer, within=math.inf, max_work=0.5, workers=1)
+    assert (found.differences, found.broken_in_one) == ((), ("no money from nowhere",))
+
+
+@frozen
+class Batched(Transfer):
+    max_work: int = 1
+
+
+def test_the_keyword_max_work_yields_to_a_parameter_of_both_models() -> None:
+    found = compare(Batched, Batched, within=0, max_work=0, workers=1)
+    assert [frontier.check.system.protocol for frontier in found.frontiers] == [Batched(0), Batched(0)]

@@ -7,10 +7,9 @@ import json
 import pytest
 
 
-@pytest.mark.campaign
 @pytest.mark.slow
 def test_a_third_phase_helps_against_crashes(everyway):
-    result = everyway("compare", "2pc", "3pc", "-p", "non-blocking", "--within", "20s")
+    result = everyway("compare", "2pc", "3pc", "-p", "non-blocking", "--max-work", 0.5, "--on", 1)
     assert result.exit_code == 1
     assert "2pc: broken by 1 crash, 2 steps: P1 waits for ever while C is down" in result.stdout
     assert "3pc: holds there, in all" in result.stdout
@@ -19,7 +18,7 @@ def test_a_third_phase_helps_against_crashes(everyway):
 
 @pytest.mark.slow
 def test_a_variant_can_be_named_without_its_model(everyway):
-    result = everyway("compare", "alternating-bit", "no-bit", "--within", "20s", "--json")
+    result = everyway("compare", "alternating-bit", "no-bit", "--max-work", 0.5, "--json")
     told = json.loads(result.stdout)
     assert told["schema"] == "everyway-comparison/1"
     assert told["models"] == ["alternating-bit", "alternating-bit (no-bit)"]
@@ -52,3 +51,15 @@ def test_an_unknown_second_argument_is_a_usage_error(everyway):
     result = everyway("compare", "2pc", "no-such")
     assert result.exit_code == 2
     assert "no-such" in result.stderr
+
+
+def test_a_work_budget_replaces_the_default_time_limit(everyway, monkeypatch):
+    monkeypatch.setattr("everyway.cli.commands.compare.DEFAULT_WITHIN_SECONDS", 0)
+    words = ("compare", "2pc", "2pc", "-p", "agreement", "--on", 1, "--max-work", 0.05)
+    assert everyway(*words).stdout.endswith("allow more work with --max-work\n")
+    assert everyway(*words, "--within", "0s").stdout.endswith("allow more time with --within\n")
+
+
+@pytest.mark.parametrize("work", ["0", "-1", "nan"])
+def test_a_work_budget_must_be_positive(everyway, work):
+    assert "--max-work" in everyway.complaint("compare", "2pc", "3pc", "--max-work", work)
