@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from pathlib import Path
 from typing import Any
 
@@ -77,7 +78,7 @@ class OneJob(Protocol):
 
 
 def test_as_many_restarts_as_crashes_keep_a_promise_that_a_crash_breaks() -> None:
-    found = climb(OneJob(), within=20, workers=1)
+    found = climb(OneJob(), within=math.inf, max_work=20, workers=1)
     assert broken_by(found, "can be done") == [("1 crash", 1, True)]
     assert {str(one) for one in found["can be done"].survived} >= {"3 crashes + 3 restarts"}
     assert found.is_done
@@ -113,7 +114,7 @@ class Trying(Protocol):
 
 
 def test_a_bound_below_its_default_is_not_blamed_on_the_protocol() -> None:
-    found = climb(Trying(), within=5, workers=1)
+    found = climb(Trying(), within=math.inf, max_work=2, workers=1)
     assert broken_by(found, "sends") == [("1 crash", 1, True)]
 
 
@@ -132,7 +133,7 @@ def sends_twice(world: Any) -> bool:
 
 @pytest.mark.slow
 def test_a_promise_that_is_made_only_with_other_parameters_is_checked_there() -> None:
-    found = climb(Late(), within=5, workers=1)
+    found = climb(Late(), within=math.inf, max_work=2, workers=1)
     assert broken_by(found, "sends twice") == [("nothing failing (tries = 2)", 1, True)]
 
 
@@ -162,7 +163,7 @@ class Undeclared(Protocol):
 
 
 def test_crashes_are_skipped_if_the_model_does_not_declare_its_durable_fields() -> None:
-    found = climb(Undeclared(), within=5, workers=1)
+    found = climb(Undeclared(), within=math.inf, max_work=2, workers=1)
     assert found.outcome is Outcome.HOLDS
     assert [notice for notice in found.notices if notice.startswith("no crash was tried: Forgetful.seen")]
 
@@ -181,7 +182,7 @@ class Fails(Transfer):
 
 def test_an_error_in_the_model_ends_the_search() -> None:
     with pytest.raises(ModelError, match="IndexError"):
-        climb(Fails(), within=5, workers=1)
+        climb(Fails(), within=math.inf, max_work=2, workers=1)
 
 
 def test_invalid_arguments_are_refused() -> None:

@@ -95,7 +95,7 @@ def written(tmp_path, wrong):
 
 
 def test_the_unmodified_model_is_valid(everyway, tmp_path):
-    assert everyway("check", written(tmp_path, {}), "--within", "1s").exit_code == 0
+    assert everyway("check", written(tmp_path, {}), "--max-work", 1).exit_code == 0
 
 
 @pytest.mark.parametrize("name", WRONG)

@@ -96,7 +96,7 @@ def test_every_command_warns(everyway, words, expected):
 
 
 def test_compare_warns_too_although_it_sets_no_parameters(everyway):
-    errors = everyway("compare", TOPIC, TOPIC, "--partitions", "1", "--on", "1", "--within", "1s").stderr
+    errors = everyway("compare", TOPIC, TOPIC, "--partitions", "1", "--on", "1", "--max-work", 0.1).stderr
     assert " ".join(errors.split()) == (
         "warning: --partitions sets the option; for the model's parameter, compare a subclass with another default"
     )

@@ -97,7 +97,7 @@ def is_harmless(text: str) -> bool:
 @pytest.mark.parametrize(
     ("words", "description"),
     [
-        (["check", "--within", "1s"], "title" + WRITTEN),
+        (["check", "--max-work", "0.5"], "title" + WRITTEN),
         (["check", "--crashes", "0"], "title" + WRITTEN),
         (["check", "--verbose", "--ascii"], f"A{WRITTEN}\\n"),
         (["simulate", "--walks", "5"], "title" + WRITTEN),

@@ -178,7 +178,7 @@ def test_a_parameter_of_a_model_keeps_its_option(words, threads, strict):
 
 
 def test_a_parameter_called_threads_is_allowed_in_the_automatic_search():
-    done = everyway("check", f"{__file__}:Pool", "--threads", "3", "--within", "1s", "--on", "1")
+    done = everyway("check", f"{__file__}:Pool", "--threads", "3", "--max-work", "0.1", "--on", "1")
     assert json.loads(done.stdout)["model"]["parameters"]["threads"] == 3
 
 

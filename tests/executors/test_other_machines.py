@@ -155,7 +155,7 @@ class Deadly(Executor):
 
 def test_a_check_that_kills_every_worker_is_a_usage_error() -> None:
     with pytest.raises(UsageError, match="killed every worker that ran it"):
-        climb(transfer.Transfer(), within=5, workers=Deadly())
+        climb(transfer.Transfer(), max_work=1, workers=Deadly())
 
 
 @pytest.mark.parametrize("above", [everyway.__file__, json.__file__])

@@ -16,7 +16,6 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import chdir, contextmanager
-from functools import partial
 from pathlib import Path
 from unittest import mock
 
@@ -24,7 +23,6 @@ import pytest
 from attrs import frozen
 from typer.testing import CliRunner
 
-from everyway import climb
 from everyway.cli.program import app
 from everyway.docs.listings import apply_listing
 from everyway.language import FAULT_KINDS
@@ -50,8 +48,7 @@ NEEDS_A_CLIENT = {"explore", "mcp"}
 NEEDS_NO_ARGUMENT = {"list", "learn", "doctor"}
 SMALLER = {"--managers 10": "--managers 4", "--stations 16": "--stations 4"}
 """Commands that only illustrate options run on a smaller instance."""
-MAX_WORK = 0.5
-SHORT_LIMITS = {"check": f"--max-work {MAX_WORK}", "compare": "", "strength": "--within 2s"}
+SHORT_LIMITS = {"check": "--max-work 0.5", "compare": "--max-work 0.5", "strength": "--within 2s"}
 """Where the exit code depends on how far a search gets, its limit is work, which is the same on every machine."""
 ENVIRONMENT = {"COLUMNS": "80", "TERMINAL_WIDTH": "80", "NO_COLOR": "1", "PYTHONUTF8": "1"}
 BOUNDS = re.compile(
@@ -143,9 +140,7 @@ def run(command: Command, folder: Path) -> subprocess.CompletedProcess[str]:
             capture_output=True,
             encoding="utf-8",
         )
-    # `compare` has no option for a budget of work.
-    short_comparisons = mock.patch("everyway.api.compare.climb", partial(climb, max_work=MAX_WORK))
-    with working_in(folder), short_comparisons:
+    with working_in(folder):
         result = CliRunner().invoke(app, arguments, env=ENVIRONMENT, catch_exceptions=False)
     return subprocess.CompletedProcess(arguments, result.exit_code, result.stdout, result.stderr)
 

@@ -39,7 +39,7 @@ def pages(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, Path |
     (folder / "run.html").write_text(run_page(report), encoding="utf-8")
     judged = judge(claims_of("2pc.blocking") + claims_of("2pc.stable"), pictures=True, workers=1)
     (folder / "claims.html").write_text(as_html(list(judged)), encoding="utf-8")
-    found = climb(TwoPhaseCommit(participants=1), within="3s", workers=1)
+    found = climb(TwoPhaseCommit(participants=1), max_work=1, workers=1)
     (folder / "frontier.html").write_text(frontier_page(found), encoding="utf-8")
     walker = PageBackend(report)
     server = create_server(walker)

@@ -70,5 +70,5 @@ def test_a_violation_that_cannot_be_replayed_in_time_is_unknown(monkeypatch):
 
 @pytest.mark.slow
 def test_a_counted_fault_is_replayed_without_the_look_ahead():
-    verdict = check(Pinging(), PATIENT, premature=1, limits=Limits(max_states=500, max_seconds=2))["patient"]
+    verdict = check(Pinging(), PATIENT, premature=1, limits=Limits(max_states=500, max_seconds=60))["patient"]
     assert (verdict.outcome, verdict.length) == (Outcome.VIOLATED, 2)
