@@ -47,6 +47,8 @@ def _frozen_heap(request):
     gc.unfreeze()
 
 
+# As in the command line: BLAS is hardly used, and each process would start its threads.
+os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
 # Many live tests use sets or ids, after which the audit would spend seconds on new interpreters.
 os.environ["EVERYWAY_INTERPRETERS"] = "0"
 

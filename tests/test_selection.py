@@ -1,5 +1,6 @@
-"""Which tests run with plain ``pytest``, in CI and in the campaign, and in which order."""
+"""Which tests run with plain ``pytest``, in CI and in the campaign, in which order, and how CI measures them."""
 
+import csv
 import os
 import re
 import shutil
@@ -54,6 +55,23 @@ def test_it(case, pytestconfig):
     with open("deadlines", "a") as file:
         print(pytestconfig.stash[campaign.DEADLINE], file=file)
     os._exit(1)
+"""
+WITH_CHILDREN = """
+import cpu_times, subprocess, sys
+
+cpu_times.RESCAN_SECONDS = 0
+BUSY = "import sys, time\\nwhile time.process_time() < 0.3: pass\\nprint(flush=True)\\nsys.stdin.read()"
+children = []
+
+def start_child():
+    children.append(subprocess.Popen([sys.executable, "-c", BUSY], stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+    return children[-1]
+
+def test_ended_child():
+    start_child().communicate()
+
+def test_running_child():
+    start_child().stdout.readline()
 """
 
 
@@ -128,3 +146,15 @@ def test_the_replacement_of_a_crashed_worker_keeps_the_deadline(run, tmp_path):
         run({"test_classics.py": CRASHING}, *options.split())
     first, second = (tmp_path / "deadlines").read_text(encoding="utf-8").split()
     assert first == second
+
+
+def test_the_cpu_time_of_a_test_in_a_worker_includes_its_child_processes(run, tmp_path):
+    options = "-p xdist.plugin -n 1 -p cpu_times --cpu-times=build/times.csv"
+    run({"test_classics.py": WITH_CHILDREN}, *options.split())
+    rows = csv.DictReader((tmp_path / "build/times.csv").read_text(encoding="utf-8").splitlines())
+    charged = {row["test"] for row in rows if int(row["cpu_milliseconds"]) >= 200}  # each child uses 300
+    assert charged == {f"tests/test_classics.py::test_{kind}_child" for kind in ("ended", "running")}
+    output = subprocess.check_output(
+        [sys.executable, ROOT / ".ci/cpu_times.py", tmp_path / "build", "times"], text=True
+    )
+    assert set(re.findall(r"^ +[\d.]+ s  (.*)", output, re.M)) == {"times", *charged}
