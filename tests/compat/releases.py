@@ -44,6 +44,15 @@ def files_in(version, folder):
         return {name.removeprefix(f"{folder}/"): archive.read(name) for name in names}
 
 
+def distinct_files(folder):
+    """Return the release and the name of each file below a folder, unless an earlier release wrote the same bytes."""
+    first_release = {}
+    for release in RELEASES:
+        for name, content in files_in(release, folder).items():
+            first_release.setdefault((name, content), release)
+    return [(release, name) for (name, _), release in first_release.items()]
+
+
 def read_json(version, name):
     """Return the value of a JSON file in an archive."""
     with zipfile.ZipFile(ARCHIVES / f"{version}.zip") as archive:

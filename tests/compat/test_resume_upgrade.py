@@ -49,10 +49,20 @@ def run(everyway, *words, states=10_000):
     return json.loads(done.stdout)
 
 
+_fresh_reports = {}
+
+
+def run_fresh(everyway, *words):
+    """Return the report of a check without a checkpoint, which the tests of all releases share."""
+    if words not in _fresh_reports:
+        _fresh_reports[words] = run(everyway, "check", *words)
+    return _fresh_reports[words]
+
+
 def run_as_released(everyway, words):
     """Up to 0.7, the late timeouts of the commit protocols were staggered."""
     timeouts = ["--timeouts", "staggered"] if words.startswith(("2pc", "3pc")) else []
-    return run(everyway, "check", *words.split(), *timeouts)
+    return run_fresh(everyway, *words.split(), *timeouts)
 
 
 @pytest.mark.parametrize(
@@ -106,7 +116,7 @@ def test_a_checkpoint_of_a_later_release_continues(everyway, stored, release, na
     report = run(everyway, "resume", stored(f"{release}/{name}"), *model)
     assert report["statistics"]["checkpoint_error"] is None
     is_staggered = release not in since("0.8")
-    fresh = run_as_released(everyway, words) if is_staggered else run(everyway, "check", *words.split())
+    fresh = run_as_released(everyway, words) if is_staggered else run_fresh(everyway, *words.split())
     assert result(report) == result(fresh)
 
 
@@ -115,7 +125,7 @@ def test_a_checkpoint_of_a_later_release_continues(everyway, stored, release, na
 def test_a_checkpoint_with_copies_or_simultaneous_timeouts_continues(everyway, stored, release, name, words):
     report = run(everyway, "resume", stored(f"{release}/{name}"))
     assert report["statistics"]["checkpoint_error"] is None
-    assert result(report) == result(run(everyway, "check", *words.split()))
+    assert result(report) == result(run_fresh(everyway, *words.split()))
 
 
 @pytest.mark.slow

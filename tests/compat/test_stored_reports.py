@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 from generate import LEMMAS, REPORTS, entry_for
-from releases import INPUTS, RELEASES, extract, read_json
+from releases import INPUTS, RELEASES, distinct_files, extract, read_json
 from surface import json_breaks
 from typer.testing import CliRunner
 
@@ -32,7 +32,7 @@ def test_a_report_has_the_schema_the_keys_and_the_exit_code_of_each_release(name
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("release", "name"), [(release, name) for release in RELEASES for name in entry_for(release, LEMMAS)]
+    ("release", "name"), [(release, name.removesuffix(".json")) for release, name in distinct_files("lemmas")]
 )
 def test_saved_lemmas_suffice_without_a_search(release, name):
     lemmas = str(extract(release, "lemmas", "lemmas") / f"{name}.json")

@@ -5,19 +5,14 @@ import shutil
 
 import live_support  # noqa: F401  # skips the module without the servers
 import pytest
-from compat.releases import INPUTS, RELEASES, extract, files_in, read_json, since
+from compat.releases import INPUTS, distinct_files, extract, read_json, since
 from compat.surface import json_breaks
 from testkit.race_runs import run_pytest
 
 from everyway.testing import CounterexampleFound
 
 scenarios = pytest.importorskip("compat.stored.application.scenarios")
-SCHEDULES = [
-    (release, name)
-    for release in RELEASES
-    for name in files_in(release, "live")
-    if name.endswith(".schedule")
-]
+SCHEDULES = [(release, name) for release, name in distinct_files("live") if name.endswith(".schedule")]
 
 
 @pytest.mark.parametrize(("release", "name"), SCHEDULES)
@@ -36,7 +31,9 @@ def test_a_report_has_the_keys_of_each_release(live, tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", since("0.4"))
+@pytest.mark.parametrize(
+    "release", [release for release, name in distinct_files("live") if name == "accepted-races.toml"]
+)
 def test_a_finding_that_was_accepted_with_a_release_stays_accepted(release, tmp_path):
     pytest.importorskip("flask")
     folder = shutil.copytree(INPUTS / "application", tmp_path / "application")
@@ -44,4 +41,5 @@ def test_a_finding_that_was_accepted_with_a_release_stays_accepted(release, tmp_
     run = run_pytest(folder, "race_cases.py", "--races")
     assert run.code == 0, run.output
     assert [finding["accepted"] for finding in run.report["findings"]] == ["Likes are approximate."]
-    assert json_breaks(read_json(release, "live/races.json"), run.report) == []
+    for later in since(release):
+        assert json_breaks(read_json(later, "live/races.json"), run.report) == []

@@ -225,7 +225,8 @@ def test_clocks_and_walks_meet_the_fault(kind):
 
 
 @every_fault
-def test_a_run_with_the_fault_is_shrunk_stored_and_drawn(kind, tmp_path):
+def test_a_run_with_the_fault_is_shrunk_stored_and_drawn(kind, tmp_path, monkeypatch):
+    monkeypatch.setattr("everyway.reports.run_page.MAX_EXPANDED_STATES", 50)
     report = check(Office(), never_strikes(kind), deadlock=False, **budgets(kind))
     verdict = report["no fault"]
     assert shrink_path(report.system, verdict.property, verdict.path) == verdict.path

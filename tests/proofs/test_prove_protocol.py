@@ -134,6 +134,7 @@ def test_a_refusal_shows_the_line(everyway, model):
 
 @pytest.mark.slow
 def test_a_hint_replaces_the_search_and_a_false_one_is_refuted(everyway, model, monkeypatch, tmp_path):
+    monkeypatch.setattr("everyway.proofs.api._MORE_STATES", 2_000)
     monkeypatch.setattr(prover.LemmaSearch, "_excluding", lambda *_: None)
     monkeypatch.setattr(prover, "STAGES", prover.STAGES[:1])
     result = everyway("prove", model(), "--diagram", tmp_path / "step.svg")
@@ -148,6 +149,7 @@ def test_a_hint_replaces_the_search_and_a_false_one_is_refuted(everyway, model, 
 
 @pytest.mark.slow
 def test_small_checks_read_a_hint_with_all_messages_that_were_sent(everyway, model, monkeypatch):
+    monkeypatch.setattr("everyway.proofs.api._MORE_STATES", 2_000)
     monkeypatch.setattr(prover, "STAGES", ())
     monkeypatch.setattr("everyway.proofs.api._AFTER_A_SUSPICIOUS_STEP", ())
     result = everyway("prove", model(), "--hint", "pings-were-sent", "--hint", "pings-go-back")
