@@ -54,12 +54,14 @@ def test_everyway_counts_paxos(benchmarks, acceptors, proposers, states, transit
     )
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(("managers", "states", "transitions"), GRAY_LAMPORT)
 def test_spin_counts_two_phase_commit(benchmarks, folder, managers, states, transitions):
     assert counted_by_spin(benchmarks, "gray_lamport.pml", {"N": managers}, folder) == (states, transitions)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(("acceptors", "proposers", "states", "transitions"), PAXOS)
 def test_spin_counts_paxos(benchmarks, folder, acceptors, proposers, states, transitions):

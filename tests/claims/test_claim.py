@@ -80,7 +80,7 @@ def searches():
     ]
 
 
-@pytest.mark.sampled(20)
+@pytest.mark.sampled(10)
 @pytest.mark.parametrize("cases", searches())
 def test_cases_have_their_expected_results(cases):
     first, *others = cases

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 from releases import COMMITS, RELEASES, since
+from testkit.random_cases import CAMPAIGN
 
 ROOT = Path(__file__).resolve().parents[2]
 CORRECTED = {
@@ -42,7 +43,9 @@ def is_unchanged(example, later):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize(
+    "release", [*(pytest.param(old, marks=CAMPAIGN) for old in RELEASES[:-2]), *RELEASES[-2:]]
+)
 def test_the_examples_of_a_release_pass(release, tmp_path):
     extract_examples(COMMITS[release], tmp_path)
     later = ROOT

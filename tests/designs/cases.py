@@ -10,6 +10,18 @@ from designs.projects import CHANGES, LAYOUTS, NAMINGS, is_irrelevant
 from designs.routes import PYTHON_ROUTES, ROUTES, SAFETY_ROUTES
 
 CANDIDATES_PER_PAIR = 8
+SAMPLED_FACTORS = [
+    ("design",),
+    ("change", "version"),
+    ("route", "version"),
+    ("route", "times"),
+    ("route", "model_naming"),
+    ("route", "promise_naming"),
+    ("layout", "model_naming"),
+    ("layout", "promise_naming"),
+    ("model_naming", "promise_naming"),
+]
+"""CI has every combination of values within each of these groups. The campaign has all pairs of factors."""
 
 
 class Case(NamedTuple):
@@ -55,6 +67,24 @@ def pairwise_cases():
                     narrowed[first], narrowed[second] = [left], [right]
                     add_best(narrowed)
     return chosen
+
+
+def covering_sample(cases):
+    """Return a few of the cases, which together have all that ``features_of`` finds in any of them."""
+    features = {case: features_of(case) for case in cases}
+    missing = set().union(*features.values())
+    chosen = []
+    while missing:
+        # Of equally useful cases, one that asks only once takes half as long.
+        chosen.append(max(cases, key=lambda case: (len(features[case] & missing), -case.times)))
+        missing -= features[chosen[-1]]
+    return chosen
+
+
+def features_of(case):
+    """Return the values of a case for each group in ``SAMPLED_FACTORS``."""
+    values = case._replace(version=case.version == RIGHT)._asdict()
+    return {tuple((name, values[name]) for name in names) for names in SAMPLED_FACTORS}
 
 
 def campaign_cases(covered):

@@ -90,7 +90,7 @@ def test_a_single_check_with_a_bound_gives_the_known_verdict(name, version):
     require_verdict(check(draft[version](), bound=draft["BOUND"], **draft["FAULTS"]), name, version)
 
 
-@pytest.mark.sampled(8)
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("options", [{"engine": "reference"}, {"reduce": True}, {"search": "dfs"}], ids=str)
 @pytest.mark.parametrize(("name", "version"), CASES)
 def test_a_single_check_with_a_bound_agrees_on_every_engine(name, version, options):
@@ -100,7 +100,7 @@ def test_a_single_check_with_a_bound_agrees_on_every_engine(name, version, optio
     )
 
 
-@pytest.mark.sampled(6)
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize(("name", "version"), CASES)
 def test_the_authors_own_boundary_gives_the_same_verdict(name, version):
     draft = DRAFTS[name]
@@ -135,6 +135,7 @@ def test_a_resumed_check_keeps_its_bound(name, version, tmp_path):
     assert result.exit_code == exit_code(name, version), result.output
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("name", [name for name, draft in DRAFTS.items() if "BREAKS" in draft])
 def test_a_written_test_fails_and_keeps_the_bound(name, tmp_path):
     file = tmp_path / "test_bug.py"
@@ -160,6 +161,7 @@ def test_the_bound_rises_until_the_protocol_acts():
     assert search(DRAFTS["batched_commit"]["Right"], 1).bound.argument == "consumer.position=6"
 
 
+@pytest.mark.campaign
 def test_a_later_pass_within_the_bound_does_not_erase_a_bug_beyond_it():
     class Late(DRAFTS["batched_commit"]["Wrong"]):
         consumer = DRAFTS["batched_commit"]["Consumer"](batch=28)
@@ -190,6 +192,7 @@ def test_compare_reports_a_pass_against_a_stall(monkeypatch):
     assert (result.exit_code, difference["breaker"], difference["is_stall"]) == (1, 1, True)
 
 
+@pytest.mark.campaign
 def test_a_node_that_stays_down_hides_no_stall_without_faults(monkeypatch):
     monkeypatch.setattr(DRAFTS["newest_first"]["Scheduler"], "can_fail", True)
     [standing] = search(DRAFTS["newest_first"]["Wrong"], 4).standings

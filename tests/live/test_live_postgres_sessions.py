@@ -39,7 +39,8 @@ def test_a_string_runs_to_its_end_after_its_client_has_crashed(live):
 
 
 @pytest.mark.slow
-def test_random_strings_get_the_answers_that_the_server_gives_without_the_proxy(live):
+@pytest.mark.parametrize("count", [40, pytest.param(120, marks=pytest.mark.campaign)])
+def test_random_strings_get_the_answers_that_the_server_gives_without_the_proxy(live, count):
     statements = [
         *[ADD.format(1), "SELECT sum(cents), ';é' FROM account -- ;\n", "BEGIN", "COMMIT"] * 3,
         *["ROLLBACK", "SAVEPOINT p", "ROLLBACK TO p", "RELEASE p", "COMMIT AND CHAIN", "LOCK account", ""],
@@ -48,7 +49,7 @@ def test_random_strings_get_the_answers_that_the_server_gives_without_the_proxy(
         "INSERT INTO late VALUES (3)",
     ]
     rng = random.Random(0)
-    cases = [[";".join(rng.choices(statements, k=rng.randint(1, 4))) for _ in range(3)] for _ in range(120)]
+    cases = [[";".join(rng.choices(statements, k=rng.randint(1, 4))) for _ in range(3)] for _ in range(count)]
     sql(ACCOUNTS + "; CREATE TABLE late (id int REFERENCES account DEFERRABLE INITIALLY DEFERRED)")
 
     def run():

@@ -21,7 +21,7 @@ def test_no_model_has_a_relative_import_which_would_fail_in_a_copy():
     assert [name for name in PLACES if "\nfrom ." in inspect.getsource(inspect.getmodule(model(name)))] == []
 
 
-@pytest.mark.sampled(4)
+@pytest.mark.sampled(2)
 @pytest.mark.slow
 @pytest.mark.parametrize("name", PLACES)
 def test_a_copy_gets_the_same_verdicts_and_notices(name, tmp_path):

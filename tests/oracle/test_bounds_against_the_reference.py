@@ -214,7 +214,7 @@ class Batches(Protocol):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", seeds(4, 24))
+@pytest.mark.parametrize("seed", seeds(2, 24))
 def test_no_cell_hides_a_violation_in_the_first_exchange(seed):
     model = Batches(seed)
     found = climb(model, within=math.inf, max_work=5, workers=1, quick=True)

@@ -6,6 +6,7 @@ from collections import Counter
 import pytest
 from attrs import frozen
 from reducible_systems import compare
+from testkit.random_cases import CAMPAIGN
 from testkit.stages import NAMES, Stage
 
 from everyway import Faults, Protocol, System, check, possible
@@ -75,7 +76,7 @@ GOALS = [possible(lambda world, n=n: world["D"].phase == n, name=f"counts {n}") 
 
 
 @pytest.mark.parametrize("network", ["bag", "fifo"])
-@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("seed", [*range(5), *(pytest.param(seed, marks=CAMPAIGN) for seed in range(5, 10))])
 def test_a_finite_pipeline_loses_nothing_and_an_infinite_one_states_the_rule(seed, network):
     protocol = random_pipeline(seed)
     expected = states_without_the_rule(protocol, network == "fifo")

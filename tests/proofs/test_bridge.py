@@ -117,7 +117,7 @@ FAULTY_VARIANTS = [
 ]
 
 
-@pytest.mark.sampled(5)
+@pytest.mark.sampled(2)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("bridge", "model", "variant", "parameters", "faults", "length"),

@@ -96,6 +96,7 @@ def test_no_table_of_two_states_has_all_three_properties() -> None:
     assert solve_question(BY_NAME["CAP"], Family(2, 2)).result is Result.NONE
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "whole", "cut"),

@@ -112,7 +112,7 @@ MISTAKES = {
 }
 """For each code, the replacements in the model."""
 TESTED_ELSEWHERE = {
-    "engine-fault": "it needs a faulty engine: explorer/test_audit.py",
+    "engine-fault": "it needs a faulty engine: safeguards/test_audit.py",
     "fault-never-spent": "it is about the options: api/test_findings.py",
     "satisfied-by-fault": "it needs liveness under faults: automatic/frontier/test_repairs.py",
     "crashes-not-tried": "only the automatic search adds crashes by itself",
@@ -130,6 +130,7 @@ COMMANDS = {
 }
 ASSERTIONS = {function.__name__: function for function in (assert_holds, assert_survives, assert_proved)}
 SOLVERS = {"prove", "symbolic", "timing", "assert_proved"}
+QUICK_ROUTES = {"check", "plain check", "simulate", "symbolic", "assert_holds"}
 REFUSED = {
     "action-never-happened": {*SOLVERS, "assert_survives"},  # they take only protocols
     "nothing-promised": {*SOLVERS, "assert_holds", "compare"},
@@ -138,7 +139,13 @@ REFUSED = {
 
 
 def cases(routes):
-    return [(code, route) for code in MISTAKES for route in routes if route not in REFUSED.get(code, ())]
+    """Return each notice by each route. CI runs a sample of the cases outside ``QUICK_ROUTES``."""
+    return [
+        pytest.param(code, route, marks=() if route in QUICK_ROUTES else pytest.mark.slow)
+        for code in MISTAKES
+        for route in routes
+        if route not in REFUSED.get(code, ())
+    ]
 
 
 def write_model(folder, replacements):
@@ -168,6 +175,7 @@ def test_the_model_without_a_mistake_gets_no_notice(tmp_path, route):
     assert "notice" not in result.output
 
 
+@pytest.mark.sampled(10)
 @pytest.mark.parametrize(("code", "route"), cases(COMMANDS))
 def test_a_command_prints_the_notice(tmp_path, code, route):
     path = write_model(tmp_path, MISTAKES[code])
@@ -178,6 +186,7 @@ def test_a_command_prints_the_notice(tmp_path, code, route):
         assert result.exit_code == 1, result.output
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize(("code", "route"), cases(ASSERTIONS))
 def test_an_assertion_warns_about_the_notice(tmp_path, code, route):
     model = load_module(write_model(tmp_path, MISTAKES[code])).Pair

@@ -141,6 +141,7 @@ class Broker(Process):
         return self.answer(Reply(False))
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", [1, 2])
 def test_a_counter_is_found_although_each_increase_takes_the_probe_longer(seed):

@@ -148,6 +148,7 @@ def climb_up(model, folder, workers=1, **options):
     climb(model, within=600, workers=workers, checkpoints=folder, on_progress=stop_after(2, 10**9), **options)
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("run", [search, pytest.param(climb_up, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("case", CASES)
 def test_a_search_resumes_only_while_its_inputs_are_unchanged(project, tmp_path, run, case):
