@@ -75,7 +75,8 @@ def _replace(by_id: Mapping[int, object], classes: Iterable[type]) -> None:
     # Each module is searched because of statements like ``from os import listdir``.
     modules = [module for module in list(sys.modules.values()) if type(module) is ModuleType]
     for owner in [*modules, *classes]:
-        if not by_id.keys().isdisjoint(map(id, vars(owner).values())):  # several times as fast as the loop
-            for name, value in vars(owner).copy().items():
+        members = vars(owner).copy()  # another thread, such as the watchdog, may be importing this module
+        if not by_id.keys().isdisjoint(map(id, members.values())):  # several times as fast as the loop
+            for name, value in members.items():
                 if id(value) in by_id:
                     setattr(owner, name, by_id[id(value)])
