@@ -39,6 +39,7 @@ def is_same(action, wanted):
     return (str(action), set(action.sent), action.wrote) == (str(wanted), set(wanted.sent), wanted.wrote)
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("order", ORDERS)
 @pytest.mark.parametrize("name", slow_except(PROTOCOLS, "lost_update"))
 def test_one_run_has_the_same_explanation_in_any_order(name, order):
@@ -64,6 +65,7 @@ def named_code(trace):
     return sorted((code[cause.step], code[cause.after]) for cause in trace.root_causes)
 
 
+@pytest.mark.sampled(4)
 @pytest.mark.parametrize("order", ORDERS)
 @pytest.mark.parametrize("name", slow_except(PROTOCOLS, "lost_update"))
 def test_a_search_in_any_order_names_the_same_code(name, order):

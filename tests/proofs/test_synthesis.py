@@ -10,7 +10,6 @@ from pathlib import Path
 
 import pytest
 from attrs import evolve
-from testkit.random_cases import CAMPAIGN
 from typer.testing import CliRunner
 
 from everyway import Faults, UsageError, at_most, check
@@ -77,10 +76,9 @@ def all_strategies(family: Family) -> Iterator[Strategy]:
         yield Strategy(family, dict(zip(cells, moves, strict=True)))
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "demands", [BY_NAME["AP"].demands, pytest.param((Demand(Promise.AVAILABLE, True),), marks=CAMPAIGN)]
-)
+@pytest.mark.parametrize("demands", [BY_NAME["AP"].demands, (Demand(Promise.AVAILABLE, True),)])
 def test_the_search_finds_a_strategy_exactly_if_there_is_one(demands) -> None:
     strategies = list(all_strategies(SMALL))
     assert len(strategies) == SMALL.size == 576
@@ -91,6 +89,7 @@ def test_the_search_finds_a_strategy_exactly_if_there_is_one(demands) -> None:
         assert found.strategy.moves in [one.restricted(found.used).moves for one in good]
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_no_table_of_two_states_has_all_three_properties() -> None:
     assert solve_question(BY_NAME["CAP"], Family(2, 2)).result is Result.NONE

@@ -397,6 +397,7 @@ def test_the_cells_of_a_process_stay_together_below_the_global_variables():
     assert keys == [None] * 3 + [2] * 4 + [1] * 4 + [0] * 4
 
 
+@pytest.mark.campaign
 @pytest.mark.slow
 def test_two_phase_commit_with_42_billion_states():
     system = System(TwoPhaseCommit(participants=6), Faults(crashes=2, losses=2), timeouts="early")
