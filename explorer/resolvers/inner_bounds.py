@@ -28,9 +28,9 @@ def validate_inner_bounds(system: TransitionSystem) -> None:
             seen: set[str] = set()
             for state in _first_states(system):
                 seen.update(parts.inner_names(outer, state))
-                if inner in seen:
+                if parts.occurs_in(inner, state):
                     break
-            if inner not in seen:
+            else:
                 _report_unseen(outer, inner, sorted(seen))
                 break
 

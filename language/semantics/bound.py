@@ -171,7 +171,11 @@ class StateParts:
     def inner_names(self, name: str, state: Any) -> list[str]:
         """Return the names of the fields and positions directly inside a part, as it is in some state."""
         values = [value for read in self._readers(name) for value in read(state)]
-        return sorted({name + suffix for value in values for suffix, _ in _inner_values(value)})
+        return sorted({name + suffixes[0] for value in values for suffixes, _ in _inner_values(value)})
+
+    def occurs_in(self, name: str, state: Any) -> bool:
+        """Return whether a part has a value in some state."""
+        return any(list(read(state)) for read in self._readers(name))
 
     def inner_steps(self, name: str) -> list[tuple[str, str]]:
         """Return the way from a declared part to a name inside its values, as pairs of an outer and an inner name."""
@@ -248,16 +252,22 @@ def _read_variable(name: str, keys: tuple[Any, ...] | None, state: Any) -> list[
 
 def _read_inner(read_outer: _Reader, wanted: str, state: Any) -> list[Any]:
     return [
-        inner for value in read_outer(state) for suffix, inner in _inner_values(value) if suffix == wanted
+        inner for value in read_outer(state) for suffixes, inner in _inner_values(value) if wanted in suffixes
     ]
 
 
-def _inner_values(value: Any) -> Iterator[tuple[str, Any]]:
-    """Yield the fields of a record, or of all records in a collection, each with the suffix that names it."""
+def _inner_values(value: Any) -> Iterator[tuple[tuple[str, ...], Any]]:
+    """Yield the fields of a record, or of all records in a collection, each with the suffixes that name it.
+
+    A field of a named tuple has two: its name, which reports use, and then its position.
+    """
     if fields := _fields_of(value):
-        yield from ((f".{name}", inner) for name, inner in fields.items())
+        for position, (name, inner) in enumerate(fields.items()):
+            suffixes = (f".{name}", f"[{position}]") if isinstance(value, tuple) else (f".{name}",)
+            yield suffixes, inner
     elif isinstance(value, tuple) and len(value) <= MAX_POSITIONS:
-        yield from ((f"[{position}]", inner) for position, inner in enumerate(value))
+        for position, inner in enumerate(value):
+            yield (f"[{position}]",), inner
     elif isinstance(value, Mapping | tuple | frozenset):
         for item in value.values() if isinstance(value, Mapping) else value:
             yield from _inner_values(item)

@@ -5,7 +5,7 @@ from typing import NamedTuple
 import pytest
 from attrs import frozen
 
-from everyway import Node, Protocol, always, check, choice, durable
+from everyway import Node, Outcome, Protocol, always, check, choice, durable
 from everyway.language.semantics.bound import Bound
 
 
@@ -48,3 +48,9 @@ def test_a_misspelt_inner_field_is_refused(everyway, search):
 def test_an_inner_part_that_may_appear_later_gets_a_warning(caplog, name):
     check(Versions(), bound={name: 2}, max_states=5)
     assert f"no part '{name}', so this limit may bound nothing" in caplog.messages[0]
+
+
+@pytest.mark.parametrize("name", ["store.row.version", "store.row[0]"])
+def test_a_field_of_a_named_tuple_is_bounded_by_name_or_position(caplog, name):
+    report = check(Versions(), bound={name: 2})
+    assert (report.outcome, report.statistics.states, caplog.messages) == (Outcome.HOLDS, 5, [])
