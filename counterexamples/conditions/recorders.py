@@ -19,7 +19,7 @@ from typing import Any
 from attrs import define, evolve, field, frozen
 
 from everyway.counterexamples.trace import StepCondition
-from everyway.counterexamples.values.expressions import format_comparison, format_value, shorten_value
+from everyway.counterexamples.values.expressions import format_comparison, format_operand
 from everyway.language.node import Node
 from everyway.language.step import LATER, Step
 from everyway.language.variables import Cells, Now
@@ -105,7 +105,7 @@ class Evaluation:
                 return f"it is {type(left).__name__}.{left.name}"
         if self.operators and not source.endswith((" is None", " is not None")):
             return format_comparison(self.values, self.operators)
-        return "a method" if inspect.ismethod(self.values[0]) else shorten_value(format_value(self.values[0]))
+        return "a method" if inspect.ismethod(self.values[0]) else format_operand(self.values[0])
 
 
 @frozen(eq=False)

@@ -25,6 +25,7 @@ from .expressions import (
     MAX_SOURCE_CHARS,
     contrast,
     format_in_full,
+    format_operand,
     format_source,
     format_value,
     shorten_value,
@@ -39,6 +40,7 @@ MAX_REPEATED_CHARS = 32
 MAX_ITEMS = 8
 _REDUCERS = (len, sum, min, max)
 """Functions whose argument is shown beside their result."""
+_ORDERINGS = (ast.Lt, ast.LtE, ast.Gt, ast.GtE)
 _OPPOSITES = (
     (ast.Eq, ast.NotEq),
     (ast.Lt, ast.GtE),
@@ -280,24 +282,33 @@ def _condition(expression: ast.expr, scope: Scope, is_true: bool) -> tuple[Condi
 def _negated(operators: Sequence[ast.cmpop], values: Sequence[Any]) -> list[ast.cmpop]:
     """Return the operator that does hold between the values of a failed comparison; nothing if there is none."""
     kind = type(operators[0])
-    is_partial_order = kind in (ast.Lt, ast.LtE, ast.Gt, ast.GtE) and not all(
+    is_partial_order = kind in _ORDERINGS and not all(
         isinstance(one, (int, float, str, tuple)) for one in values
     )
     return [] if len(operators) > 1 or is_partial_order else [_NEGATIONS[kind]()]
 
 
 def _contrast_sides(comparison: ast.Compare, scope: Scope) -> str:
-    """Return a comparison with exact values, if different values in it would look the same; otherwise nothing."""
+    """Return a comparison with exact values, if their usual texts would mislead; otherwise nothing.
+
+    They mislead if different values look the same, or if strings that look like numbers are ordered.
+    """
     if len(comparison.ops) > 1:
         return ""
     left, right = scope.evaluate(comparison.left), scope.evaluate(comparison.comparators[0])
     texts = None
-    if not isinstance(comparison.ops[0], (ast.In, ast.NotIn)):
+    if isinstance(comparison.ops[0], _ORDERINGS) and (_needs_quotes(left) or _needs_quotes(right)):
+        texts = contrast(left, right) or (format_operand(left), format_operand(right))
+    elif not isinstance(comparison.ops[0], (ast.In, ast.NotIn)):
         texts = contrast(left, right)
     elif isinstance(right, Collection) and not isinstance(right, (str, bytes, range)) and left not in right:
         similar = next(filter(None, (contrast(left, item) for item in right)), None)
         texts = similar and (similar[0], f"({similar[1]}{', …' * (len(right) > 1)})")
     return ast.unparse(ast.Compare(ast.Name(texts[0]), comparison.ops, [ast.Name(texts[1])])) if texts else ""
+
+
+def _needs_quotes(value: Any) -> bool:
+    return format_in_full(value, quotes_literals=True) != format_in_full(value)
 
 
 def _with_values(expression: ast.expr, scope: Scope) -> ast.expr:
@@ -306,7 +317,7 @@ def _with_values(expression: ast.expr, scope: Scope) -> ast.expr:
         return ast.BinOp(
             _with_values(expression.left, scope), expression.op, _with_values(expression.right, scope)
         )
-    return ast.Name(shorten_value(format_value(scope.evaluate(expression))))
+    return ast.Name(format_operand(scope.evaluate(expression)))
 
 
 def _reduced_items(argument: ast.expr, scope: Scope, *, is_sum: bool) -> list[str]:

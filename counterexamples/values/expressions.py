@@ -6,6 +6,7 @@ import ast
 import re
 from collections.abc import Hashable, Mapping, MappingView, Sequence
 from enum import Enum
+from functools import partial
 from typing import Any
 
 import attrs
@@ -26,6 +27,7 @@ CONTEXT_CHARS = 12
 """The length of the text that is kept before the first difference of two long values."""
 MAX_LOOP_CHARS = 30
 """A longer comprehension is shown without its ``for`` clause."""
+_LITERAL = re.compile(r"[-+]?[0-9]+(\.[0-9]+)?|None|True|False")
 
 
 def inherits_str(value: Any, base: type) -> bool:
@@ -59,29 +61,40 @@ def format_comparison(values: Sequence[Any], operators: Sequence[str]) -> str:
     ('41 == 42', "'1' == 1", '2 < 1')
     """
     exact = contrast(*values) if len(values) == 2 else None
-    first, *others = exact or [shorten_value(format_value(value)) for value in values]
+    first, *others = exact or [format_operand(value) for value in values]
     return first + "".join(f" {operator} {text}" for operator, text in zip(operators, others, strict=False))
 
 
-def format_in_full(value: Any) -> str:
-    """Return a value as text of any length, with nodes by their ids."""
+def format_operand(value: Any) -> str:
+    """Return a short text for a value in a condition, whose outcome may depend on whether it is a string."""
+    return shorten_value(format_in_full(value, quotes_literals=True))
+
+
+def format_in_full(value: Any, *, quotes_literals: bool = False) -> str:
+    """Return a value as text of any length, with nodes by their ids.
+
+    With ``quotes_literals``, a string is quoted if it looks like a number, a Boolean or None.
+    """
+    if quotes_literals and type(value) is str and _LITERAL.fullmatch(value):
+        return repr(value)
     if type(value) in (int, str):  # most items of a large value
         return str(value) or "''"
     if isinstance(value, Node):
         return value.id
+    format_item = partial(format_in_full, quotes_literals=True) if quotes_literals else format_in_full
     if isinstance(value, Mapping):
-        return f"{{{', '.join(f'{format_in_full(key)}: {format_in_full(item)}' for key, item in value.items())}}}"
+        return f"{{{', '.join(f'{format_item(key)}: {format_item(item)}' for key, item in value.items())}}}"
     if isinstance(value, (set, frozenset)):
-        return f"{{{', '.join(map(format_in_full, sorted(value, key=order_key)))}}}"
+        return f"{{{', '.join(map(format_item, sorted(value, key=order_key)))}}}"
     if isinstance(value, (list, MappingView)) or type(value) is tuple:
-        items = list(map(format_in_full, value))  # type: ignore[arg-type]
+        items = list(map(format_item, value))  # type: ignore[arg-type]
         return f"({', '.join(items)}{',' * (len(items) == 1)})"
     if attrs.has(type(value)) and inherits_str(value, object):
         names = (field.name for field in attrs.fields(type(value)))
-        return f"({', '.join(f'{name}={format_in_full(getattr(value, name))}' for name in names)})"
+        return f"({', '.join(f'{name}={format_item(getattr(value, name))}' for name in names)})"
     if isinstance(value, Message) and inherits_str(value, Message) and attrs.fields(type(value)):
         names = (field.name for field in attrs.fields(type(value)))
-        fields = ", ".join(f"{name}={format_in_full(getattr(value, name))}" for name in names)
+        fields = ", ".join(f"{name}={format_item(getattr(value, name))}" for name in names)
         return f"{hyphenated(type(value).__name__)}({fields})"
     if value is None or isinstance(value, bool):
         return str(value)

@@ -29,6 +29,7 @@ from everyway import (
     possible,
     recoverable,
 )
+from everyway.counterexamples.values.comparison import compare
 from everyway.invariants.quantified import every
 from everyway.reports.check_json import trace_as_json
 
@@ -347,3 +348,10 @@ def test_a_count_of_the_values_of_a_mapping_names_the_entries():
     pc = {"a": "done", "b": "idle", "c": "done"}
     trace = trace_to(lambda w: sum(p == "done" for p in pc.values()) < 2, kind=always)
     assert trace.sentence.endswith(" = 2 (pc[a] and pc[c]).")
+
+
+def test_ordered_strings_that_look_like_numbers_are_quoted():
+    def is_newer(version):
+        return version > "9"
+
+    assert [one.text for one in compare(is_newer, ["10"]).conditions] == ["version > '9' failed: '10' > '9'"]
