@@ -87,8 +87,11 @@ def _point_of_no_return(trace: Trace, goal: MissedGoal, prospects: Prospects) ->
         if goal.demand is not Demand.ONCE and not is_fault:
             number = _first_hopeless(trace.states, trace.loop, prospects.may_end_well)
             if number and (found is None or number < found.step):
-                proviso = _proviso(prospects, trace.states[number])
-                note = f"After this step, the goal can hold only temporarily{proviso}."
+                state = trace.states[number]
+                prospect = (
+                    "can hold only temporarily" if prospects.can_reach_goal(state) else "is unreachable"
+                )
+                note = f"After this step, the goal {prospect}{_proviso(prospects, state)}."
                 found = Setback(number, SetbackKind.NO_RETURN, note)
     return found
 

@@ -81,6 +81,11 @@ def test_the_headline_says_what_never_happens_and_the_mark_says_why(edges, kind,
     assert (step_notes(trace), trace.marked) == (notes, tuple(notes))
 
 
+def test_a_goal_that_is_owed_but_cannot_hold_is_not_called_temporary():
+    trace = counterexample(Walk("ab ac"), leads_to(lambda state: state.at == "b", arrived))
+    assert step_notes(trace) == {1: UNREACHABLE}
+
+
 def test_an_unfinished_search_claims_nothing(monkeypatch):
     monkeypatch.setattr(prospects, "MAX_WORK", 1)
     assert counterexample(Walk("ab bG bc cd"), eventually(arrived)).setbacks == ()
