@@ -14,7 +14,7 @@ from attrs import field, frozen
 
 from everyway.inspection.places import definition_place, error_place, member_place, origin
 from everyway.support.address_space import raise_if_out_of_memory
-from everyway.support.errors import EverywayError, ModelError
+from everyway.support.errors import EverywayError, ModelError, describe_failure
 from everyway.support.truth_value import is_numpy_bool
 
 from .semantics.bound import NO_BOUND, Bound, StateParts
@@ -38,7 +38,7 @@ class Boundary:
         except Exception as error:
             raise_if_out_of_memory(error)
             raise ModelError(
-                f"{self._place} raised {type(error).__name__}: {error} ({origin(error)}).",
+                f"{self._place} {describe_failure(error)} ({origin(error)}).",
                 code="raised",
                 place=origin(error),
             ) from error

@@ -11,7 +11,7 @@ from typing import Any, Generic
 import attrs
 
 from everyway.inspection.places import error_place, member_place, place_in_model
-from everyway.support.errors import EverywayError, ModelError, UsageError, describe_exception
+from everyway.support.errors import EverywayError, ModelError, UsageError, describe_failure
 
 _declared: set[type] = set()
 """Classes already checked."""
@@ -202,7 +202,7 @@ def call_declaration(model: Any, name: str) -> Any:
         if isinstance(error, TypeError) and "__init__()" in str(error):
             hint = "\nIs the class that it makes decorated with @frozen?"
         raise ModelError(
-            f"{place} raised {describe_exception(error)}{where and f' ({where})'}.{hint}",
+            f"{place} {describe_failure(error)}{where and f' ({where})'}.{hint}",
             code="raised",
             place=error_place(error) or member_place(model, name),
         ) from error

@@ -16,7 +16,7 @@ from typing import Any, TypeVar, overload
 from attrs import frozen
 
 from everyway.inspection.places import member_place
-from everyway.support.errors import ModelError
+from everyway.support.errors import ModelError, describe_failure
 from everyway.support.naming import counted, spaced
 
 from .declaration import signature_of
@@ -211,7 +211,7 @@ class Handler:
             return (since(node),)
         except Exception as error:
             raise ModelError(
-                f"{self.full_name}: its 'since' raised {type(error).__name__}: {error}.",
+                f"{self.full_name}: its 'since' {describe_failure(error)}.",
                 place=member_place(node, self.name),
             ) from error
 

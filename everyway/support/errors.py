@@ -104,6 +104,13 @@ def describe_exception(error: BaseException) -> str:
     return f"{type(error).__name__}: {validator_message(error) or error}"
 
 
+def describe_failure(error: BaseException) -> str:
+    """Return how a call of the user's code has ended, as the words that follow the function's name."""
+    if type(error).__name__ == "BdbQuit":
+        return "stopped because the debugger was quit"
+    return f"raised {describe_exception(error)}"
+
+
 def validator_message(error: BaseException) -> str:
     """Return the message of an attrs validator, which passes the field as a further argument; else an empty string."""
     from attrs import Attribute

@@ -22,7 +22,7 @@ from everyway.language.node import Node
 from everyway.language.purity.asserts import DiscardTest, consists_of_asserts, may_assert
 from everyway.language.purity.model_code import ModelCode
 from everyway.support.address_space import raise_if_out_of_memory
-from everyway.support.errors import EverywayError, ModelError
+from everyway.support.errors import EverywayError, ModelError, describe_failure
 from everyway.support.truth_value import is_numpy_bool
 
 Predicate = Callable[..., Any]
@@ -182,7 +182,7 @@ class Property:
                 message = str(error).partition("\n")[0]
                 return Broken("" if message.startswith("assert ") else message)  # without pytest's addition
             raise ModelError(
-                f"property '{self.name}' raised {type(error).__name__}: {error} "
+                f"property '{self.name}' {describe_failure(error)} "
                 f"({origin(error)}), in the state: {arguments[0]}",
                 code="raised",
                 place=origin(error),

@@ -42,6 +42,6 @@ def test_a_node_without_a_label_prints_its_fields(node, printed, label):
 
 
 def test_a_handler_is_not_called_again_after_the_debugger_was_quit(capsys):
-    with pytest.raises(ModelError, match="BdbQuit"):
+    with pytest.raises(ModelError, match=r"Counter\.add .* stopped because the debugger was quit"):
         check(Counting(), always(lambda world: world["counter"].count < 9, name="small"), crashes=0)
     assert capsys.readouterr().out == "(Pdb) q\n"
